@@ -1,53 +1,56 @@
-/** What a relay lets in: messages that a sync client sends, at a rate that leaves room for others. */
-import * as Automerge from "@automerge/automerge";
-import { cbor, isValidDocumentId } from "@automerge/automerge-repo";
+/** What a relay lets in: messages that a device sends, at a rate that leaves room for others. */
+import { cbor } from "@automerge/automerge-repo";
 import { WebSocketServerAdapter } from "@automerge/automerge-repo-network-websocket";
-import * as v from "valibot";
 import type { WebSocket } from "ws";
 import type { TimeSource } from "../../runtime/time/time-source.ts";
+import { PING_DOCUMENT, inPieces, readRelayMessage } from "./relay-messages.ts";
+import type { RelayMessage } from "./relay-messages.ts";
 
 /** What one connection may send at once, and in each epoch after that, in bytes. */
 const BURST = 32 * 1024 * 1024;
 const PER_EPOCH = 4 * 1024 * 1024;
-
-const name = v.pipe(v.string(), v.minLength(1), v.maxLength(200));
-const data = v.custom<Uint8Array>((value) => value instanceof Uint8Array);
-const documentId = v.custom<string>((id) => isValidDocumentId(id));
-const aboutDocument = { senderId: name, targetId: name, documentId };
-const synchronising = v.pipe(data, v.check(isSyncMessage));
-
-/** Anything else would reach code that was not made for it. */
-const message = v.variant("type", [
-  v.object({
-    type: v.literal("join"),
-    senderId: name,
-    supportedProtocolVersions: v.optional(v.array(v.string())),
-  }),
-  v.object({ type: v.picklist(["sync", "request"]), ...aboutDocument, data: synchronising }),
-  v.object({
-    type: v.literal("ephemeral"),
-    ...aboutDocument,
-    data,
-    count: v.number(),
-    sessionId: name,
-  }),
-  v.object({ type: v.literal("doc-unavailable"), ...aboutDocument }),
-]);
+/** A short message counts as so many bytes: it takes time, too. */
+const LEAST_BYTES = 1024;
+/** And so does a document that the relay has to open. */
+const DOCUMENT_BYTES = 128 * 1024;
+/** So many bytes may wait for all slow readers together. Then the slowest is put out. */
+const MOST_WAITING = 128 * 1024 * 1024;
 
 type Sockets = ConstructorParameters<typeof WebSocketServerAdapter>[0];
+type AboutDocument = Extract<RelayMessage, { readonly documentId: string }>;
 
-/** The stock adapter; whoever says something else than a sync client is put out. */
+interface Client {
+  /** What it calls itself. */
+  readonly claimed: string;
+  /** What the relay calls it: nobody can take over a connection by joining under its name. */
+  readonly senderId: string;
+}
+
+/** The stock adapter; whoever says something else than a device is put out. */
 export class RelayDoor extends WebSocketServerAdapter {
   /** Resolves when it hears who comes. */
   readonly isOpen: Promise<void>;
   #open: () => void = () => undefined;
+  readonly #server: Sockets;
   readonly #time: TimeSource;
   readonly #allowances = new WeakMap<object, { readonly bytes: number; readonly since: number }>();
+  readonly #clients = new WeakMap<object, Client>();
+  readonly #opened = new Set<string>();
+  #joined = 0;
 
   constructor(sockets: Sockets, time: TimeSource) {
     super(sockets);
+    this.#server = sockets;
     this.#time = time;
     this.isOpen = new Promise((resolve) => (this.#open = resolve));
+    sockets.on("connection", (socket) => {
+      // Without a listener, a malformed or oversized frame would end the process.
+      socket.on("error", () => socket.terminate());
+      socket.on("ping", () => {
+        if (this.#allows(socket, 0)) this.#boundWaiting(socket);
+        else socket.terminate();
+      });
+    });
   }
 
   override connect(...about: Parameters<WebSocketServerAdapter["connect"]>): void {
@@ -55,34 +58,57 @@ export class RelayDoor extends WebSocketServerAdapter {
     this.#open();
   }
 
+  override send(message: Parameters<WebSocketServerAdapter["send"]>[0]): void {
+    const socket = this.sockets[message.targetId];
+    if (socket === undefined || !isConnected(socket)) return;
+    for (const piece of inPieces(message)) super.send(piece);
+    this.#boundWaiting(socket);
+  }
+
   override receiveMessage(bytes: Uint8Array, socket: WebSocket): void {
-    if (this.#allows(socket, bytes.length) && isUnderstood(bytes)) {
-      super.receiveMessage(bytes, socket);
-    } else socket.terminate();
+    const message = this.#allows(socket, bytes.length) ? readRelayMessage(bytes) : undefined;
+    const client = this.#clients.get(socket);
+    if (message?.type === "join" && client === undefined) this.#join(message.senderId, socket);
+    else if (message === undefined || !("documentId" in message)) socket.terminate();
+    else if (message.senderId === client?.claimed) this.#pass(message, client, socket);
+  }
+
+  #join(claimed: string, socket: WebSocket): void {
+    this.#joined += 1;
+    const senderId = `client ${this.#joined}`;
+    this.#clients.set(socket, { claimed, senderId });
+    super.receiveMessage(cbor.encode({ type: "join", senderId }), socket);
+  }
+
+  #pass(message: AboutDocument, { senderId }: Client, socket: WebSocket): void {
+    if (message.type === "request" && message.documentId === PING_DOCUMENT) {
+      const about = { senderId: this.peerId, targetId: senderId, documentId: PING_DOCUMENT };
+      socket.send(cbor.encode({ type: "doc-unavailable", ...about }));
+      return this.#boundWaiting(socket);
+    }
+    const isNew = !this.#opened.has(message.documentId);
+    if (isNew && !this.#allows(socket, DOCUMENT_BYTES)) return socket.terminate();
+    this.#opened.add(message.documentId);
+    // The library remembers each session that it hears of, for ever.
+    super.receiveMessage(cbor.encode({ ...message, senderId, sessionId: this.peerId }), socket);
   }
 
   #allows(socket: object, length: number): boolean {
     const now = this.#time.epoch();
     const { bytes, since } = this.#allowances.get(socket) ?? { bytes: BURST, since: now };
-    const left = Math.min(BURST, bytes + (now - since) * PER_EPOCH) - length;
+    const left = Math.min(BURST, bytes + (now - since) * PER_EPOCH) - Math.max(length, LEAST_BYTES);
     this.#allowances.set(socket, { bytes: left, since: now });
     return left >= 0;
   }
-}
 
-function isUnderstood(bytes: Uint8Array): boolean {
-  try {
-    return v.is(message, cbor.decode(bytes));
-  } catch {
-    return false;
+  #boundWaiting(written: WebSocket): void {
+    if (written.bufferedAmount === 0) return;
+    const all = [...this.#server.clients].filter(isConnected);
+    if (all.reduce((sum, { bufferedAmount }) => sum + bufferedAmount, 0) <= MOST_WAITING) return;
+    all.reduce((a, b) => (a.bufferedAmount < b.bufferedAmount ? b : a)).terminate();
   }
 }
 
-function isSyncMessage(bytes: Uint8Array): boolean {
-  try {
-    Automerge.decodeSyncMessage(bytes);
-    return true;
-  } catch {
-    return false;
-  }
+function isConnected(socket: WebSocket): boolean {
+  return socket.readyState === socket.OPEN;
 }

@@ -3,16 +3,18 @@
  * message brings it down. It can read nothing of what it keeps.
  */
 import { timingSafeEqual } from "node:crypto";
-import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import { existsSync, readFileSync } from "node:fs";
 import { createServer } from "node:http";
 import { join } from "node:path";
 import { Repo } from "@automerge/automerge-repo";
-import { NodeFSStorageAdapter } from "@automerge/automerge-repo-storage-nodefs";
 import WebSocket from "isomorphic-ws";
 import { sha256, toHex, utf8ToBytes } from "../../runtime/crypto/hash.ts";
 import { systemEntropy } from "../../runtime/crypto/system-entropy.ts";
+import { writeWhole } from "../../runtime/store/files.ts";
+import { nodeFiles } from "../../runtime/store/node-files.ts";
 import { MAX_FRAME_BYTES } from "../../runtime/sync/frames.ts";
 import { RelayDoor } from "./relay-door.ts";
+import { RelayStorage } from "./relay-storage.ts";
 import { wallClock } from "../../runtime/time/wall-clock.ts";
 import { unreachable } from "./web-socket.ts";
 
@@ -22,6 +24,8 @@ export interface RelayServerOptions {
   readonly port: number;
   /** Where it keeps what is for devices that are away, and the token that keeps strangers out. */
   readonly folder: string;
+  /** Hears of a disk that is full, for example; a warning of the process where not given. The relay goes on. */
+  readonly onError?: (error: Error) => void;
 }
 
 export interface RelayServer {
@@ -35,7 +39,7 @@ const maxPayload = 4 * MAX_FRAME_BYTES;
 
 /** @throws ProtocolError `InvalidInput` where it cannot listen there */
 export async function startRelay(options: RelayServerOptions): Promise<RelayServer> {
-  const { host, port, folder } = options;
+  const { host, port, folder, onError = (error) => process.emitWarning(error) } = options;
   const token = tokenIn(folder);
   const expected = sha256(utf8ToBytes(`/${token}`));
   const verifyClient = ({
@@ -48,16 +52,21 @@ export async function startRelay(options: RelayServerOptions): Promise<RelayServ
   // It repeats what goes wrong with the other server, which is heard below.
   sockets.on("error", () => undefined);
   const door = new RelayDoor(sockets, wallClock({ epochMs: 1000 }));
+  const storage = new RelayStorage(join(folder, "documents"), onError);
   const repo = new Repo({
     network: [door],
-    storage: new NodeFSStorageAdapter(join(folder, "documents")),
+    storage,
     // Documents are for those who know their names.
     sharePolicy: async () => false,
   });
   // Whoever came before would not be heard.
   await door.isOpen;
   await new Promise<void>((resolve, reject) => {
-    http.once("error", (cause) => reject(unreachable(`cannot listen at ${host}:${port}`, cause)));
+    http.once("error", (cause) => {
+      // Its timer would keep the process alive.
+      if (!http.listening) sockets.close();
+      reject(unreachable(`cannot listen at ${host}:${port}`, cause));
+    });
     http.listen(port, host, resolve);
   });
   const address = http.address();
@@ -65,12 +74,15 @@ export async function startRelay(options: RelayServerOptions): Promise<RelayServ
   return {
     url: `ws://${host}:${at}/${token}`,
     close: async () => {
+      const closed = new Promise((resolve) => http.close(resolve));
+      http.closeAllConnections();
       door.disconnect();
-      // The library's own way fails where somebody has asked for a document that there is not.
+      // The library's own way fails where somebody has asked for a document that is not loaded yet.
       const ready = Object.values(repo.handles).filter((handle) => handle.isReady());
       await repo.flush(ready.map((handle) => handle.documentId));
+      await storage.flush();
       sockets.close();
-      await new Promise((resolve) => http.close(resolve));
+      await closed;
     },
   };
 }
@@ -78,11 +90,11 @@ export async function startRelay(options: RelayServerOptions): Promise<RelayServ
 /** Comes after the address. The same each time, so that devices find the relay again. */
 function tokenIn(folder: string): string {
   const file = join(folder, "token");
-  mkdirSync(folder, { recursive: true, mode: 0o700 });
-  try {
-    writeFileSync(file, toHex(systemEntropy(16)), { flag: "wx", mode: 0o600 });
-  } catch (error) {
-    if (!existsSync(file)) throw error;
-  }
-  return readFileSync(file, "utf8");
+  const kept = existsSync(file) ? readFileSync(file, "utf8").trim() : "";
+  // An empty one would let everybody in.
+  if (kept !== "") return kept;
+  const token = toHex(systemEntropy(16));
+  nodeFiles.makeFolder(folder);
+  writeWhole(nodeFiles, folder, "token", utf8ToBytes(token));
+  return token;
 }

@@ -5,8 +5,6 @@
  */
 import * as Automerge from "@automerge/automerge/slim";
 import { Repo } from "@automerge/automerge-repo/slim";
-import { WebSocketClientAdapter } from "@automerge/automerge-repo-network-websocket";
-import { ProtocolError } from "../../dsl/errors.ts";
 import { atOnce } from "../../runtime/store/files.ts";
 import type { AfterWriting } from "../../runtime/store/files.ts";
 import { AccountRoom } from "./account-room.ts";
@@ -14,6 +12,7 @@ import type { AccountRoomOptions, KeptRoom } from "./account-room.ts";
 import { Meeting } from "./meeting.ts";
 import type { MeetingOptions } from "./meeting.ts";
 import type { RelayPlace } from "./place.ts";
+import { RelaySocket } from "./relay-socket.ts";
 import { Room } from "./room.ts";
 
 /** Where an account meets. */
@@ -32,9 +31,6 @@ export interface RelayConnection {
   readonly place: () => AccountPlace;
   readonly leave: () => Promise<void>;
 }
-
-/** Milliseconds until it connects again, where the connection was lost. */
-const RETRY_MS = 1000;
 
 /** Connects a device with its account by way of a relay. */
 export async function connectRelay(
@@ -79,71 +75,16 @@ async function enter(
   afterWriting: AfterWriting = atOnce,
 ) {
   await loadAutomerge();
+  const adapter = new RelaySocket(url, onError);
+  // Whatever carries it, nothing leaves the device before it is on its disk.
+  const send = adapter.send.bind(adapter);
+  adapter.send = (message) => afterWriting(() => send(message));
   // To the relay it has a new name each time, which says nothing.
-  const repo = new Repo({ network: [new Connection(url, onError, afterWriting)] });
+  const repo = new Repo({ network: [adapter] });
   let left: Promise<void> | undefined;
   // The library can do it once.
   const leave = (): Promise<void> => (left ??= repo.shutdown());
   return { repo, leave };
-}
-
-/** Whatever a relay sends or does, and where there is none, is nothing that ends this process. */
-class Connection extends WebSocketClientAdapter {
-  readonly #afterWriting: AfterWriting;
-  /** Hears once that nobody lets this device in: later, a relay comes and goes. */
-  #onClosed: ((error: unknown) => void) | undefined;
-  #isLeft = false;
-
-  constructor(url: string, onClosed: (error: unknown) => void, afterWriting: AfterWriting) {
-    super(url, RETRY_MS);
-    this.#onClosed = onClosed;
-    this.#afterWriting = afterWriting;
-  }
-
-  /** The library would throw it at nobody. It tries again in any case. */
-  override onError = (): void => undefined;
-
-  override connect(...about: Parameters<WebSocketClientAdapter["connect"]>): void {
-    if (this.#isLeft) return;
-    super.connect(...about);
-    // The library stops listening to one that does not open, and its error would end the process.
-    this.socket?.addEventListener("error", () => this.#tell(closed(this.url)));
-    this.socket?.addEventListener("open", () => this.#tell());
-  }
-
-  #tell(error?: ProtocolError): void {
-    const onClosed = this.#onClosed;
-    this.#onClosed = undefined;
-    if (error !== undefined && !this.#isLeft) onClosed?.(error);
-  }
-
-  override disconnect(): void {
-    this.#isLeft = true;
-    super.disconnect();
-  }
-
-  override send(...message: Parameters<WebSocketClientAdapter["send"]>): void {
-    this.#afterWriting(() => {
-      if (this.socket?.readyState === this.socket?.OPEN) super.send(...message);
-    });
-  }
-
-  override receiveMessage(message: Uint8Array): void {
-    try {
-      super.receiveMessage(message);
-    } catch {
-      this.socket?.close();
-    }
-  }
-}
-
-function closed(url: string): ProtocolError {
-  return new ProtocolError({
-    code: "InvalidState",
-    // Not the whole address: it ends in the relay's token.
-    what: `no relay at ${new URL(url).host} lets this device in`,
-    todo: "See that it is on, and that its address is whole, to its last letter",
-  });
 }
 
 /** An application that has loaded it itself, a smaller way, has it already. */

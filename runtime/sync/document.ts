@@ -53,6 +53,12 @@ export function readDocument(document: Uint8Array): DocumentReading {
   return { events, damaged };
 }
 
+/** Whether the bytes are one change, as {@link documentOf} writes it. */
+export function isEventChange(bytes: Uint8Array): boolean {
+  const chunk = chunkAt(bytes, 0);
+  return chunk !== undefined && eventOf(bytes, chunk.body) !== undefined;
+}
+
 /** Whether the bytes begin as a document does. */
 export function beginsDocument(bytes: Uint8Array): boolean {
   return equalBytes(bytes.subarray(0, MAGIC.length), MAGIC);

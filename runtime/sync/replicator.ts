@@ -257,7 +257,7 @@ function countOf({ hashes }: { readonly hashes: Uint8Array }): number {
 }
 
 /** The list, cut into parts of at most so many items that together weigh at most so much. */
-function batches<T>(
+export function batches<T>(
   list: readonly T[],
   most: number,
   heaviest = Number.POSITIVE_INFINITY,

@@ -1,0 +1,216 @@
+/** A relay with hostile clients, a bad disk and a bad network. Whatever would end its process fails the run. */
+import { randomBytes } from "node:crypto";
+import { once } from "node:events";
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { connect } from "node:net";
+import { tmpdir } from "node:os";
+import * as Automerge from "@automerge/automerge";
+import { Repo, cbor } from "@automerge/automerge-repo";
+import { WebSocketServerAdapter } from "@automerge/automerge-repo-network-websocket";
+import WebSocket from "isomorphic-ws";
+import { beforeEach, expect, it, onTestFinished } from "vitest";
+import { leaveLetter } from "../../../agent/network/letters.ts";
+import { RelayDoor } from "../../../agent/network/relay-door.ts";
+import { readRelayMessage } from "../../../agent/network/relay-messages.ts";
+import { startRelay } from "../../../agent/network/relay-server.ts";
+import { RelaySocket } from "../../../agent/network/relay-socket.ts";
+import { virtualClock } from "../../../runtime/index.ts";
+import { found } from "../../runtime/stage.ts";
+import { CBOR_BOMBS, about, changeOf, joined, room, syncOf, until, visit } from "./wire.ts";
+
+let folder: string;
+beforeEach(() => {
+  folder = mkdtempSync(`${tmpdir()}/relay-`);
+});
+
+async function start() {
+  const errors: Error[] = [];
+  const relay = await startRelay({
+    host: "127.0.0.1",
+    port: 0,
+    folder,
+    onError: (error) => errors.push(error),
+  });
+  onTestFinished(relay.close);
+  return { ...relay, errors };
+}
+
+/** A sync server without storage, on a clock that stands still. */
+async function serve(kind: "stock" | "ours") {
+  const sockets = new WebSocket.Server({ host: "127.0.0.1", port: 0 });
+  const adapter =
+    kind === "ours" ? new RelayDoor(sockets, virtualClock()) : new WebSocketServerAdapter(sockets);
+  const repo = new Repo({ network: [adapter], sharePolicy: async () => false });
+  onTestFinished(() => {
+    adapter.disconnect();
+    sockets.close();
+  });
+  await once(sockets, "listening");
+  const address = sockets.address();
+  const url = `ws://127.0.0.1:${typeof address === "object" ? address?.port : 0}`;
+  return { url, sockets, adapter, repo };
+}
+
+async function carries(url: string, text: string): Promise<void> {
+  visit(url).leave(text);
+  await visit(url).hears(text);
+}
+
+it("puts out whoever sends too long a frame, a CBOR bomb, or joins twice", async () => {
+  const { url } = await start();
+  const again = cbor.encode({ type: "join", senderId: "another" });
+  for (const frame of [new Uint8Array(3 << 20), again, ...CBOR_BOMBS]) {
+    const socket = await joined(url);
+    socket.send(frame);
+    await until(() => socket.readyState === socket.CLOSED);
+  }
+  await carries(url, "still there");
+});
+
+it("lets no CBOR tag, and no Bloom filter with millions of probes, reach the library", () => {
+  expect(readRelayMessage(syncOf({}, { tagged: 1n << 80n }))).toBeUndefined();
+  const have = [{ lastSync: [], bloom: Uint8Array.of(1, 10, 255, 255, 255, 127, 255, 255) }];
+  expect(readRelayMessage(syncOf({ have }))).toEqual(found(readRelayMessage(syncOf({}))));
+});
+
+it("writes no file that a client names, and gives nobody another's connection", async () => {
+  const { url, close } = await start();
+  const first = await joined(url);
+  const peerMetadata = { storageId: "../../../../token" };
+  (await joined(url, { peerMetadata })).send(syncOf({ changes: [changeOf("hello")] }));
+  await carries(url, "later");
+  expect.soft(first.readyState).toBe(first.OPEN);
+  await close();
+  expect(`/${readFileSync(`${folder}/token`, "utf8")}`).toBe(new URL(url).pathname);
+});
+
+it.each(["ours", "stock"] as const)(
+  "%s: no whole document or foreign change reaches a device",
+  async (kind) => {
+    const { url } = await serve(kind);
+    const bob = visit(url);
+    await carries(url, "before");
+    const mallory = await joined(url);
+    const bomb = Automerge.save(Automerge.from({ bomb: new Uint8Array(100_000) }));
+    mallory.send(syncOf({ changes: [bomb, changeOf("with it")] }));
+    await bob.hears("with it");
+    await carries(url, "after");
+    expect(Object.keys(Object(bob.letters.doc()))).not.toContain("bomb");
+  },
+);
+
+it("a change with the actor and sequence number of a letter does not keep the letter out", async () => {
+  const { url } = await start();
+  const bob = visit(url);
+  const { actor } = Automerge.decodeChange(changeOf("genuine"));
+  const forged = Automerge.getAllChanges(Automerge.from({ forged: true }, { actor }));
+  (await joined(url)).send(syncOf({ changes: [...forged, changeOf("with it")] }));
+  await bob.hears("with it");
+  await carries(url, "genuine");
+});
+
+it("waits for no document: the library would end the process after a minute", async () => {
+  const { url } = await start();
+  const socket = await joined(url);
+  const answers: unknown[] = [];
+  socket.on("message", (answer: Buffer) => answers.push(cbor.decode(answer)));
+  socket.send(syncOf({}, { type: "request" }));
+  await once(socket, "message");
+  await carries(url, "later");
+  expect(answers).not.toContainEqual(expect.objectContaining({ type: "doc-unavailable" }));
+});
+
+it("takes more letters at once than fit a frame", async () => {
+  const { url } = await start();
+  const alice = visit(url);
+  for (let at = 0; at < 9; at += 1) leaveLetter(alice.letters, randomBytes(250_000));
+  const bob = visit(url);
+  await until(() => bob.heard.length === alice.heard.length);
+});
+
+it("puts out whoever opens hundreds of documents at once", async () => {
+  const { url, adapter } = await serve("ours");
+  let passed = 0;
+  adapter.removeAllListeners("message").on("message", () => (passed += 1));
+  const socket = await joined(url);
+  for (let at = 0; at < 300; at += 1)
+    socket.send(syncOf({}, { documentId: room.document(`${at}`) }));
+  await until(() => socket.readyState === socket.CLOSED || passed === 300);
+  expect(passed).toBeLessThan(256);
+});
+
+it("puts out the slowest reader, where too much waits", async () => {
+  const { url, sockets, repo } = await serve("ours");
+  await joined(url);
+  await joined(url, { senderId: "slow" });
+  const [quick, slow] = [...sockets.clients];
+  const megabyte = Buffer.alloc(1 << 20);
+  for (let sent = 0; sent < 200; sent += 1) slow?.send(megabyte);
+  for (const targetId of repo.peers)
+    repo.networkSubsystem.send({ type: "doc-unavailable", documentId: about.documentId, targetId });
+  expect([quick?.readyState, slow?.readyState]).toEqual([WebSocket.OPEN, WebSocket.CLOSING]);
+});
+
+it("has a token, though it was killed while it wrote the first", async () => {
+  for (const name of ["token", "token.tmp"]) writeFileSync(`${folder}/${name}`, "");
+  expect((await start()).url).toMatch(/\/[0-9a-f]{32}$/);
+});
+
+it("goes on where its disk fails, says so once, and writes the letters later", async () => {
+  const { url, errors, close } = await start();
+  rmSync(`${folder}/documents`, { recursive: true });
+  writeFileSync(`${folder}/documents`, "no folder");
+  await carries(url, "kept");
+  expect(errors).toMatchObject([{ code: "Storage" }]);
+  rmSync(`${folder}/documents`);
+  await close();
+  await visit((await start()).url).hears("kept");
+});
+
+it("reads the files behind one that a kill has torn", async () => {
+  const files = `${folder}/documents/${about.documentId.replace(/^../, "$&/")}/incremental`;
+  mkdirSync(files, { recursive: true });
+  writeFileSync(`${files}/a`, changeOf("torn").subarray(0, 50));
+  writeFileSync(`${files}/b`, changeOf("whole"));
+  await visit((await start()).url).hears("whole");
+});
+
+it("closes though a stranger holds a connection", async () => {
+  const { url, close } = await start();
+  const stranger = connect(Number(new URL(url).port), "127.0.0.1").on("error", () => undefined);
+  stranger.resume().write("GET /");
+  await joined(url);
+  await close();
+  await until(() => stranger.destroyed);
+});
+
+it.each(["ours", "stock"] as const)(
+  "%s: a quiet connection stays, a half-open one is replaced",
+  async (kind) => {
+    const { url, sockets } = await serve(kind);
+    const time = virtualClock();
+    const alice = visit(new RelaySocket(url, console.error, time));
+    alice.leave("before");
+    await visit(url).hears("before");
+    const first = found(alice.socket.socket);
+    for (let pings = 0; pings < 8; pings += 1) {
+      time.advance(10);
+      await once(first, "message");
+    }
+    expect(alice.socket.socket).toBe(first);
+    for (const each of sockets.clients) each.pause();
+    alice.leave("after");
+    time.advance(30);
+    await visit(url).hears("after");
+  },
+);
+
+it("a connection that is slow to open is not given up when the library tries again", async () => {
+  const { url, repo } = await serve("ours");
+  const adapter = new RelaySocket(url, console.error);
+  onTestFinished(() => adapter.disconnect());
+  adapter.connect(repo.peerId);
+  const first = adapter.socket;
+  adapter.connect(repo.peerId);
+  expect(adapter.socket === first).toBe(true);
+});
