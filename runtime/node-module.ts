@@ -2,6 +2,7 @@
 import type * as child from "node:child_process";
 import type * as crypto from "node:crypto";
 import type * as fs from "node:fs";
+import type * as http from "node:http";
 import type * as os from "node:os";
 import type * as path from "node:path";
 
@@ -9,6 +10,7 @@ interface Modules {
   readonly "node:child_process": typeof child;
   readonly "node:crypto": typeof crypto;
   readonly "node:fs": typeof fs;
+  readonly "node:http": typeof http;
   readonly "node:os": typeof os;
   readonly "node:path": typeof path;
 }

@@ -38,15 +38,20 @@ export type Way = "direct" | "relayed";
 const PROOF_WITHIN = 10;
 /** Ledgers are compared so often, in epochs: that finds what was lost on the way. */
 const COMPARE_EVERY = 10;
+/** A direct line is pinged so often, in epochs, and closed after so many pings without a word. `Meeting` watches the others. */
+const PING_EVERY = 2;
+const MOST_UNANSWERED = 3;
+/** Of each way to one device; the oldest makes room. */
+const MOST_LINES = 4;
 
 /** What a message is about: its first byte says it. */
-const [LEDGER, APPLICATION, ADDRESS, SIGNAL] = [0, 1, 2, 3];
+const [LEDGER, APPLICATION, ADDRESS, SIGNAL, PING, PONG] = [0, 1, 2, 3, 4, 5];
 
 interface Line {
   readonly way: Way;
   readonly channel: Channel;
-  /** What it carries of the ledger. */
-  readonly ledger: Channel;
+  /** What the other device says of the ledger, while this is the best line. */
+  readonly inbox: Inbox;
 }
 
 export class DeviceNetwork {
@@ -58,8 +63,10 @@ export class DeviceNetwork {
   readonly #inboxes = new Map<string, Inbox>();
   /** Ids of the devices that it is about to reach directly. */
   readonly #dialled = new Set<string>();
-  readonly #closing = new AbortController();
+  /** Gives up the connections whose other end is still to prove who it is. */
+  readonly #unproved = new Set<AbortController>();
   readonly #unsubscribe: () => void;
+  #isClosed = false;
 
   constructor(options: DeviceNetworkOptions) {
     this.#options = options;
@@ -80,13 +87,17 @@ export class DeviceNetwork {
   /** Takes a new connection; it is closed where the other end is no device of the account. */
   add(channel: Channel, way: Way): void {
     const { device, ledger, time, onRefusal, afterWriting } = this.#options;
+    if (this.#isClosed) return channel.close();
     const giving = new AbortController();
+    this.#unproved.add(giving);
     const cancel = time.at(time.epoch() + PROOF_WITHIN, () => giving.abort());
-    const signal = AbortSignal.any([giving.signal, this.#closing.signal]);
-    secureChannel(heldBack(channel, afterWriting), { device, ledger, signal })
+    secureChannel(heldBack(channel, afterWriting), { device, ledger, signal: giving.signal })
       .then(({ peer, channel: secure }) => this.#addLine(peer, secure, way))
       .catch((error: unknown) => onRefusal?.(error))
-      .finally(cancel);
+      .finally(() => {
+        cancel();
+        this.#unproved.delete(giving);
+      });
   }
 
   /**
@@ -113,7 +124,8 @@ export class DeviceNetwork {
   }
 
   close(): void {
-    this.#closing.abort();
+    this.#isClosed = true;
+    for (const giving of this.#unproved) giving.abort();
     this.#unsubscribe();
     for (const { channel } of [...this.#lines.values()].flat()) channel.close();
   }
@@ -126,21 +138,23 @@ export class DeviceNetwork {
 
   #addLine(peer: string, channel: Channel, way: Way): void {
     const [inbox, signals] = [new Inbox(), new Inbox()];
-    channel.onMessage((message) => {
-      const content = message.subarray(1);
-      if (message[0] === LEDGER) inbox.receive(content);
-      else if (message[0] === APPLICATION) this.#inboxOf(peer).receive(content);
-      else if (message[0] === ADDRESS) this.#dial(peer, content);
-      else if (message[0] === SIGNAL) signals.receive(content);
-    });
-    if (way === "relayed") this.#announce(channel);
-    const close = (): void => channel.close();
-    const send = (message: Uint8Array): void => channel.send(about(LEDGER, message));
-    const line = { way, channel, ledger: inbox.channel({ send, close }) };
+    const line = { way, channel, inbox };
     // The newest first: the other device may have gone and come back before anybody noticed.
     const all = [line, ...(this.#lines.get(peer) ?? [])];
     const [direct, relayed] = [all.filter(isDirect), all.filter((each) => !isDirect(each))];
     this.#use(peer, [...direct, ...relayed]);
+    for (const lines of [direct, relayed]) lines[MOST_LINES]?.channel.close();
+    channel.onMessage((message) => {
+      const content = message.subarray(1);
+      // The other device may take another line for the best.
+      if (message[0] === LEDGER) this.#lines.get(peer)?.[0]?.inbox.receive(content);
+      else if (message[0] === APPLICATION) this.#inboxOf(peer).receive(content);
+      else if (message[0] === ADDRESS) this.#dial(peer, content);
+      else if (message[0] === SIGNAL) signals.receive(content);
+      else if (message[0] === PING) channel.send(Uint8Array.of(PONG));
+    });
+    if (way === "relayed") this.#announce(channel);
+    else this.#watch(channel);
     const signal = (message: Uint8Array): void => channel.send(about(SIGNAL, message));
     if (way === "relayed") this.#findLine(peer, { send: signal, next: () => signals.next() });
     channel.onClose(() => {
@@ -155,14 +169,31 @@ export class DeviceNetwork {
 
   /** Says now and then where this device is: that can be lost on the way, and so can the line that came of it. */
   #announce(channel: Channel): void {
-    const { address, time } = this.#options;
+    const { address } = this.#options;
     if (address === undefined) return;
+    this.#repeat(channel, COMPARE_EVERY, () => channel.send(about(ADDRESS, utf8ToBytes(address))));
+  }
+
+  /** Closes a line that is half-open, so that the next one is used. It counts pings: a clock that jumps closes nothing. */
+  #watch(channel: Channel): void {
+    let unanswered = 0;
+    channel.onMessage(() => (unanswered = 0));
+    this.#repeat(channel, PING_EVERY, () => {
+      unanswered += 1;
+      if (unanswered > MOST_UNANSWERED) channel.close();
+      else channel.send(Uint8Array.of(PING));
+    });
+  }
+
+  /** Now, and every so many epochs until the channel is closed. */
+  #repeat(channel: Channel, epochs: number, task: () => void): void {
+    const { time } = this.#options;
     let cancel: () => void;
-    const say = (): void => {
-      channel.send(about(ADDRESS, utf8ToBytes(address)));
-      cancel = time.at(time.epoch() + COMPARE_EVERY, say);
+    const run = (): void => {
+      cancel = time.at(time.epoch() + epochs, run);
+      task();
     };
-    say();
+    run();
     channel.onClose(() => cancel());
   }
 
@@ -204,7 +235,9 @@ export class DeviceNetwork {
     if (best === undefined) return;
     const { ledger, time } = this.#options;
     const every = { time, epochs: COMPARE_EVERY };
-    const replicator = replicate(ledger, best.ledger, peer, { every });
+    const send = (message: Uint8Array): void => best.channel.send(about(LEDGER, message));
+    const channel = best.inbox.channel({ send, close: () => best.channel.close() });
+    const replicator = replicate(ledger, channel, peer, { every });
     this.#replicators.set(peer, { line: best, close: () => replicator.close() });
   }
 

@@ -1,13 +1,23 @@
 /** Channels over WebSockets: those of browsers, and on Node those of `ws`. */
 import WebSocket from "isomorphic-ws";
 import { ProtocolError } from "../../dsl/errors.ts";
+import { nodeModule } from "../../runtime/node-module.ts";
 import type { Channel } from "../../runtime/sync/channel.ts";
 import { MAX_FRAME_BYTES } from "../../runtime/sync/frames.ts";
 import { Inbox } from "../../runtime/sync/inbox.ts";
 
 /** What a message may have more than a frame: it is sealed. */
 const SEALING_BYTES = 64;
-const maxPayload = MAX_FRAME_BYTES + SEALING_BYTES;
+/** So long the other end has to open a connection, in milliseconds. */
+const OPEN_WITHIN_MS = 10_000;
+const SOCKET_OPTIONS = {
+  maxPayload: MAX_FRAME_BYTES + SEALING_BYTES,
+  perMessageDeflate: false,
+  handshakeTimeout: OPEN_WITHIN_MS,
+  closeTimeout: 1000,
+  // Pongs would pile up for a peer that pings and does not read. `DeviceNetwork` has pings of its own.
+  autoPong: false,
+};
 /** So many bytes may wait for a slow peer; more are lost, and found missing when the ledgers are compared. */
 const MOST_WAITING = 8 * 1024 * 1024;
 
@@ -31,12 +41,13 @@ export async function listenForDevices(
   { host, port }: { readonly host: string; readonly port: number },
   found: (channel: Channel) => void,
 ): Promise<Listening> {
-  if (!("Server" in WebSocket)) throw unreachable("cannot be reached in a browser", host);
-  const server = new WebSocket.Server({ host, port, maxPayload, perMessageDeflate: false });
-  server.on("connection", (socket) => {
-    if (server.clients.size > MOST_CONNECTIONS) socket.terminate();
-    else found(channelOf(socket));
-  });
+  const http = nodeModule("node:http")?.createServer(({ socket }) => socket.destroy());
+  if (http === undefined) throw unreachable("cannot be reached in a browser", host);
+  // Those that never become WebSockets count, too.
+  http.maxConnections = MOST_CONNECTIONS;
+  http.timeout = OPEN_WITHIN_MS;
+  const server = new WebSocket.Server({ server: http.listen(port, host), ...SOCKET_OPTIONS });
+  server.on("connection", (socket) => found(channelOf(socket)));
   await new Promise<void>((resolve, reject) => {
     server.once("listening", resolve);
     server.once("error", (cause) => reject(unreachable(`cannot listen at ${host}:${port}`, cause)));
@@ -46,6 +57,7 @@ export async function listenForDevices(
   const close = (): void => {
     for (const client of server.clients) client.terminate();
     server.close();
+    http.close().closeAllConnections();
   };
   const at = typeof address === "object" && address !== null ? address.port : port;
   return { address: `ws://${host}:${at}`, close };
@@ -58,7 +70,7 @@ export async function listenForDevices(
  */
 export async function dialDevice(url: string): Promise<Channel> {
   if (!/^wss?:\/\//.test(url)) throw unreachable("cannot connect to what is no address", url);
-  const socket = new WebSocket(url, [], { maxPayload, perMessageDeflate: false });
+  const socket = new WebSocket(url, [], SOCKET_OPTIONS);
   // What the other end says comes as soon as it is open.
   const channel = channelOf(socket);
   await new Promise<void>((resolve, reject) => {
@@ -84,7 +96,11 @@ function channelOf(socket: WebSocket): Channel {
       if (socket.readyState === WebSocket.OPEN && socket.bufferedAmount < MOST_WAITING)
         socket.send(message);
     },
-    close: () => socket.close(),
+    close: () => {
+      socket.close();
+      // At once: the other end may never answer, or go on sending.
+      inbox.close();
+    },
   });
 }
 

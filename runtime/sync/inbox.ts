@@ -2,8 +2,9 @@
 import { ProtocolError } from "../../dsl/errors.ts";
 import type { Channel } from "./channel.ts";
 
-/** So many are kept; more are lost, as on any channel. */
+/** So many are kept, of so many bytes together; more are lost, as on any channel. */
 const CAPACITY = 256;
+const CAPACITY_BYTES = 4 * 1024 * 1024;
 
 type Handler = (message: Uint8Array) => void;
 
@@ -41,7 +42,7 @@ export class Inbox {
     this.#waiting = undefined;
     if (waiting !== undefined) return waiting(message);
     if (this.#handlers.length > 0) for (const { handle } of this.#handlers) handle(message);
-    else if (this.#kept.length < CAPACITY) this.#kept.push(message);
+    else if (this.#hasRoom()) this.#kept.push(message);
   }
 
   /** @throws ProtocolError `Aborted` where it is closed, and nothing is left that came before */
@@ -67,6 +68,11 @@ export class Inbox {
     this.#handlers = [...this.#handlers, entry];
     for (const message of this.#kept.splice(0)) handle(message);
     return () => void (this.#handlers = this.#handlers.filter((each) => each !== entry));
+  }
+
+  #hasRoom(): boolean {
+    const bytes = this.#kept.reduce((sum, { length }) => sum + length, 0);
+    return this.#kept.length < CAPACITY && bytes < CAPACITY_BYTES;
   }
 
   #onClose(handle: () => void): void {

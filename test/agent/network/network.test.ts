@@ -1,7 +1,7 @@
 /** Which of several lines two devices use. */
 import { afterEach, expect, it, vi } from "vitest";
 import { DeviceNetwork } from "../../../agent/network/network.ts";
-import type { DeviceNetworkOptions } from "../../../agent/network/network.ts";
+import type { DeviceNetworkOptions, Way } from "../../../agent/network/network.ts";
 import {
   MemoryLedger,
   accountRoster,
@@ -12,6 +12,12 @@ import {
   systemEntropy,
   wallClock,
 } from "../../../runtime/index.ts";
+import type { Channel } from "../../../runtime/index.ts";
+import { Inbox } from "../../../runtime/sync/inbox.ts";
+import { write } from "../../runtime/forge.ts";
+import { sessionOf } from "../../runtime/scripts.ts";
+import { stageOf } from "../../runtime/stage.ts";
+import { until } from "./wire.ts";
 
 const time = wallClock({ epochMs: 100 });
 const [alice, bob] = ["alice", "bob"].map((id) => deviceOf(id, drawDeviceSecrets(systemEntropy)));
@@ -58,4 +64,70 @@ it("a device that could not be reached directly is tried again", async () => {
   there.add(far, "relayed");
   await vi.waitFor(() => expect(here.wayTo("bob")).toBe("direct"), 5000);
   expect(called).toEqual(["bob's", "bob's"]);
+});
+
+/** Alice and bob on a virtual clock. */
+function pair() {
+  const { device, ledger, roster, clock, settle } = stageOf(2, "own");
+  const of = (id: string) => networkOf(device(id), { ledger: ledger(id), time: clock });
+  const [here, there] = [of("alice"), of("bob")];
+  const link = (way: Way, theirs = way) => {
+    const line = { isCut: false, isClosed: false };
+    const cuttable = (end: Channel): Channel => ({
+      ...end,
+      send: (message) => (line.isCut ? undefined : end.send(message)),
+    });
+    const [near, far] = inProcessChannel();
+    near.onClose(() => (line.isClosed = true));
+    here.add(cuttable(near), way);
+    there.add(cuttable(far), theirs);
+    return line;
+  };
+  const pass = async (epochs: number): Promise<void> => {
+    for (let left = epochs; left > 0; left -= 1) {
+      clock.advance(1);
+      await settle();
+    }
+  };
+  const session = sessionOf(roster, { leader: "alice", crowd: ["bob"] });
+  const tell = () => write(ledger("alice"), device("alice"), session, "Ask", { name: "Said" }, 1);
+  const goBy = (way: Way) => until(() => here.wayTo("bob") === way && there.wayTo("alice") === way);
+  return { here, link, pass, tell, goBy, bobs: ledger("bob") };
+}
+
+it("where a direct line is half-open, events go by the relay within eight epochs", async () => {
+  const { here, link, pass, tell, goBy, bobs } = pair();
+  link("relayed");
+  await goBy("relayed");
+  const direct = link("direct");
+  await goBy("direct");
+  await pass(30);
+  expect(here.wayTo("bob")).toBe("direct");
+  direct.isCut = true;
+  tell();
+  await pass(8);
+  expect([here.wayTo("bob"), bobs.size]).toEqual(["relayed", 1]);
+});
+
+it("two devices that take different lines for the best hear each other", async () => {
+  const { link, tell, goBy, bobs } = pair();
+  link("direct", "relayed");
+  link("relayed", "direct");
+  await goBy("direct");
+  tell();
+  await until(() => bobs.size === 1);
+});
+
+it("a device keeps four lines of a way to another, however many that one opens", async () => {
+  const { link } = pair();
+  const lines = Array.from({ length: 6 }, () => link("direct"));
+  await expect.poll(() => lines.filter(({ isClosed }) => !isClosed).length).toBeLessThanOrEqual(4);
+});
+
+it("of messages that nobody reads, four megabytes are kept", () => {
+  const inbox = new Inbox();
+  for (let sent = 0; sent < 20; sent += 1) inbox.receive(new Uint8Array(512 * 1024));
+  let kept = 0;
+  inbox.onMessage(() => (kept += 1));
+  expect(kept).toBe(8);
 });
