@@ -49,6 +49,7 @@ export class AccountRoom {
   #board: Board;
   #boardBefore: Board | undefined;
   #leave: () => void;
+  #mailbox: Mailbox | undefined;
   #cancelTimer: (() => void) | undefined;
   #isClosed = false;
 
@@ -71,6 +72,7 @@ export class AccountRoom {
 
   close(): void {
     this.#isClosed = true;
+    this.#mailbox?.flush();
     this.#unsubscribe();
     this.#cancelTimer?.();
     this.#boardBefore?.close();
@@ -87,6 +89,7 @@ export class AccountRoom {
     const room = new Room(this.#kept.roomKey, device.random);
     const mailbox = new Mailbox({ ...this.#options, room, device: device.id });
     const meeting = new Meeting({ ...this.#options, room, random: device.random });
+    this.#mailbox = mailbox;
     return () => {
       meeting.close();
       mailbox.close();

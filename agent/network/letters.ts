@@ -31,6 +31,14 @@ export function readLetters(
   return () => void letters.off("heads-changed", readOn);
 }
 
+/** Sends a letter to the relay now. The library does it a moment later: too late for a device that is being closed. */
+export function sendLetter(repo: Repo, letters: Letters, sealed: Uint8Array): void {
+  const [heads, changes] = [Automerge.getHeads(letters.doc()), [documentOf([{ bytes: sealed }])]];
+  const data = Automerge.encodeSyncMessage({ heads, need: [], have: [], changes });
+  for (const targetId of repo.peers)
+    repo.networkSubsystem.send({ type: "sync", targetId, documentId: letters.documentId, data });
+}
+
 export function leaveLetter(letters: Letters, sealed: Uint8Array): void {
   const change = documentOf([{ bytes: sealed }]);
   letters.update((doc) => Automerge.loadIncremental(doc, change));

@@ -5,13 +5,14 @@
  * decides nothing.
  */
 import type { Repo } from "@automerge/automerge-repo/slim";
+import { ProtocolError } from "../../dsl/errors.ts";
 import { encode, readCbor } from "../../runtime/event/cbor.ts";
 import { EVENT_LIMITS, eventHash } from "../../runtime/event/envelope.ts";
 import type { SignedEvent } from "../../runtime/event/envelope.ts";
 import type { MemoryLedger } from "../../runtime/ledger/memory.ts";
 import { bytes, fits, list } from "../../runtime/schema.ts";
 import type { TimeSource } from "../../runtime/time/time-source.ts";
-import { leaveLetter, lettersIn, readLetters } from "./letters.ts";
+import { leaveLetter, lettersIn, readLetters, sendLetter } from "./letters.ts";
 import type { Letters } from "./letters.ts";
 import type { Room } from "./room.ts";
 
@@ -43,9 +44,15 @@ export class Mailbox {
   readonly #posted = new Set<string>();
   /** What is to be posted, and from which epoch on. */
   readonly #due = new Map<string, number>();
+  /** Those of them that this device has written since it is on: no letter that is still to come has them. */
+  readonly #fresh = new Set<string>();
+  /** Events of letters that the ledger has not stored yet: its disk may be full. */
+  readonly #unstored: (readonly Uint8Array[])[] = [];
   readonly #unsubscribe: () => void;
-  /** The last epoch in which a letter came. */
+  /** The last epoch in which a letter brought news, or there was no relay to bring any. */
   #readAt = -1;
+  /** Sends the last letter again. */
+  #sendLast: () => void = () => undefined;
   #cancelTimer: () => void = () => undefined;
   #isAwake = false;
   #isClosed = false;
@@ -57,6 +64,13 @@ export class Mailbox {
     this.#unsubscribe = ledger.subscribe((event) => this.#expect(event));
     for (const hash of ledger.shared().below("")) this.#due.set(hash, this.#in(OTHERS_AFTER));
     this.#wake();
+  }
+
+  /** Sends off what this device has just written: it may not be on again for days. */
+  flush(): void {
+    if (this.#isClosed) return;
+    this.#sendLast();
+    while (this.#post(this.#fresh)) this.#sendLast();
   }
 
   close(): void {
@@ -72,17 +86,20 @@ export class Mailbox {
   #expect({ hash, author }: SignedEvent): void {
     if (this.#posted.has(hash)) return;
     const isOwn = author === this.#options.device;
+    if (isOwn) this.#fresh.add(hash);
     this.#due.set(hash, this.#in(isOwn ? OWN_AFTER : OTHERS_AFTER));
     this.#wake();
   }
 
-  /** Looks once an epoch, as long as there is something to post. */
+  /** Looks once an epoch, as long as there is something to post or to store. */
   #wake(): void {
-    if (this.#isAwake || this.#isClosed || this.#due.size === 0) return;
+    if (this.#isAwake || this.#isClosed || this.#due.size + this.#unstored.length === 0) return;
     this.#isAwake = true;
     this.#cancelTimer = this.#options.time.at(this.#in(1), () => {
       this.#isAwake = false;
-      this.#post();
+      this.#store();
+      this.#post(this.#dueNow());
+      this.#wake();
     });
   }
 
@@ -101,36 +118,62 @@ export class Mailbox {
   }
 
   #read(sealed: Uint8Array): void {
-    const { room, ledger } = this.#options;
-    const opened = room.open(sealed);
+    const opened = this.#options.room.open(sealed);
     const reading = opened && readCbor(opened, LIMITS);
     if (reading?.ok !== true || !fits(letter, reading.value)) return;
-    this.#readAt = this.#in(0);
-    for (const event of reading.value) {
-      this.#posted.add(eventHash(event));
-      this.#due.delete(eventHash(event));
+    for (const hash of reading.value.map(eventHash)) {
+      if (!this.#posted.has(hash)) this.#readAt = this.#in(0);
+      this.#markPosted(hash);
     }
-    ledger.receive(reading.value, []);
+    this.#unstored.push(reading.value);
+    this.#store();
   }
 
-  /** Posts a letter of what is due. What others wrote may stand in the next one that comes, as long as some do. */
-  #post(): void {
-    const { ledger, room, device } = this.#options;
+  #store(): void {
+    const { ledger } = this.#options;
+    try {
+      for (; this.#unstored[0] !== undefined; this.#unstored.shift())
+        ledger.receive(this.#unstored[0], []);
+    } catch (error) {
+      if (!(error instanceof ProtocolError) || error.code !== "Storage") throw error;
+      ledger.refuse("NotStored", error.message);
+      this.#wake();
+    }
+  }
+
+  #markPosted(hash: string): void {
+    this.#posted.add(hash);
+    this.#due.delete(hash);
+    this.#fresh.delete(hash);
+  }
+
+  /** What is not fresh may stand in the next letter that comes: it waits until the relay has sent all. */
+  *#dueNow(): Iterable<string> {
+    const { networkSubsystem, peers } = this.#options.repo;
     const now = this.#in(0);
-    const isReading = now - this.#readAt < OTHERS_AFTER;
+    if (networkSubsystem.adapters.length > 0 && peers.length === 0) this.#readAt = now;
+    yield* this.#fresh;
+    if (now - this.#readAt < OTHERS_AFTER) return;
+    for (const [hash, epoch] of this.#due) if (epoch <= now) yield hash;
+  }
+
+  /** Posts as many of these events as fit one letter; false where there are none. */
+  #post(hashes: Iterable<string>): boolean {
+    const { ledger, room, repo } = this.#options;
     const events: Uint8Array[] = [];
     let size = 0;
-    for (const [hash, epoch] of this.#due) {
+    for (const hash of hashes) {
       const event = ledger.find(hash);
-      if (epoch > now || (isReading && event !== undefined && event.author !== device)) continue;
       size += event?.bytes.length ?? 0;
       if (size > MOST_BYTES || events.length === MOST_EVENTS) break;
       if (event !== undefined) events.push(event.bytes);
-      this.#due.delete(hash);
-      this.#posted.add(hash);
+      this.#markPosted(hash);
     }
     const current = this.#documents.at(-1);
-    if (events.length > 0 && current !== undefined) leaveLetter(current, room.seal(encode(events)));
-    this.#wake();
+    if (events.length === 0 || current === undefined) return false;
+    const sealed = room.seal(encode(events));
+    leaveLetter(current, sealed);
+    this.#sendLast = () => sendLetter(repo, current, sealed);
+    return true;
   }
 }

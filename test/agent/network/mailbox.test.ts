@@ -14,6 +14,8 @@ import {
   publicSide,
   virtualClock,
 } from "../../../runtime/index.ts";
+import { RelaySocket } from "../../../agent/network/relay-socket.ts";
+import { found } from "../../runtime/stage.ts";
 
 const random = seededEntropy("mailbox");
 const alice = deviceOf("alice", drawDeviceSecrets(random), undefined, random);
@@ -75,4 +77,37 @@ it("whatever is done to a document, its letters are read, and more are left in i
   new Mailbox({ repo, room, ledger: later, device: "bob", time }).close();
   expect(later.size).toBe(3);
   expect(later.quarantined()).toEqual([]);
+});
+
+function withOneEvent(): MemoryLedger {
+  const ledger = new MemoryLedger(roster);
+  ledger.append(
+    factEvent(ledger, alice, "OfferSealingKey", { serial: 0, key: random(1216) }, 0).bytes,
+  );
+  return ledger;
+}
+
+it("a letter that comes while the disk is full is stored when there is room", () => {
+  const common = { repo: new Repo(), room, time };
+  let isFull = true;
+  const ledger = new MemoryLedger(roster, () => {
+    if (isFull) throw new Error("ENOSPC");
+  });
+  const reader = new Mailbox({ ...common, ledger, device: "bob" });
+  const writer = new Mailbox({ ...common, ledger: withOneEvent(), device: "alice" });
+  time.advance(10);
+  isFull = false;
+  time.advance(1);
+  for (const each of [reader, writer]) each.close();
+  expect(ledger.size).toBe(1);
+});
+
+it("a device that starts without its relay does not post all that it has once more", () => {
+  const absent = new RelaySocket("ws://nowhere.invalid", console.error);
+  absent.disconnect();
+  const repo = new Repo({ network: [absent] });
+  const mailbox = new Mailbox({ repo, room, ledger: withOneEvent(), device: "alice", time });
+  time.advance(100);
+  mailbox.close();
+  expect(Object.keys(found(Object.values(repo.handles)[0]).doc())).toHaveLength(1);
 });

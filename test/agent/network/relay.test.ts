@@ -176,8 +176,7 @@ it("a relay that hangs up, or has no address, ends no device: it tries again", a
   const broken = await startHangingUp();
   await comes("bob", "ws://nowhere.invalid/");
   await comes("carol", broken.url);
-  await pause(2500);
-  expect(broken.calls()).toBeGreaterThan(1);
+  await expect.poll(broken.calls).toBeGreaterThan(1);
 });
 
 it("a device that is closed while its relay is gone does not look for it any more", async () => {
@@ -200,4 +199,15 @@ it("a relay whose port is taken says so", async () => {
     code: "InvalidInput",
     what: expect.stringContaining(host),
   });
+});
+
+it("what a device writes just before it is closed is at the relay", async () => {
+  const url = await startServer();
+  const [alice, bob] = [await comes("alice", url), await comes("bob", url)];
+  await expect.poll(() => alice.network.connected).toEqual(["bob"]);
+  await bob.close();
+  await new DeviceAgent({ ...alice, time }).offerSealingKey();
+  await alice.close();
+  const carol = await comes("carol", url);
+  await expect.poll(() => carol.ledger.size).toBe(1);
 });
