@@ -3,6 +3,7 @@ import { present } from "../../dsl/present.ts";
 import type { Protocol } from "../../dsl/protocol.ts";
 import type { Participants } from "../../dsl/role.ts";
 import { isOver } from "../account/sessions.ts";
+import type { SessionState } from "../account/sessions.ts";
 import { openedStep, readRecord } from "../event/record.ts";
 import { rolesPlayedBy } from "../event/session.ts";
 import type { Session } from "../event/session.ts";
@@ -66,7 +67,7 @@ export class Invitations<Params, Who extends Participants, Device, Result> {
     const { ledger, isPlaying } = this.#options;
     return ledger.state.sessions().flatMap((session) => {
       if (isOver(session) || isPlaying(session.id)) return [];
-      const invitation = this.#invitationTo(session.id);
+      const invitation = this.#invitationTo(session);
       return invitation === undefined || this.#isOfOther(invitation) ? [] : invitation;
     });
   }
@@ -117,11 +118,11 @@ export class Invitations<Params, Who extends Participants, Device, Result> {
     for (const session of ledger.state.sessions()) {
       const { id, status } = session;
       if (this.#told.has(id) || isPlaying(id)) continue;
-      if (status === "Aborted" || status === "TimedOut" || !this.#invitationTo(id)) continue;
+      if (status === "Aborted" || status === "TimedOut" || !this.#invitationTo(session)) continue;
       this.#told.add(id);
       const brought = await broughtTo(session);
       if (isPlaying(id) || (brought === undefined && isOver(session))) continue;
-      const invitation = this.#invitationTo(id, brought?.isWhole === true ? brought : {});
+      const invitation = this.#invitationTo(session, brought?.isWhole === true ? brought : {});
       if (invitation !== undefined && !this.#isOfOther(invitation)) return invitation;
     }
     return undefined;
@@ -138,24 +139,24 @@ export class Invitations<Params, Who extends Participants, Device, Result> {
   }
 
   #invitationTo(
-    id: string,
+    state: SessionState,
     before?: { readonly data?: unknown },
   ): Invitation<Params, Who, Device, Result> | undefined;
   // The boundary between data and types: one of the same digest was typed where it was started.
   #invitationTo(
-    id: string,
+    { id, protocol, participants }: SessionState,
     { data: brought }: { readonly data?: unknown } = {},
   ): object | undefined {
     const { ledger, device } = this.#options;
     const { account } = ledger;
+    if (protocol !== this.#protocol.name) return undefined;
+    const roles = rolesPlayedBy(participants, device);
+    // A member of a family can leave what goes on.
+    if (roles.every((role) => hasEnded(this.#options, id, role))) return undefined;
     for (const event of ledger.events({ session: id, step: openedStep })) {
       const record = readRecord(event);
       if (record.kind !== "opened" || record.origin.kind !== "opened") continue;
       const { session, origin } = record;
-      if (session.protocol !== this.#protocol.name) return undefined;
-      const roles = rolesPlayedBy(session.participants, device);
-      // A member of a family can leave what goes on.
-      if (roles.every((role) => hasEnded(this.#options, id, role))) return undefined;
       const from = event.author;
       const about = { from, roles, session: { ...session, account, origin } };
       return { protocol: this.#protocol, ...about, ...present({ brought }) };

@@ -106,12 +106,12 @@ export function* eraseKeys(holder: Keyholder, session: Session): Task<void> {
 function* namedByOpen(holder: Keyholder): Task<ReadonlySet<string>> {
   const { device, ledger } = holder;
   const names = new Set<string>();
-  for (const { id } of ledger.state.sessions()) {
-    for (const event of ledger.events({ session: id, step: openedStep })) {
+  for (const session of ledger.state.sessions()) {
+    if (!(yield* isPartOpen(holder, session))) continue;
+    for (const event of ledger.events({ session: session.id, step: openedStep })) {
       const record = readRecord(event);
       const name = record.kind === "opened" ? record.session.sealingKeys?.[device.id] : undefined;
-      if (record.kind !== "opened" || name === undefined) continue;
-      if (yield* isPartOpen(holder, record.session)) names.add(name);
+      if (name !== undefined) names.add(name);
     }
   }
   return names;

@@ -1,5 +1,5 @@
 /** Invitations: each once, none to what a device takes part in, and a "no" that the others hear at once. */
-import { beforeEach, describe, expect, it } from "vitest";
+import { beforeEach, describe, expect, it, vi } from "vitest";
 import { auction } from "../../../examples/28-auction/generated/auction.protocol.ts";
 import { DeviceAgent } from "../../../runtime/index.ts";
 import { integer, record, text } from "../../../runtime/schema.ts";
@@ -53,6 +53,19 @@ it("do not come to who takes part: it started the session, or has joined it", as
     "bob takes part in the session already",
   );
   expect(await joined.result).toEqual(await run.result);
+});
+
+it("are found without reading again what past sessions were: an account has thousands", async () => {
+  const [bob, first] = [agentOf("bob"), sell("a clock", ["bob"])];
+  const past = await bob.invitations(auction).next();
+  await Promise.all([first.result, bob.join(past, { inputs: brings }).result]);
+  const read = vi.spyOn(stage.ledger("bob"), "events");
+  const next = bob.invitations(auction).next();
+  const run = sell("a chair");
+  const { session } = await next;
+  expect(read).toHaveBeenCalledWith({ session: session.id, step: "opened" });
+  expect(read).not.toHaveBeenCalledWith({ session: past.session.id, step: "opened" });
+  run.cancel();
 });
 
 it("come again after a restart, to go on with what was begun", async () => {
