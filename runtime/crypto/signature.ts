@@ -65,20 +65,31 @@ export function nativeSignatures(): SignatureScheme | undefined {
     publicKeys.getOrMake(toHex(bytes), () =>
       crypto.createPublicKey({ key: der(SPKI_PREFIX, bytes), format: "der", type: "spki" }),
     );
+  const imported = (seed: Uint8Array): KeyObject => {
+    try {
+      // Node 20 reads a JWK ten times as fast as DER, and works out the public key `x` itself.
+      const key = { kty: "OKP", crv: "Ed25519", d: Buffer.from(seed).toString("base64url"), x: "" };
+      return crypto.createPrivateKey({ key, format: "jwk" });
+    } catch {
+      // Node 26 insists on `x`, and reads DER fast.
+      return crypto.createPrivateKey({
+        key: der(PKCS8_PREFIX, seed),
+        format: "der",
+        type: "pkcs8",
+      });
+    }
+  };
   // Named by a hash: a map key that is a string could not be wiped.
   const privateKeyOf = (seed: Uint8Array): KeyObject =>
-    privateKeys.getOrMake(toHex(labelled("aura/signature/cache/v1", seed)), () =>
-      crypto.createPrivateKey({ key: der(PKCS8_PREFIX, seed), format: "der", type: "pkcs8" }),
-    );
+    privateKeys.getOrMake(toHex(labelled("aura/signature/cache/v1", seed)), () => imported(seed));
 
   return Object.freeze({
     keyPair: (seed: Uint8Array) => {
       requireSeed(seed);
-      const spki = crypto
-        .createPublicKey(privateKeyOf(seed))
-        .export({ format: "der", type: "spki" });
+      // Not cached: a voting key makes a thousand, which it is to forget one by one.
+      const { x = "" } = crypto.createPublicKey(imported(seed)).export({ format: "jwk" });
       return {
-        publicKey: Uint8Array.from(spki.subarray(-SEED_BYTES)),
+        publicKey: Uint8Array.from(Buffer.from(x, "base64url")),
         secretKey: Uint8Array.from(seed),
       };
     },

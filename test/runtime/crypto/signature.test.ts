@@ -1,9 +1,10 @@
+import crypto from "node:crypto";
 import { ed25519, ED25519_TORSION_SUBGROUP } from "@noble/curves/ed25519.js";
 import { bytesToNumberLE, numberToBytesLE } from "@noble/curves/utils.js";
 import { sha512 } from "@noble/hashes/sha2.js";
 import { concatBytes, utf8ToBytes } from "@noble/hashes/utils.js";
 import * as fc from "fast-check";
-import { describe, expect, it, vi } from "vitest";
+import { describe, expect, it, onTestFinished, vi } from "vitest";
 
 import { fromHex } from "../../../runtime/crypto/hash.ts";
 import {
@@ -93,6 +94,16 @@ describe("native signatures", () => {
     expect(nativeSignatures()).toBeUndefined();
     vi.unstubAllGlobals();
     expect(nativeSignatures()).toBeDefined();
+  });
+
+  it("are the same where the host refuses a JWK without its public key, as Node 26 does", () => {
+    const host = vi.spyOn(crypto, "createPrivateKey").mockImplementationOnce(() => {
+      throw new TypeError("Invalid JWK OKP key");
+    });
+    onTestFinished(() => host.mockRestore());
+    const seed = new Uint8Array(32).fill(7);
+    expect(nativeSignatures()?.keyPair(seed)).toEqual(portableSignatures.keyPair(seed));
+    expect(host).toHaveBeenCalledTimes(2);
   });
 });
 
