@@ -8,9 +8,10 @@ import { bytes, fits, integer, optional, record, text } from "../runtime/schema.
 import { KeyStore } from "./disk/key-store.ts";
 import type { Direction } from "./network/board.ts";
 import { ROOM_KEY_BYTES } from "./network/place.ts";
+import type { RelayAccess } from "./network/place.ts";
 import type { AccountPlace } from "./network/relay.ts";
 
-export interface HomeFolder {
+export interface HomeFolder extends Pick<RelayAccess, "relayAdapter"> {
   /** Of this device alone. In a browser, a name: the tab keeps the device under it, and must have come over https. */
   readonly folder: string;
   /** As `KeyStoreOptions.passphrase`. */

@@ -79,6 +79,7 @@ export async function switchOn(
       ...own,
       time,
       onError,
+      relayAdapter: options.relayAdapter,
       found: (channel) => network.add(channel, "relayed"),
       keep: (next) => saveAccount(store, id, { roster, place: next }),
     });

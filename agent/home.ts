@@ -26,7 +26,7 @@ import { switchOff, switchOn } from "./home-parts.ts";
 import type { HomeParts, OpenHomeOptions } from "./home-parts.ts";
 import type { DeviceInvitation } from "./network/invitation.ts";
 import type { DeviceNetwork } from "./network/network.ts";
-import { MAX_URL_LENGTH, ROOM_KEY_BYTES } from "./network/place.ts";
+import { ROOM_KEY_BYTES, requireAddress } from "./network/place.ts";
 
 /**
  * Begins an account, of this device alone.
@@ -35,7 +35,7 @@ import { MAX_URL_LENGTH, ROOM_KEY_BYTES } from "./network/place.ts";
  * @throws ProtocolError `InvalidState` where the folder has an account, `InvalidInput` for what is no such address
  */
 export async function createAccount(home: HomeFolder, id: string, relay?: string): Promise<void> {
-  if (relay !== undefined) requireAddress(relay);
+  if (relay !== undefined) requireAddress(relay, home);
   await begin(home, id, async (device) => {
     const roster = accountRoster([await makeMember(device, 0)]);
     if (relay === undefined) return { roster };
@@ -57,7 +57,7 @@ export async function joinAccount(
 ): Promise<void> {
   await begin(home, id, async (device, { afterWriting }) => {
     const { join } = await import("./network/invitation.ts");
-    return join(code, device, time, afterWriting);
+    return join(code, device, time, { afterWriting, relayAdapter: home.relayAdapter });
   });
 }
 
@@ -178,11 +178,11 @@ export class Home {
       });
     }
     const { invite } = await import("./network/invitation.ts");
-    const { time, onError } = this.#options;
+    const { time, onError, relayAdapter } = this.#options;
     return invite({
       device: this.account.agent.device,
       time,
-      afterWriting,
+      access: { afterWriting, relayAdapter },
       place,
       roster: () => this.account.agent.ledger.state.roster,
       admit,
@@ -214,15 +214,4 @@ export class Home {
 export interface DeviceRecovery extends DeviceInvitation {
   /** Fails where the guardians, or a device of the account, did not want it. */
   readonly recovered: Promise<void>;
-}
-
-function requireAddress(relay: string): void {
-  const isShort = relay.length <= MAX_URL_LENGTH;
-  if (isShort && URL.canParse(relay) && /^wss?:$/.test(new URL(relay).protocol)) return;
-  throw new ProtocolError({
-    code: "InvalidInput",
-    // Not which: it may hold the relay's token.
-    what: "what was given is no address of a relay",
-    todo: "Give the one that the relay says when it starts: it begins with ws: or wss:",
-  });
 }

@@ -14,14 +14,12 @@ import { encodeRoster, readRoster, memberAgain } from "../../runtime/index.ts";
 import type { AccountRoster, Device, DeviceMember, TimeSource } from "../../runtime/index.ts";
 import { bytes, fits, integer, optional, record, text } from "../../runtime/schema.ts";
 import type { Schema } from "../../runtime/schema.ts";
-import { atOnce } from "../../runtime/store/files.ts";
-import type { AfterWriting } from "../../runtime/store/files.ts";
 import type { Channel } from "../../runtime/sync/channel.ts";
 import { Inbox } from "../../runtime/sync/inbox.ts";
 import type { RoomSecret } from "./board.ts";
 import { meetAtRelay } from "./relay.ts";
 import { ROOM_KEY_BYTES, relayPlace } from "./place.ts";
-import type { RelayPlace } from "./place.ts";
+import type { RelayAccess, RelayPlace } from "./place.ts";
 import type { AccountPlace } from "./relay.ts";
 import { Room } from "./room.ts";
 
@@ -81,7 +79,7 @@ const answer = record<Answer>({
 export interface Inviting {
   readonly device: Device;
   readonly time: TimeSource;
-  readonly afterWriting: AfterWriting;
+  readonly access: RelayAccess;
   /** Where the account meets now. */
   readonly place: () => AccountPlace;
   /** Where it stands. */
@@ -104,7 +102,7 @@ export interface DeviceInvitation {
 
 /** Waits for a new device until one has come. */
 export async function invite(inviting: Inviting): Promise<DeviceInvitation> {
-  const { device, time, afterWriting, place, onError } = inviting;
+  const { device, time, access, place, onError } = inviting;
   const { random } = device;
   const opening = random(32);
   const key = await sealingKeyOf(opening);
@@ -126,7 +124,7 @@ export async function invite(inviting: Inviting): Promise<DeviceInvitation> {
       channel.close();
     });
   };
-  const leave = await meetAtRelay(meeting, { time, random, found, afterWriting, onError });
+  const leave = await meetAtRelay(meeting, { time, random, found, ...access, onError });
   const withdraw = async (): Promise<void> => {
     await leave();
     opening.fill(0);
@@ -191,7 +189,7 @@ export async function join(
   code: string,
   device: Device,
   time: TimeSource,
-  afterWriting: AfterWriting = atOnce,
+  access: RelayAccess = {},
 ): Promise<Joined> {
   const meeting = readCode(code);
   const { random } = device;
@@ -202,7 +200,7 @@ export async function join(
     // Others who have the code may wait there, as this device does.
     inbox.next().then(spoken, () => undefined);
   };
-  const leave = await meetAtRelay(meeting, { time, random, found, afterWriting, onError: reject });
+  const leave = await meetAtRelay(meeting, { time, random, found, ...access, onError: reject });
   try {
     const { roster, ...secret } = await ask({ ...(await met), time }, meeting.roomKey, device);
     return { roster: readRoster(roster), place: { url: meeting.url, ...secret } };

@@ -1,8 +1,22 @@
 /** Where two devices meet. */
+import type { NetworkAdapterInterface } from "@automerge/automerge-repo/slim";
+import { ProtocolError } from "../../dsl/errors.ts";
 import { bytes, record, text } from "../../runtime/schema.ts";
+import type { AfterWriting } from "../../runtime/store/files.ts";
+
+/** How a device connects to a relay. */
+export interface RelayAccess {
+  /**
+   * Makes a network adapter of automerge-repo for the relay's address, a new one each time: a `MessageChannel` to a worker,
+   * say. Where absent, the device opens a WebSocket.
+   */
+  readonly relayAdapter?: ((address: string) => NetworkAdapterInterface) | undefined;
+  /** `atOnce` where not given. */
+  readonly afterWriting?: AfterWriting;
+}
 
 export interface RelayPlace {
-  /** Of the relay: it begins with `ws:` or `wss:`. */
+  /** Of the relay: it begins with `ws:` or `wss:`, unless the devices have a `relayAdapter`. */
   readonly url: string;
   /** Secret bytes that those who meet there have, and nobody else. */
   readonly roomKey: Uint8Array;
@@ -10,9 +24,21 @@ export interface RelayPlace {
 
 export const ROOM_KEY_BYTES = 32;
 /** An invitation has the address, and is to be short enough to copy. */
-export const MAX_URL_LENGTH = 500;
+const MAX_URL_LENGTH = 500;
 
 export const relayPlace = record<RelayPlace>({
   url: text({ max: MAX_URL_LENGTH }),
   roomKey: bytes(ROOM_KEY_BYTES),
 });
+
+/** @throws ProtocolError `InvalidInput` for an address that the device could not connect to */
+export function requireAddress(url: string, { relayAdapter }: RelayAccess): void {
+  const isWebSocket = URL.canParse(url) && /^wss?:$/.test(new URL(url).protocol);
+  if (url.length <= MAX_URL_LENGTH && (isWebSocket || relayAdapter !== undefined)) return;
+  throw new ProtocolError({
+    code: "InvalidInput",
+    // Not which: it may hold the relay's token.
+    what: "what was given is no address of a relay",
+    todo: "Give the one that the relay says when it starts: it begins with ws: or wss:. Any other needs a relayAdapter",
+  });
+}

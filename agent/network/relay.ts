@@ -5,25 +5,25 @@
  */
 import * as Automerge from "@automerge/automerge/slim";
 import { Repo } from "@automerge/automerge-repo/slim";
+import type { NetworkAdapterInterface } from "@automerge/automerge-repo/slim";
 import { WebSocketClientAdapter } from "@automerge/automerge-repo-network-websocket";
 import { ProtocolError } from "../../dsl/errors.ts";
 import { atOnce } from "../../runtime/store/files.ts";
-import type { AfterWriting } from "../../runtime/store/files.ts";
 import { AccountRoom } from "./account-room.ts";
 import type { AccountRoomOptions, KeptRoom } from "./account-room.ts";
 import { Meeting } from "./meeting.ts";
 import type { MeetingOptions } from "./meeting.ts";
-import type { RelayPlace } from "./place.ts";
+import { requireAddress } from "./place.ts";
+import type { RelayAccess, RelayPlace } from "./place.ts";
 import { Room } from "./room.ts";
 
 /** Where an account meets. */
 export type AccountPlace = RelayPlace & KeptRoom;
 
-export interface RelayOptions extends Omit<AccountRoomOptions, "repo" | "kept" | "keep"> {
+export interface RelayOptions
+  extends RelayAccess, Omit<AccountRoomOptions, "repo" | "kept" | "keep"> {
   /** Keeps where the account meets from now on. */
   readonly keep: (place: AccountPlace) => void;
-  /** `atOnce` where not given. */
-  readonly afterWriting?: AfterWriting;
 }
 
 /** A device at a relay. */
@@ -39,9 +39,9 @@ const RETRY_MS = 1000;
 /** Connects a device with its account by way of a relay. */
 export async function connectRelay(
   { url, ...kept }: AccountPlace,
-  { keep, afterWriting, ...options }: RelayOptions,
+  { keep, ...options }: RelayOptions,
 ): Promise<RelayConnection> {
-  const { repo, leave } = await enter(url, options.onError, afterWriting);
+  const { repo, leave } = await enter(url, options);
   const room = new AccountRoom({ ...options, repo, kept, keep: (next) => keep({ url, ...next }) });
   return {
     place: () => ({ url, ...room.kept }),
@@ -59,13 +59,9 @@ export async function connectRelay(
  */
 export async function meetAtRelay(
   { url, roomKey }: RelayPlace,
-  {
-    afterWriting,
-    onError,
-    ...options
-  }: Omit<MeetingOptions, "repo" | "room"> & Pick<RelayOptions, "afterWriting" | "onError">,
+  options: Omit<MeetingOptions, "repo" | "room"> & Entering,
 ): Promise<() => Promise<void>> {
-  const { repo, leave } = await enter(url, onError, afterWriting);
+  const { repo, leave } = await enter(url, options);
   const meeting = new Meeting({ ...options, repo, room: new Room(roomKey, options.random) });
   return () => {
     meeting.close();
@@ -73,14 +69,17 @@ export async function meetAtRelay(
   };
 }
 
-async function enter(
-  url: string,
-  onError: RelayOptions["onError"],
-  afterWriting: AfterWriting = atOnce,
-) {
+type Entering = RelayAccess & Pick<RelayOptions, "onError">;
+
+async function enter(url: string, { relayAdapter, afterWriting = atOnce, onError }: Entering) {
+  requireAddress(url, { relayAdapter });
   await loadAutomerge();
+  const adapter: NetworkAdapterInterface = relayAdapter?.(url) ?? new Connection(url, onError);
+  // Whatever carries it, nothing leaves the device before it is on its disk.
+  const send = adapter.send.bind(adapter);
+  adapter.send = (message) => afterWriting(() => send(message));
   // To the relay it has a new name each time, which says nothing.
-  const repo = new Repo({ network: [new Connection(url, onError, afterWriting)] });
+  const repo = new Repo({ network: [adapter] });
   let left: Promise<void> | undefined;
   // The library can do it once.
   const leave = (): Promise<void> => (left ??= repo.shutdown());
@@ -89,15 +88,13 @@ async function enter(
 
 /** Whatever a relay sends or does, and where there is none, is nothing that ends this process. */
 class Connection extends WebSocketClientAdapter {
-  readonly #afterWriting: AfterWriting;
   /** Hears once that nobody lets this device in: later, a relay comes and goes. */
   #onClosed: ((error: unknown) => void) | undefined;
   #isLeft = false;
 
-  constructor(url: string, onClosed: (error: unknown) => void, afterWriting: AfterWriting) {
+  constructor(url: string, onClosed: (error: unknown) => void) {
     super(url, RETRY_MS);
     this.#onClosed = onClosed;
-    this.#afterWriting = afterWriting;
   }
 
   /** The library would throw it at nobody. It tries again in any case. */
@@ -123,9 +120,7 @@ class Connection extends WebSocketClientAdapter {
   }
 
   override send(...message: Parameters<WebSocketClientAdapter["send"]>): void {
-    this.#afterWriting(() => {
-      if (this.socket?.readyState === this.socket?.OPEN) super.send(...message);
-    });
+    if (this.socket?.readyState === this.socket?.OPEN) super.send(...message);
   }
 
   override receiveMessage(message: Uint8Array): void {
