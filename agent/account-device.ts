@@ -78,7 +78,7 @@ export class AccountDevice {
     const approve = (proposal: Proposal) => this.#approve(proposal);
     this.keeper = new AccountKeeper({ device, ledger, time, approve, onError });
     const { agent, keeper, shares } = this;
-    this.#recoveries = new Recoveries({ ...options, agent, shares, signal });
+    this.#recoveries = new Recoveries({ ...options, agent, shares, keys: this.#keys, signal });
     const parts = { agent, keeper, shares, keys: this.#keys, nonces, recoveries: this.#recoveries };
     this.#roles = new AccountRoles({ ...options, ...parts, signal });
     this.#roles.answer();

@@ -59,6 +59,21 @@ export class AccountKeys {
     return own !== undefined && equalBytes(own, groupKey);
   }
 
+  /**
+   * Keeps a share that a resharing has made. Of another key than the account's, whoever has shared it may know all.
+   *
+   * @throws ProtocolError `InvalidInput` for such a one
+   */
+  async saveReshared(share: KeyShare): Promise<void> {
+    if (this.isOwn(share)) return this.#options.shares.save(share);
+    throw new ProtocolError({
+      code: "InvalidInput",
+      what: "what was shared is no key of the account",
+      todo: "Share a key that the account has",
+      where: { device: this.#options.device },
+    });
+  }
+
   /** Whether the account only goes on with a key that it has, as those who have a share of it have agreed. */
   async isExpected(next: GroupKey, from: string): Promise<boolean> {
     const { ledger, shares } = this.#options;

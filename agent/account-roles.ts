@@ -1,6 +1,6 @@
 /** The roles that a device plays in its account's protocols: what it brings to them, and what it answers the others. */
 import type { Awaitable } from "../dsl/action.ts";
-import { ProtocolError, rejected } from "../dsl/index.ts";
+import { rejected } from "../dsl/index.ts";
 import type { Verdict } from "../dsl/index.ts";
 import { present } from "../dsl/present.ts";
 import type { Protocol } from "../dsl/protocol.ts";
@@ -77,16 +77,7 @@ export class AccountRoles {
   async resharing(about: Pick<AboutKey, "packageHash">, remove?: readonly string[]) {
     const { agent, keeper, keys, shares } = this.#options;
     const key = await shares.of(about.packageHash);
-    const save = async (share: KeyShare): Promise<void> => {
-      // Of another key, whoever proposes to share it may know all.
-      if (keys.isOwn(share)) return shares.save(share);
-      throw new ProtocolError({
-        code: "InvalidInput",
-        what: "what was shared is no key of the account",
-        todo: "Share a key that the account has",
-        where: { device: agent.device.id },
-      });
-    };
+    const save = (share: KeyShare): Promise<void> => keys.saveReshared(share);
     const approve = (asked: Resharing) => this.#approveResharing(asked);
     // Needed where this device goes on with what it had proposed, too.
     const adopt = async (next: GroupKey, leaving: readonly string[]): Promise<void> => {
