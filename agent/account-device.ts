@@ -82,9 +82,7 @@ export class AccountDevice {
     const parts = { agent, keeper, shares, keys: this.#keys, nonces, recoveries: this.#recoveries };
     this.#roles = new AccountRoles({ ...options, ...parts, signal });
     this.#roles.answer();
-    // Guardians are sent nothing sealed but in a resharing, which has its own keys.
-    if (this.constitution.devices.some(({ id }) => id === device.id))
-      this.agent.offerSealingKey().catch(onError);
+    if (ledger.state.member(device.id) !== undefined) this.agent.offerSealingKey().catch(onError);
     this.#keys.forgetPast(onError);
     this.#unlockLeft();
     signal.addEventListener("abort", () => this.keeper.close());

@@ -1,13 +1,13 @@
 /** What the folder of a device says of its account. */
 import { ProtocolError } from "../dsl/errors.ts";
+import { present } from "../dsl/present.ts";
 import { systemEntropy } from "../runtime/crypto/system-entropy.ts";
 import { encodeRoster, readRoster } from "../runtime/index.ts";
 import type { AccountRoster } from "../runtime/index.ts";
 import type { Files } from "../runtime/store/files.ts";
-import { bytes, fits, integer, optional, record, text } from "../runtime/schema.ts";
+import { bytes, fits, optional, record, text } from "../runtime/schema.ts";
 import { KeyStore } from "./disk/key-store.ts";
-import type { Direction } from "./network/board.ts";
-import { ROOM_KEY_BYTES } from "./network/place.ts";
+import { roomFields } from "./network/place.ts";
 import type { AccountPlace } from "./network/relay.ts";
 
 export interface HomeFolder {
@@ -29,26 +29,17 @@ interface StoredAccount extends Pick<Belonging, "place"> {
   readonly roster: Uint8Array;
 }
 
-const room = { roomKey: bytes(ROOM_KEY_BYTES), left: integer({ min: 0 }) };
 const stored = record<StoredAccount>({
   id: text(),
   roster: bytes(),
-  place: optional(
-    record<AccountPlace>({
-      url: text(),
-      ...room,
-      before: optional(record<Direction>({ ...room, notice: text() })),
-    }),
-  ),
+  place: optional(record<AccountPlace>({ url: text(), ...roomFields })),
 });
 const NAME = "account";
 
 /** @param id of the device */
 export function saveAccount(store: KeyStore, id: string, { roster, place }: Belonging): void {
-  const { before, ...now } = place ?? {};
-  const rooms = before === undefined ? now : { ...now, before: { ...before } };
   const account = { id, roster: encodeRoster(roster) };
-  store.save(NAME, place === undefined ? account : { ...account, place: rooms });
+  store.save(NAME, place === undefined ? account : { ...account, place: present({ ...place }) });
 }
 
 export function readAccount(store: KeyStore, folder: string): Belonging & { readonly id: string } {

@@ -1,7 +1,6 @@
 /**
  * The room in which an account meets at a relay. Whoever leaves the account knows its secret: so those who stay move to
- * another one. A device that was off finds the notice of that in the room that it knows, and follows, from one to the
- * next.
+ * another one. A device that was off finds the notice of that on the account's board, and follows.
  */
 import type { Repo } from "@automerge/automerge-repo/slim";
 import type { Device } from "../../runtime/event/device.ts";
@@ -11,25 +10,19 @@ import { offeredBy } from "../../runtime/session/offers.ts";
 import type { Channel } from "../../runtime/sync/channel.ts";
 import type { TimeSource } from "../../runtime/time/time-source.ts";
 import { Board } from "./board.ts";
-import type { Direction, RoomSecret } from "./board.ts";
 import { Mailbox } from "./mailbox.ts";
 import { Meeting } from "./meeting.ts";
+import type { RoomSecret } from "./place.ts";
 import { Room } from "./room.ts";
-
-/** Where an account meets, as a device keeps it. */
-export interface KeptRoom extends RoomSecret {
-  /** The room before, and the notice there that this device has followed: another one may take its place. */
-  readonly before?: Direction | undefined;
-}
 
 export interface AccountRoomOptions {
   readonly repo: Repo;
   readonly device: Device;
   readonly ledger: MemoryLedger;
   readonly time: TimeSource;
-  readonly kept: KeptRoom;
+  readonly kept: RoomSecret;
   /** Keeps where the account meets from now on. */
-  readonly keep: (room: KeptRoom) => void;
+  readonly keep: (room: RoomSecret) => void;
   readonly found: (channel: Channel) => void;
   readonly onError: (error: unknown) => void;
 }
@@ -45,9 +38,8 @@ export class AccountRoom {
   readonly #options: AccountRoomOptions;
   readonly #unsubscribe: () => void;
   readonly #inTurn = oneByOne();
-  #kept: KeptRoom;
-  #board: Board;
-  #boardBefore: Board | undefined;
+  #kept: RoomSecret;
+  readonly #board: Board;
   #leave: () => void;
   #cancelTimer: (() => void) | undefined;
   #isClosed = false;
@@ -55,9 +47,7 @@ export class AccountRoom {
   constructor(options: AccountRoomOptions) {
     this.#options = options;
     this.#kept = options.kept;
-    const { before } = options.kept;
-    this.#boardBefore = before && this.#boardIn(before);
-    this.#board = this.#boardIn(options.kept);
+    this.#board = new Board(options, options.kept, () => this.#look());
     this.#leave = this.#enter();
     const { ledger } = options;
     this.#unsubscribe = ledger.subscribe(() => this.#look(), { session: ledger.account });
@@ -65,7 +55,7 @@ export class AccountRoom {
   }
 
   /** Where the account meets now. */
-  get kept(): KeptRoom {
+  get kept(): RoomSecret {
     return this.#kept;
   }
 
@@ -73,13 +63,8 @@ export class AccountRoom {
     this.#isClosed = true;
     this.#unsubscribe();
     this.#cancelTimer?.();
-    this.#boardBefore?.close();
     this.#board.close();
     this.#leave();
-  }
-
-  #boardIn(secret: RoomSecret): Board {
-    return new Board(this.#options, secret, () => this.#look());
   }
 
   #enter(): () => void {
@@ -100,32 +85,18 @@ export class AccountRoom {
   /** Goes where the notices say, and has one written where there is none. */
   async #follow(): Promise<void> {
     if (this.#isClosed) return;
-    const { before } = this.#kept;
-    const instead = before && (await this.#boardBefore?.direction(before.notice));
-    if (before !== undefined && instead !== undefined) return this.#move(instead, before);
-    const next = await this.#board.direction();
-    if (next !== undefined) return this.#move(next, this.#kept);
-    if (this.#isKnown) this.#wait();
+    const next = await this.#board.direction(this.#kept);
+    if (next !== undefined) this.#move(next);
+    else if (!this.#board.isSettled(this.#kept)) this.#wait();
   }
 
-  /** Whether somebody who has left the account knows the secret of its room. */
-  get #isKnown(): boolean {
-    return this.#options.ledger.state.constitution.former.length > this.#kept.left;
-  }
-
-  #move({ notice, ...next }: Direction, { roomKey, left }: RoomSecret): void {
+  #move(next: RoomSecret): void {
     if (this.#isClosed) return;
-    const before = { roomKey, left, notice };
-    const kept = { ...next, before };
-    this.#options.keep(kept);
+    this.#options.keep(next);
     this.#cancelTimer?.();
     this.#cancelTimer = undefined;
     this.#leave();
-    this.#boardBefore?.close();
-    this.#board.close();
-    this.#kept = kept;
-    this.#boardBefore = this.#boardIn(before);
-    this.#board = this.#boardIn(kept);
+    this.#kept = next;
     this.#leave = this.#enter();
     this.#look();
   }
@@ -134,10 +105,10 @@ export class AccountRoom {
   #wait(): void {
     const { time, repo, ledger, device } = this.#options;
     // Whoever can be told nothing itself leaves it to the others.
-    const place = ledger.state.constitution.devices
+    const place = ledger.state.constitution.members
       .filter(({ id }) => offeredBy(ledger, id).length > 0)
       .findIndex(({ id }) => id === device.id);
-    if (place < 0) return;
+    if (place < 0 || this.#isClosed) return;
     const epoch = time.epoch() + MOVES_AFTER + place * NEXT_AFTER;
     this.#cancelTimer ??= time.at(epoch, () => {
       this.#cancelTimer = undefined;
@@ -148,6 +119,6 @@ export class AccountRoom {
   }
 
   async #write(): Promise<void> {
-    if (this.#isKnown && !this.#isClosed) await this.#board.write();
+    if (!this.#isClosed && !this.#board.isSettled(this.#kept)) await this.#board.write(this.#kept);
   }
 }

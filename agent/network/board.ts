@@ -1,83 +1,128 @@
-/** The notices in a room that an account has left, or may leave. */
+/**
+ * The notices of an account: they say in which room it meets. The board never moves, so a member finds it however long it
+ * was off. Those who have left can read and write there, too: so beside the notices are the votes that say who they are.
+ */
 import type { Repo } from "@automerge/automerge-repo/slim";
+import { labelled } from "../../runtime/crypto/hash.ts";
 import type { Device } from "../../runtime/event/device.ts";
-import type { Ledger } from "../../runtime/ledger/ledger.ts";
+import { eventHash } from "../../runtime/event/envelope.ts";
+import type { SignedEvent } from "../../runtime/event/envelope.ts";
+import { getOrMake } from "../../runtime/event/get-or-make.ts";
+import type { MemoryLedger } from "../../runtime/ledger/memory.ts";
+import { offeredBy } from "../../runtime/session/offers.ts";
 import { leaveLetter, lettersIn, readLetters } from "./letters.ts";
 import type { Letters } from "./letters.ts";
-import { isGood, makeNotice, nameOfNotice, openNotice, readNotice } from "./notice.ts";
+import { commitmentTo, isSignedWith, makeNotice, openNotice, readNotice } from "./notice.ts";
 import type { NoticeReader, RoomNotice } from "./notice.ts";
+import { ROOM_KEY_BYTES } from "./place.ts";
+import type { RoomSecret } from "./place.ts";
 import { Room } from "./room.ts";
-
-export interface RoomSecret {
-  /** 32 secret bytes that all devices of the account have, and nobody else. */
-  readonly roomKey: Uint8Array;
-  /** How many had left the account when it came here. Those who have left since know the secret. */
-  readonly left: number;
-}
-
-/** Where to go, as a notice says. */
-export interface Direction extends RoomSecret {
-  /** Its name. */
-  readonly notice: string;
-}
 
 export interface BoardOptions {
   readonly repo: Repo;
   readonly device: Device;
-  readonly ledger: Ledger;
+  readonly ledger: MemoryLedger;
 }
 
 export class Board {
-  readonly #place: NoticeReader;
+  readonly #reader: NoticeReader;
+  readonly #key: Uint8Array;
   readonly #room: Room;
-  readonly #left: number;
   readonly #letters: Letters;
   readonly #notices: RoomNotice[] = [];
+  readonly #isSigned = new Map<RoomNotice, boolean>();
+  /** Hashes of the events that are here. */
+  readonly #posted = new Set<string>();
   /** Hears no more notices. */
   readonly close: () => void;
 
-  constructor({ repo, ...who }: BoardOptions, secret: RoomSecret, onNotice: () => void) {
-    this.#left = secret.left;
-    this.#room = new Room(secret.roomKey, who.device.random);
-    this.#place = { ...who, room: this.#room.document("notices") };
+  constructor({ repo, device, ledger }: BoardOptions, secret: RoomSecret, onNotice: () => void) {
+    this.#key = secret.boardKey ?? labelled("aura/board/v1", secret.roomKey);
+    this.#room = new Room(this.#key, device.random);
+    this.#reader = { device, ledger, room: this.#room.document("notices") };
     this.#letters = lettersIn(repo, this.#room, "notices");
     this.close = readLetters(this.#letters, (letters) => {
-      for (const sealed of letters) {
-        const opened = this.#room.open(sealed);
-        const notice = opened && readNotice(opened);
-        if (notice !== undefined) this.#notices.push(notice);
+      const events: Uint8Array[] = [];
+      for (const opened of letters.flatMap((sealed) => this.#room.open(sealed) ?? [])) {
+        const notice = readNotice(opened);
+        if (notice === undefined) events.push(opened);
+        else this.#notices.push(notice);
       }
+      for (const event of events) this.#posted.add(eventHash(event));
+      if (events.length > 0) ledger.receive(events, []);
       onNotice();
     });
   }
 
-  /**
-   * What the notice says that holds, of those that this device can open.
-   *
-   * @param followed the name of the one that it has followed
-   * @returns nothing where that is the one, or there is none
-   */
-  async direction(followed?: string): Promise<Direction | undefined> {
-    for (const { said, notice } of this.#good()) {
-      if (notice === followed) return undefined;
-      const roomKey = await openNotice(said, this.#place);
-      if (roomKey !== undefined) return { roomKey, left: said.left, notice };
-    }
-    return undefined;
+  /** Where to go from a room; nothing where the notice that holds names that one, or cannot be opened, or there is none. */
+  async direction(from: RoomSecret): Promise<RoomSecret | undefined> {
+    const said = this.#holding(from);
+    if (said === undefined || isOf(said, from)) return undefined;
+    const roomKey = await openNotice(said, this.#reader);
+    return roomKey && { roomKey, left: said.left, boardKey: this.#key };
   }
 
-  /** Writes a notice that holds from now on. */
-  async write(): Promise<void> {
-    const [last] = this.#good();
-    const notice = await makeNotice(this.#place, last === undefined ? 0 : last.said.serial + 1);
+  /** Whether nobody who has left knows the room, and the board leads all to it who have posted their key. */
+  isSettled(room: RoomSecret): boolean {
+    const { ledger } = this.#reader;
+    const { members, former } = ledger.state.constitution;
+    if (former.length === 0) return true;
+    const said = this.#holding(room);
+    if (said?.left !== former.length || !isOf(said, room)) return false;
+    return members
+      .filter(({ id }) => this.#lastOffer(id).some(({ hash }) => this.#posted.has(hash)))
+      .every(({ id }) => said.boxes.some(({ key }) => key === offeredBy(ledger, id)[0]?.name));
+  }
+
+  /**
+   * Posts this device's sealing key. One that has a vote writes a notice, too: of the room that it is in, or of a new one
+   * where somebody who has left knows that.
+   */
+  async write(room: RoomSecret): Promise<void> {
+    const { ledger, device } = this.#reader;
+    this.#post(this.#lastOffer(device.id));
+    this.#post(ledger.events({ session: ledger.account, type: "AdoptConstitution" }));
+    const { voters, former } = ledger.state.constitution;
+    if (!voters.some(({ id }) => id === device.id)) return;
+    const roomKey = room.left === former.length ? room.roomKey : device.random(ROOM_KEY_BYTES);
+    const notice = await makeNotice(this.#reader, this.#notices.length, roomKey);
     leaveLetter(this.#letters, this.#room.seal(notice));
   }
 
-  /** The one that holds first: all devices see the same one there. */
-  #good() {
-    return this.#notices
-      .filter((said) => said.left > this.#left && isGood(said, this.#place))
-      .map((said) => ({ said, notice: nameOfNotice(said) }))
-      .toSorted((a, b) => b.said.serial - a.said.serial || (a.notice < b.notice ? -1 : 1));
+  #post(events: readonly SignedEvent[]): void {
+    for (const { hash, bytes } of events)
+      if (!this.#posted.has(hash)) leaveLetter(this.#letters, this.#room.seal(bytes));
   }
+
+  #lastOffer(id: string): readonly SignedEvent[] {
+    const { ledger } = this.#reader;
+    return ledger
+      .events({ session: ledger.account, type: "OfferSealingKey", authors: [id] })
+      .slice(-1);
+  }
+
+  /** The latest of the latest departure that this device has heard of: all members see the same one there. */
+  #holding(from: RoomSecret): RoomNotice | undefined {
+    const gone = this.#reader.ledger.state.constitution.former.length;
+    return this.#notices
+      .filter(({ left }) => left === gone || (from.left < left && left < gone))
+      .toSorted(
+        (a, b) => b.left - a.left || b.serial - a.serial || (a.commitment < b.commitment ? -1 : 1),
+      )
+      .find((said) => this.#isGood(said));
+  }
+
+  /** Of a device with a vote: else whoever asks for a recovery could lead the guardians away from those who can veto it. */
+  #isGood(said: RoomNotice): boolean {
+    const author = this.#reader.ledger.state.constitution.voters.find(({ id }) => id === said.from);
+    // No notice could come after one with the highest of all numbers.
+    if (author === undefined || said.serial >= this.#notices.length) return false;
+    return getOrMake(this.#isSigned, said, () =>
+      isSignedWith(author.signingKey, said, this.#reader),
+    );
+  }
+}
+
+function isOf({ left, commitment }: RoomNotice, room: RoomSecret): boolean {
+  return left === room.left && commitment === commitmentTo(room.roomKey);
 }

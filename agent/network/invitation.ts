@@ -18,10 +18,9 @@ import { atOnce } from "../../runtime/store/files.ts";
 import type { AfterWriting } from "../../runtime/store/files.ts";
 import type { Channel } from "../../runtime/sync/channel.ts";
 import { Inbox } from "../../runtime/sync/inbox.ts";
-import type { RoomSecret } from "./board.ts";
 import { meetAtRelay } from "./relay.ts";
-import { ROOM_KEY_BYTES, relayPlace } from "./place.ts";
-import type { RelayPlace } from "./place.ts";
+import { ROOM_KEY_BYTES, relayPlace, roomFields } from "./place.ts";
+import type { RelayPlace, RoomSecret } from "./place.ts";
 import type { AccountPlace } from "./relay.ts";
 import { Room } from "./room.ts";
 
@@ -71,8 +70,7 @@ const answer = record<Answer>({
   joined: optional(
     record<RoomSecret & { readonly roster: Uint8Array }>({
       roster: bytes({ max: MAX_ROSTER_BYTES }),
-      roomKey: bytes(ROOM_KEY_BYTES),
-      left: integer({ min: 0 }),
+      ...roomFields,
     }),
   ),
   refusal: optional(text()),
@@ -112,9 +110,10 @@ export async function invite(inviting: Inviting): Promise<DeviceInvitation> {
   const { promise: joined, resolve } = withResolver<string>();
   let isUsed = false;
   const take = async (card: Card): Promise<void> => {
-    if (isMember(card, inviting.roster())) return;
-    if (isUsed) throw late();
+    const isBack = isMember(card, inviting.roster());
+    if (isUsed && !isBack) throw late();
     isUsed = true;
+    if (isBack) return;
     await inviting.admit({ ...card, kind: "device" }).catch((error: unknown) => {
       isUsed = false;
       throw error;
@@ -161,8 +160,8 @@ async function receive(channel: Channel, receiving: Receiving): Promise<string> 
     say({ refusal: error instanceof ProtocolError ? error.what : "it could not" });
     throw error;
   }
-  const { roomKey, left } = place();
-  say({ joined: { roster: encodeRoster(roster()), roomKey, left } });
+  const { url: _, ...room } = place();
+  say({ joined: { roster: encodeRoster(roster()), ...room } });
   return card.id;
 }
 

@@ -1,7 +1,7 @@
 /**
- * Says to an account's devices where they meet from now on, since a device that knows the secret of the room before has
- * left the account. It stays in that room. The new secret is sealed to each that is to have it: to the key that it has
- * offered last, whose secret a device keeps however long it is off.
+ * Says to an account's members where they meet from now on, since one that knows the secret of the room before has left
+ * the account. The new secret is sealed to each that is to have it: to the key that it has offered last, whose secret a
+ * device keeps however long it is off.
  */
 import { ProtocolError } from "../../dsl/errors.ts";
 import { labelled, lengthPrefixed, toHex } from "../../runtime/crypto/hash.ts";
@@ -27,8 +27,10 @@ interface Said {
   readonly from: string;
   /** How many have left the account: none of them is told. */
   readonly left: number;
-  /** Of two notices in a room, the one of the higher number holds. */
+  /** How many notices its author had seen: of two, the later one holds. */
   readonly serial: number;
+  /** Hash of the secret: no notice sends members to different rooms. */
+  readonly commitment: string;
   readonly boxes: readonly Box[];
 }
 
@@ -36,12 +38,13 @@ export interface RoomNotice extends Said {
   readonly signature: Uint8Array;
 }
 
-const INFO = "aura/notice/v1";
+const INFO = "aura/notice/v2";
 const LIMITS = { maxBytes: 1 << 17, maxDepth: 4 };
 const notice = record<RoomNotice>({
   from: text({ max: 64 }),
   left: integer({ min: 1 }),
   serial: integer({ min: 0 }),
+  commitment: text({ max: 64 }),
   boxes: list(
     record<Box>({ to: text({ max: 64 }), key: text({ max: 64 }), sealed: bytes({ max: 2048 }) }),
     { max: 64 },
@@ -56,22 +59,24 @@ export interface NoticeReader {
   readonly room: string;
 }
 
-/** A notice of a new secret, to all devices of the account that can be sealed to. */
+/** A notice of a room's secret, to all members of the account that can be sealed to. */
 export async function makeNotice(
   { device, ledger, room }: NoticeReader,
   serial: number,
+  plaintext: Uint8Array,
 ): Promise<Uint8Array> {
   const { random, id: from } = device;
-  const { devices, former } = ledger.state.constitution;
-  const about = { from, left: former.length, serial };
-  const plaintext = random(ROOM_KEY_BYTES);
+  const { members, former } = ledger.state.constitution;
+  const about = { from, left: former.length, serial, commitment: commitmentTo(plaintext) };
   const boxes: Box[] = [];
-  for (const { id: to } of devices) {
+  for (const { id: to } of members) {
     const [latest] = offeredBy(ledger, to);
     if (latest === undefined) continue;
     const aad = aadOf(room, about, to);
     const letter = { recipient: latest.key, info: INFO, aad, plaintext, entropy: random(64) };
-    boxes.push({ to, key: latest.name, sealed: await seal(letter) });
+    // Whoever offers a malformed key is told nothing, and holds nobody up.
+    const sealed = (await seal(letter).catch(refusal)) ?? new Uint8Array();
+    boxes.push({ to, key: latest.name, sealed });
   }
   const said = { ...about, boxes };
   const signature = signatures.sign(device.signing.secretKey, spoken(ledger, room, said));
@@ -83,18 +88,12 @@ export function readNotice(encoded: Uint8Array): RoomNotice | undefined {
   return reading.ok && fits(notice, reading.value) ? reading.value : undefined;
 }
 
-/** Whether it is of a device of the account, and of a departure that this one has heard of. */
-export function isGood(
-  { signature, ...said }: RoomNotice,
+export function isSignedWith(
+  key: Uint8Array,
+  said: RoomNotice,
   { ledger, room }: NoticeReader,
 ): boolean {
-  const { devices, former } = ledger.state.constitution;
-  const author = devices.find(({ id }) => id === said.from);
-  return (
-    author !== undefined &&
-    said.left <= former.length &&
-    signatures.verify(author.signingKey, spoken(ledger, room, said), signature)
-  );
+  return signatures.verify(key, spoken(ledger, room, said), said.signature);
 }
 
 /** The new secret; nothing where it was not sealed to this device, or to a key that it has used up. */
@@ -106,18 +105,18 @@ export async function openNotice(
   const secret = box && (await device.erasable.load(secretOfKey(box.key)));
   if (box === undefined || secret === undefined) return undefined;
   const aad = aadOf(room, said, device.id);
-  try {
-    const opened = await open(secret, { info: INFO, aad, sealed: box.sealed });
-    return opened.length === ROOM_KEY_BYTES ? opened : undefined;
-  } catch (error) {
-    if (error instanceof ProtocolError) return undefined;
-    throw error;
-  }
+  const opened = await open(secret, { info: INFO, aad, sealed: box.sealed }).catch(refusal);
+  const isRight = opened?.length === ROOM_KEY_BYTES && commitmentTo(opened) === said.commitment;
+  return isRight ? opened : undefined;
 }
 
-/** Two notices have two names. */
-export function nameOfNotice({ signature }: RoomNotice): string {
-  return toHex(labelled(`${INFO} name`, signature));
+export function commitmentTo(roomKey: Uint8Array): string {
+  return toHex(labelled(`${INFO} commitment`, roomKey));
+}
+
+function refusal(error: unknown): undefined {
+  if (error instanceof ProtocolError) return undefined;
+  throw error;
 }
 
 type About = Omit<Said, "boxes">;
@@ -126,7 +125,11 @@ function aadOf(room: string, { from, left, serial }: About, to: string): Uint8Ar
   return lengthPrefixed(room, from, String(left), String(serial), to);
 }
 
-function spoken({ account }: Ledger, room: string, { from, left, serial, boxes }: Said) {
+function spoken(
+  { account }: Ledger,
+  room: string,
+  { from, left, serial, commitment, boxes }: Said,
+) {
   const plain = boxes.map(({ to, key, sealed }) => ({ to, key, sealed }));
-  return labelled(INFO, account, room, encode({ from, left, serial, boxes: plain }));
+  return labelled(INFO, account, room, encode({ from, left, serial, commitment, boxes: plain }));
 }

@@ -10,14 +10,14 @@ import { ProtocolError } from "../../dsl/errors.ts";
 import { atOnce } from "../../runtime/store/files.ts";
 import type { AfterWriting } from "../../runtime/store/files.ts";
 import { AccountRoom } from "./account-room.ts";
-import type { AccountRoomOptions, KeptRoom } from "./account-room.ts";
+import type { AccountRoomOptions } from "./account-room.ts";
 import { Meeting } from "./meeting.ts";
 import type { MeetingOptions } from "./meeting.ts";
-import type { RelayPlace } from "./place.ts";
+import type { RelayPlace, RoomSecret } from "./place.ts";
 import { Room } from "./room.ts";
 
 /** Where an account meets. */
-export type AccountPlace = RelayPlace & KeptRoom;
+export type AccountPlace = RelayPlace & RoomSecret;
 
 export interface RelayOptions extends Omit<AccountRoomOptions, "repo" | "kept" | "keep"> {
   /** Keeps where the account meets from now on. */

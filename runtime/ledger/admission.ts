@@ -62,7 +62,9 @@ function accountFact(
   const { account, session, authorization, payload, step, iteration } = event;
   if (session !== account) return { reason: "Misplaced", detail: `${type} in session ${session}` };
   const wanted = authorizationOf(type);
-  if (authorization.kind !== wanted) {
+  // All that a guardian says of the account is to which key it can be sealed.
+  const isOffer = type === "OfferSealingKey" && authorization.kind === "guardian";
+  if (authorization.kind !== wanted && !isOffer) {
     const how = wanted === "vote" ? "is voted on" : `is for a ${wanted} to author`;
     return { reason: "NotAuthorized", detail: `${type} ${how}` };
   }

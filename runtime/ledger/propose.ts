@@ -35,7 +35,7 @@ export function factEvent<Name extends AccountEventName>(
     ...authorOf(ledger, device.id),
     parents: ledger.heads(ledger.account).slice(0, MAX_PARENTS),
     epoch,
-    authorization: { kind: "device" },
+    authorization: { kind: ledger.state.member(device.id)?.kind ?? "device" },
   };
   return signEvent(body, device.signing.secretKey);
 }

@@ -39,7 +39,12 @@ const storeOf = (id: string) => new KeyStore({ folder: `${root}/${id}/keys`, ran
 const kept = record({
   id: text(),
   roster: bytes(),
-  place: record({ url: text(), roomKey: bytes(32), left: integer(), before: optional(anything()) }),
+  place: record({
+    url: text(),
+    roomKey: bytes(32),
+    left: integer(),
+    boardKey: optional(anything()),
+  }),
 });
 
 /** Where a device meets the others, as it keeps that. */

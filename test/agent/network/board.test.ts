@@ -1,66 +1,73 @@
-/** Notices in a room that somebody who has left the account can read, and write in, too. */
+/** Notices on a board that somebody who has left the account can read, and write in, too. */
 import { Repo } from "@automerge/automerge-repo";
 import { expect, it } from "vitest";
 import { Board } from "../../../agent/network/board.ts";
-import { seededEntropy } from "../../../runtime/crypto/entropy.ts";
-import { memorySecrets } from "../../../runtime/event/erasable.ts";
-import { DeviceAgent } from "../../../runtime/index.ts";
-import { changeMembers } from "../../protocols/members.ts";
-import { makeDevice, stageOf } from "../../runtime/stage.ts";
+import { leaveLetter, lettersIn } from "../../../agent/network/letters.ts";
+import { makeNotice, openNotice, readNotice } from "../../../agent/network/notice.ts";
+import { Room } from "../../../agent/network/room.ts";
+import { found } from "../../runtime/stage.ts";
+import { accountOf, firstRoom } from "./departures.ts";
 
-/** Carol leaves an account of four. Dave has offered no key to which something could be sealed. */
+const room = { ...firstRoom, boardKey: new Uint8Array(32).fill(6) };
+
+/** Carol leaves the account. */
 async function departure() {
-  const stage = stageOf(4, "own");
-  const [ledger, unaware] = [stage.ledger("alice"), stage.ledger("bob")];
-  const repo = new Repo();
-  const room = { roomKey: new Uint8Array(32).fill(5), left: 0 };
-  const devices = Object.fromEntries(
-    ["alice", "bob", "carol", "dave"].map((id) => [
-      id,
-      { ...makeDevice(id), erasable: memorySecrets(), random: seededEntropy("board", id) },
-    ]),
-  );
-  const deviceOf = (id: string) => devices[id] ?? makeDevice(id);
-  const offers = (id: string, time = stage.clock): Promise<void> =>
-    new DeviceAgent({ device: deviceOf(id), ledger, time }).offerSealingKey();
-  for (const id of ["alice", "bob", "carol"]) await offers(id);
+  const { ledger, device, offers, copy, remove } = await accountOf();
+  const [repo, unaware] = [new Repo(), copy()];
   const boardOf = (id: string, of = ledger): Board =>
-    new Board({ repo, device: deviceOf(id), ledger: of }, room, () => undefined);
-  changeMembers(ledger, { remove: ["carol"] });
-  return { unaware, offers, boardOf };
+    new Board({ repo, device: device(id), ledger: of }, room, () => undefined);
+  const board = new Room(room.boardKey, device("carol").random);
+  const as = (id: string) => ({ device: device(id), ledger, room: board.document("notices") });
+  /** A notice, whether the device is to write one or not. */
+  const forces = async (id: string, serial = 0) => {
+    const notice = await makeNotice(as(id), serial, device(id).random(32));
+    leaveLetter(lettersIn(repo, board, "notices"), board.seal(notice));
+    return found(readNotice(notice));
+  };
+  remove("carol");
+  return { unaware, offers, boardOf, forces, as };
 }
 
 it("of two that were written at once, all follow the same one", async () => {
   const { boardOf } = await departure();
   const [alice, bob] = [boardOf("alice"), boardOf("bob")];
-  await Promise.all([alice.write(), bob.write()]);
-  const direction = await alice.direction();
+  await Promise.all([alice.write(room), bob.write(room)]);
+  const direction = await alice.direction(room);
   expect(direction).toMatchObject({ left: 1 });
-  expect(await bob.direction()).toEqual(direction);
-  expect(await bob.direction(direction?.notice)).toBeUndefined();
+  expect(await bob.direction(room)).toEqual(direction);
+  expect(await bob.direction(found(direction))).toBeUndefined();
 });
 
 it("whoever was told nothing writes another one, and all follow that", async () => {
   const { boardOf, offers } = await departure();
   const [alice, dave] = [boardOf("alice"), boardOf("dave")];
-  await alice.write();
-  const first = await alice.direction();
-  expect(await dave.direction()).toBeUndefined();
+  await alice.write(room);
+  const first = await alice.direction(room);
+  expect(await dave.direction(room)).toBeUndefined();
   await offers("dave");
-  await dave.write();
-  const second = await dave.direction();
+  await dave.write(room);
+  const second = await dave.direction(room);
   expect(second).toBeDefined();
-  expect(await alice.direction(first?.notice)).toEqual(second);
+  expect(await alice.direction(found(first))).toEqual(second);
 });
 
 it("nobody follows who has left, and who has left is told nothing", async () => {
-  const { boardOf, unaware } = await departure();
+  const { boardOf, unaware, forces } = await departure();
   const [alice, carol] = [boardOf("alice"), boardOf("carol")];
-  await carol.write();
-  expect(await alice.direction()).toBeUndefined();
-  await alice.write();
-  expect(await alice.direction()).toBeDefined();
-  expect(await carol.direction()).toBeUndefined();
+  await forces("carol");
+  expect(await alice.direction(room)).toBeUndefined();
+  await forces("alice");
+  expect(await alice.direction(room)).toBeDefined();
+  expect(await carol.direction(room)).toBeUndefined();
   // Bob has not heard that carol has left, and has no reason to go anywhere.
-  expect(await boardOf("bob", unaware).direction()).toBeUndefined();
+  expect(await boardOf("bob", unaware).direction(room)).toBeUndefined();
+});
+
+it("nobody follows who has no vote, a number that none could come after, or another secret than the notice names", async () => {
+  const { boardOf, forces, as } = await departure();
+  const notice = await forces("frank");
+  await forces("erin", Number.MAX_SAFE_INTEGER);
+  expect(await boardOf("alice").direction(room)).toBeUndefined();
+  expect(await openNotice(notice, as("alice"))).toBeDefined();
+  expect(await openNotice({ ...notice, commitment: "00" }, as("alice"))).toBeUndefined();
 });

@@ -104,6 +104,11 @@ it("a device that went off before it knew that it was taken in comes again, and 
   const { code, joined, withdraw } = await laptop.invite();
   await joinAccount({ folder: `${root}/tablet` }, "tablet", code, time);
   expect(await joined).toBe("tablet");
+  // That has used the code up.
+  await expect(join(code, keptDevice(storeOf("eve"), "eve"), time)).rejects.toThrow(
+    /another device has come/,
+  );
+  errors.splice(0);
   await withdraw();
   await open("tablet");
   expect(laptop.constitution).toMatchObject({ height: 2, quorum: 3 });
