@@ -18,7 +18,7 @@ interface ReceiptFlags {
   readonly page?: string;
 }
 
-/** Exits with 1 for a receipt that does not hold. */
+/** Exits with 1 for a receipt that does not hold, or whose keys are not proved. */
 export const addReceipt: AddCommand = (program, host, exit) => {
   program
     .command("receipt")
@@ -71,7 +71,12 @@ function save(file: string, text: string, host: CommandHost): void {
 function check(file: string, host: CommandHost): boolean {
   const text = onDisk(file, () => readFileSync(resolve(host.cwd, file), "utf8"));
   try {
-    for (const line of summary(checkReceipt(text))) host.out(line);
+    const receipt = checkReceipt(text);
+    for (const line of summary(receipt)) host.out(line);
+    const unproved = receipt.members.filter(({ id }) => receipt.unproved.includes(id));
+    for (const { id, key } of unproved)
+      host.error(`It is not proved, unless you know that ${id} has the key ${key}.`);
+    if (unproved.length > 0) return false;
     host.out("It holds, if that is the number of the account that you mean.");
     return true;
   } catch (error) {

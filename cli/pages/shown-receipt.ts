@@ -13,9 +13,7 @@ export function shown(receipt: Receipt): readonly Node[] {
   const caller =
     calledBy === undefined ? [] : [element("li", "quiet", `called by session ${calledBy}`)];
   return [
-    doubts.length === 0
-      ? element("h2", "verdict good", "It holds")
-      : element("h2", "verdict warning", "It holds, with a doubt"),
+    verdict(receipt),
     element(
       "p",
       "",
@@ -30,6 +28,12 @@ export function shown(receipt: Receipt): readonly Node[] {
     element("ol", "events", ...events.map((event, at) => eventOf(event, at + 1, name, faults))),
     ...grounds(receipt),
   ];
+}
+
+function verdict({ unproved, doubts }: Receipt): Node {
+  if (unproved.length > 0) return element("h2", "verdict bad", "It is not proved");
+  if (doubts.length > 0) return element("h2", "verdict warning", "It holds, with a doubt");
+  return element("h2", "verdict good", "It holds");
 }
 
 function ending({ outcome }: Receipt): string {

@@ -74,6 +74,14 @@ export function changesOf({ roster, votes }: History): readonly AccountChange[] 
   return changes;
 }
 
+/** The last constitution to which votes lead all the way from the account's first. Anybody can make up those after it. */
+export function lastProved(
+  { earlier, constitution }: AccountRoster,
+  changes: readonly AccountChange[],
+): Constitution {
+  return earlier.find((_, at) => changes[at + 1]?.votedBy.length === 0) ?? constitution;
+}
+
 /** Some between them may be missing: even then, nobody who was ever known is forgotten, or has another key. */
 function orderFault(before: Constitution, next: Constitution): string | undefined {
   if (next.height <= before.height) return "its changes are out of order";

@@ -11,14 +11,14 @@ import type { SessionOutcome } from "../account/outcome.ts";
 import { toHex } from "../crypto/hash.ts";
 import { isSignedBy } from "../event/envelope.ts";
 import type { SignedEvent } from "../event/envelope.ts";
-import { readRecord } from "../event/record.ts";
+import { openedStep, readRecord } from "../event/record.ts";
 import { callerOf, membersOf } from "../event/session.ts";
 import { counted, printable } from "../event/show.ts";
 import { SessionIndex } from "../ledger/session-index.ts";
 import { encodeRoster } from "../membership/by-hand.ts";
 import { faultsOf } from "./faults.ts";
 import type { ReceiptFault } from "./faults.ts";
-import { changesOf, memberOf } from "./history.ts";
+import { changesOf, lastProved, memberOf } from "./history.ts";
 import type { AccountChange, History } from "./history.ts";
 import { valueInWords, eventInWords } from "./words.ts";
 
@@ -75,6 +75,8 @@ export interface Receipt {
   readonly faults: readonly ReceiptFault[];
   /** Why it says less than it could: clauses. None where all is here. */
   readonly doubts: readonly string[];
+  /** Ids of the members whose keys no votes lead to. Unless you know these keys yourself, believe nothing that they say. */
+  readonly unproved: readonly string[];
   /** Hex: where the account stood, the votes that led there, and the events of the session, all as they were signed. */
   readonly proof: {
     readonly roster: string;
@@ -97,8 +99,7 @@ export function receiptOf({ roster, votes, events }: Proof): Receipt {
   const { account, constitution } = roster;
   const history = changesOf({ roster, votes });
   if (typeof history === "string") throw doesNotHold(history);
-  const index = new SessionIndex();
-  for (const event of events) index.add(event);
+  const index = indexOf(events);
   const ordered = index.ordered(events);
   const numbers = new Map(ordered.map(({ hash }, at) => [hash, at + 1]));
   const session = sessionIn(ordered);
@@ -107,6 +108,8 @@ export function receiptOf({ roster, votes, events }: Proof): Receipt {
   const { id, protocol, digest, params, participants, expires, calledBy } = session;
   const devices = devicesIn(participants, ordered);
   const said = ordered.map((event) => inReceipt(event, numbers));
+  const proved = lastProved(roster, history);
+  const unproved = devices.filter((device) => memberOf(proved, device) === undefined);
   return {
     version: 1,
     account,
@@ -122,13 +125,27 @@ export function receiptOf({ roster, votes, events }: Proof): Receipt {
     events: said,
     outcome: outcomeOf(sessionOutcome(ordered, participants, () => true)),
     faults: faultsOf(index, ordered, numbers),
-    doubts: doubtsOn(history, said),
-    proof: {
-      roster: toHex(encodeRoster(roster)),
-      votes: votes.map(({ bytes }) => toHex(bytes)),
-      events: ordered.map(({ bytes }) => toHex(bytes)),
-    },
+    doubts: [...doubtsOnKeys(history, unproved), ...doubtsOnEvents(said, participants)],
+    unproved,
+    proof: inHex({ roster, votes, events: ordered }),
   };
+}
+
+function inHex({ roster, votes, events }: Proof): Receipt["proof"] {
+  return {
+    roster: toHex(encodeRoster(roster)),
+    votes: votes.map(({ bytes }) => toHex(bytes)),
+    events: events.map(({ bytes }) => toHex(bytes)),
+  };
+}
+
+function indexOf(events: readonly SignedEvent[]): SessionIndex {
+  // The index would take a copy for a second event that its author has signed under one number.
+  if (new Set(events.map(({ hash }) => hash)).size < events.length)
+    throw doesNotHold("an event is in it twice");
+  const index = new SessionIndex();
+  for (const event of events) index.add(event);
+  return index;
 }
 
 /** Whoever takes part, and whoever has written something. */
@@ -158,12 +175,26 @@ function outcomeOf(outcome: SessionOutcome): ReceiptOutcome {
   return status === "aborted" ? { status, by, reason: printable(outcome.reason) } : { status, by };
 }
 
-function doubtsOn(history: readonly AccountChange[], events: readonly ReceiptEvent[]) {
+function doubtsOnKeys(history: readonly AccountChange[], unproved: readonly string[]) {
+  const so =
+    unproved.length === 0 ? "" : `, so anybody could have signed as ${unproved.join(", ")}`;
+  return history
+    .filter(({ height, votedBy }) => height > 0 && votedBy.length === 0)
+    .map(({ says }) => `that ${says}, only whoever made this receipt says: no votes are here${so}`);
+}
+
+function doubtsOnEvents(events: readonly ReceiptEvent[], participants: Participants) {
   const missing = events.reduce((sum, event) => sum + event.missing, 0);
-  const unvoted = history.filter(({ height, votedBy }) => height > 0 && votedBy.length === 0);
+  const players = devicesIn(participants, []);
+  const unasked = events.filter(
+    ({ author, step }) => step !== openedStep && !players.includes(author),
+  );
   return [
-    ...unvoted.map(
-      ({ says }) => `that ${says}, only whoever made this receipt says: no votes are here`,
+    ...new Set(
+      unasked.map(
+        ({ author }) =>
+          `${author} has no role in the session: what it says there counts for nothing`,
+      ),
     ),
     ...(missing === 0
       ? []

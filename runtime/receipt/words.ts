@@ -22,9 +22,18 @@ export function valueInWords(value: unknown): string {
   if (fields === undefined) return inWords(value);
   const { to, sealed } = Object.fromEntries(fields);
   if (fields.length === 2 && typeof to === "string" && sealed instanceof Uint8Array)
-    return `${counted(sealed.length, "byte")} that only ${printable(to)} can read`;
+    return `${counted(sealed.length, "byte")} that only ${nameInWords(to)} can read`;
   if (fields.length === 0) return "nothing more";
-  return fields.map(([name, each]) => `${printable(name)}: ${inWords(each)}`).join(", ");
+  return fields.map(([name, each]) => `${nameInWords(name)}: ${inWords(each)}`).join(", ");
+}
+
+function nameInWords(name: string): string {
+  return /^[\w.-]+$/.test(name) ? name : quoted(name);
+}
+
+/** No text ends its own quotation, and goes on as if it were other fields. */
+function quoted(text: string): string {
+  return `“${printable(text).replaceAll(/[\p{Pi}\p{Pf}"\\]/gu, String.raw`\$&`)}”`;
 }
 
 const shownBytes = 8;
@@ -37,7 +46,7 @@ function inWords(value: unknown): string {
   if (Array.isArray(value)) return `[${value.map(inWords).join(", ")}]`;
   const fields = fieldsOf(value);
   if (fields !== undefined) return `{ ${valueInWords(value)} }`;
-  return typeof value === "string" ? `“${printable(value)}”` : String(value);
+  return typeof value === "string" ? quoted(value) : String(value);
 }
 
 function fieldsOf(value: unknown): readonly (readonly [string, unknown])[] | undefined {

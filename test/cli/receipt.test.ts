@@ -6,6 +6,7 @@ import { afterAll, beforeAll, expect, it } from "vitest";
 import { addReceipt } from "../../cli/receipt.ts";
 import { runCommand } from "../../codegen/command.ts";
 import { openLedger } from "../../runtime/node.ts";
+import { receiptOf } from "../../runtime/receipt/receipt.ts";
 import { payment } from "../runtime/receipt/scene.ts";
 
 const cwd = mkdtempSync(join(tmpdir(), "aura-receipt-"));
@@ -18,6 +19,12 @@ beforeAll(async () => {
   const { ledger, close } = openLedger(join(cwd, "own"), { roster: state.roster, device: "phone" });
   for (const id of [account, session])
     for (const { bytes } of scene.ledger.events({ session: id })) ledger.append(bytes);
+  const unvoted = receiptOf({
+    roster: state.roster,
+    votes: [],
+    events: ledger.events({ session }),
+  });
+  writeFileSync(join(cwd, "unvoted.json"), JSON.stringify(unvoted));
   close();
 });
 afterAll(() => rmSync(cwd, { recursive: true }));
@@ -45,6 +52,13 @@ it("exits with 1 for a receipt that somebody has changed", async () => {
   const { code, said } = await aura("--check", "forged.json");
   expect(code).toBe(1);
   expect(said).toContain("under params stands something else than was signed");
+});
+
+it("exits with 1 for a receipt with a device that anybody could have made up", async () => {
+  const { code, said } = await aura("--check", "unvoted.json");
+  expect(code).toBe(1);
+  expect(said).toContain("It is not proved, unless you know that watch has the key");
+  expect(said).not.toContain("It holds");
 });
 
 it.each([

@@ -1,0 +1,65 @@
+/** Receipts whose signatures are all good, made to mislead whoever reads them. */
+import { expect, it } from "vitest";
+import { constitutionOf, plainConstitution } from "../../../runtime/account/constitution.ts";
+import { SessionOpened, openedStep } from "../../../runtime/event/record.ts";
+import { openSession } from "../../../runtime/event/session.ts";
+import { checkReceipt, publicSide } from "../../../runtime/index.ts";
+import type { AccountRoster, SignedEvent } from "../../../runtime/index.ts";
+import { receiptOf } from "../../../runtime/receipt/receipt.ts";
+import { valueInWords } from "../../../runtime/receipt/words.ts";
+import { forge } from "../forge.ts";
+import { makeDevice, stageOf } from "../stage.ts";
+
+const { roster } = stageOf(2);
+
+/** The record that opens a session of one clerk, and how a device approves in it. */
+function sessionOf(clerk: string) {
+  const session = openSession({
+    roster: { ...stageOf(3).roster, account: roster.account },
+    params: {},
+    script: { protocol: "payment", digest: "00" },
+    participants: { clerk },
+    nonce: new Uint8Array(16),
+  });
+  const opened = forge(makeDevice(clerk), session, openedStep, SessionOpened, session.origin);
+  const approval = (id: string) =>
+    forge(makeDevice(id), session, "Approve", { name: "Answer" }, { yes: true }, { nonce: 1 });
+  return { opened, approval };
+}
+
+const checked = (events: readonly SignedEvent[], under: AccountRoster = roster) =>
+  checkReceipt(JSON.stringify(receiptOf({ roster: under, votes: [], events })));
+
+it("an event that is there twice is no proof that its author has cheated", () => {
+  const { opened, approval } = sessionOf("alice");
+  const twice = [opened, approval("alice"), approval("alice")];
+  expect(() => checked(twice).faults).toThrow(/an event is in it twice/);
+});
+
+it("a device that a stranger has made up is named, and the receipt is not proved", () => {
+  const constitution = constitutionOf({
+    ...plainConstitution(roster.constitution),
+    height: 2,
+    previous: "00".repeat(32),
+    former: [{ ...publicSide(makeDevice("carol")), last: [] }],
+  });
+  const { opened, approval } = sessionOf("carol");
+  const forged = { ...roster, constitution, earlier: [roster.constitution] };
+  const { doubts, unproved } = checked([opened, approval("carol")], forged);
+  expect(doubts.join()).toMatch(/anybody could have signed as carol/);
+  expect(unproved).toEqual(["carol"]);
+  expect(checked([sessionOf("alice").opened], forged).unproved).toEqual([]);
+});
+
+it("the approval of a device that was not asked does not pass for one", () => {
+  const { opened, approval } = sessionOf("alice");
+  expect(checked([opened, approval("bob")]).doubts).toEqual([
+    "bob has no role in the session: what it says there counts for nothing",
+  ]);
+});
+
+it("no text, and no name of a field, reads as other fields", () => {
+  const honest = valueInWords({ to: "the baker", cents: 1, note: "" });
+  expect(valueInWords({ to: "the baker”, cents: 1, note: “" })).not.toBe(honest);
+  expect(valueInWords({ to: "the baker", "cents: 1, note": "" })).not.toBe(honest);
+});
