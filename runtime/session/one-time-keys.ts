@@ -10,7 +10,7 @@ import type { Ledger } from "../ledger/ledger.ts";
 import { factEvent } from "../ledger/propose.ts";
 import type { TimeSource } from "../time/time-source.ts";
 import { nameOfKey, offeredBy } from "./offers.ts";
-import { eraseGivenUp, isPartOpen } from "./secret.ts";
+import { eraseLeftOver, isPartOpen } from "./secret.ts";
 import { settled } from "./task.ts";
 import type { Task } from "./task.ts";
 import { lastEpoch } from "./write.ts";
@@ -28,7 +28,7 @@ export interface Keyholder {
  */
 export function* offerKey(holder: Keyholder): Task<void> {
   const { device, ledger } = holder;
-  yield* eraseGivenUp(holder);
+  yield* eraseLeftOver(holder);
   const [latest] = offeredBy(ledger, device.id);
   const isGood =
     latest !== undefined &&

@@ -105,12 +105,16 @@ export function* eraseSecret({ device, ledger, session, script }: Part): Task<vo
   yield* settled(device.erasable.erase(nameOf(session.id, script.role)));
 }
 
-/** Erases what a device still has for sessions that the others gave up while it was off: nothing comes of them. */
-export function* eraseGivenUp({ device, ledger }: Pick<Part, "device" | "ledger">): Task<void> {
+/**
+ * Erases what a device still has for sessions that the others gave up while it was off, and for those in which it went off
+ * just after its last word.
+ */
+export function* eraseLeftOver({ device, ledger }: Pick<Part, "device" | "ledger">): Task<void> {
   for (const { id, status, participants } of ledger.state.sessions()) {
-    if (status !== "Aborted" && status !== "TimedOut") continue;
-    for (const role of rolesPlayedBy(participants, device.id))
-      yield* settled(device.erasable.erase(nameOf(id, role)));
+    const roles = rolesPlayedBy(participants, device.id);
+    const isDone = roles.every((role) => hasEnded({ ledger, device: device.id }, id, role));
+    if (!isDone && status !== "Aborted" && status !== "TimedOut") continue;
+    for (const role of roles) yield* settled(device.erasable.erase(nameOf(id, role)));
   }
 }
 

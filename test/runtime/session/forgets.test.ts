@@ -161,3 +161,15 @@ it("goes when the device starts again, where the others have given the session u
   await alice().offerSealingKey();
   expect(isKept()).toBe(false);
 });
+
+it("goes when the device starts again, where the power went between its last word and the erasing", async () => {
+  const { device, ledger, time } = alice();
+  const erasable = { ...device.erasable, erase: () => undefined };
+  const dying = new DeviceAgent({ device: { ...device, erasable }, ledger, time });
+  const { session, result } = dying.start(dealing, { participants });
+  await Promise.all([result, answer(session)]);
+  restart();
+  expect(isKept()).toBe(true);
+  await alice().offerSealingKey();
+  expect(isKept()).toBe(false);
+});
