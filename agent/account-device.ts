@@ -78,13 +78,11 @@ export class AccountDevice {
     const approve = (proposal: Proposal) => this.#approve(proposal);
     this.keeper = new AccountKeeper({ device, ledger, time, approve, onError });
     const { agent, keeper, shares } = this;
-    this.#recoveries = new Recoveries({ ...options, agent, shares, signal });
+    this.#recoveries = new Recoveries({ ...options, agent, shares, keys: this.#keys, signal });
     const parts = { agent, keeper, shares, keys: this.#keys, nonces, recoveries: this.#recoveries };
     this.#roles = new AccountRoles({ ...options, ...parts, signal });
     this.#roles.answer();
-    // Guardians are sent nothing sealed but in a resharing, which has its own keys.
-    if (this.constitution.devices.some(({ id }) => id === device.id))
-      this.agent.offerSealingKey().catch(onError);
+    if (ledger.state.member(device.id) !== undefined) this.agent.offerSealingKey().catch(onError);
     this.#keys.forgetPast(onError);
     this.#unlockLeft();
     signal.addEventListener("abort", () => this.keeper.close());

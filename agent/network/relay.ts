@@ -10,15 +10,15 @@ import { WebSocketClientAdapter } from "@automerge/automerge-repo-network-websoc
 import { ProtocolError } from "../../dsl/errors.ts";
 import { atOnce } from "../../runtime/store/files.ts";
 import { AccountRoom } from "./account-room.ts";
-import type { AccountRoomOptions, KeptRoom } from "./account-room.ts";
+import type { AccountRoomOptions } from "./account-room.ts";
 import { Meeting } from "./meeting.ts";
 import type { MeetingOptions } from "./meeting.ts";
 import { requireAddress } from "./place.ts";
-import type { RelayAccess, RelayPlace } from "./place.ts";
+import type { RelayAccess, RelayPlace, RoomSecret } from "./place.ts";
 import { Room } from "./room.ts";
 
 /** Where an account meets. */
-export type AccountPlace = RelayPlace & KeptRoom;
+export type AccountPlace = RelayPlace & RoomSecret;
 
 export interface RelayOptions
   extends RelayAccess, Omit<AccountRoomOptions, "repo" | "kept" | "keep"> {
