@@ -130,6 +130,7 @@ export class AccountRoles {
       if (key === undefined) agent.decline(invitation, "this device has no share of the key");
       else this.forgetNonces(agent.join(invitation, this.signing(key)));
     });
+    recoveries.resume().catch(this.#options.onError);
     this.#answer(recoveryProtocol, (invitation) => recoveries.answer(invitation));
     this.#answer(protectedResharingProtocol, async (invitation) => {
       if (this.#isForeign(invitation, invitation.session.participants.proposer)) return;

@@ -8,18 +8,17 @@ import {
   isRecovering,
   recoveredRoster,
   recoveringRoster,
+  recoveryProtocol,
   recoveryRequest,
 } from "../protocols/index.ts";
-import type {
-  AccountRecovery,
-  KeptShares,
-  KeyShare,
-  RecoveryDevice,
-  recoveryProtocol,
-} from "../protocols/index.ts";
-import { openedStep } from "../runtime/event/record.ts";
+import type { AccountRecovery, KeptShares, KeyShare, RecoveryDevice } from "../protocols/index.ts";
+import { recoveryParams } from "../protocols/recovery/context.ts";
+import type { SessionState } from "../runtime/account/sessions.ts";
+import { abortedStep, completedStep, openedStep, readRecord } from "../runtime/event/record.ts";
+import { rolesPlayedBy } from "../runtime/event/session.ts";
 import { changedBack, votingKeyMade } from "../runtime/index.ts";
 import type { DeviceAgent, Invitation, SessionRun } from "../runtime/index.ts";
+import { fits } from "../runtime/schema.ts";
 import type { AccountKeys } from "./account-keys.ts";
 import type { AccountDeviceOptions } from "./options.ts";
 
@@ -35,9 +34,14 @@ type RecoveryInvitation =
     ? Invitation<Params, Who, Brought, Result>
     : never;
 
-/** Under this name a guardian's device keeps that its holder has compared the code of a session. */
-function comparedIn(session: string): string {
-  return `recovery-${session}`;
+/**
+ * What a guardian's device keeps of a session: that its holder has compared the code, and that it has admitted the new
+ * devices for the session's sake.
+ */
+type Mark = "compared" | "admitted";
+
+function nameOf(mark: Mark, session: string): string {
+  return `${mark}-${session}`;
 }
 
 export class Recoveries {
@@ -70,20 +74,60 @@ export class Recoveries {
   /** Goes on with the account that comes of it, or goes back to the one before. */
   async follow({ session, result }: SessionRun<AccountRecovery>): Promise<void> {
     const { agent, onRoster, signal } = this.#options;
-    const { ledger, device } = agent;
+    if (session.participants["sponsor"] === agent.device.id)
+      await this.#mark("admitted", session.id);
     const recovery = await result.catch(async (error: unknown) => {
       // A device that is switched off in the midst of it goes on later.
-      if (signal.aborted) throw error;
-      // Any member can open a session that fails: that takes back nothing that was done for another.
-      if (!this.#hasOpened(session.id) && !(await this.#hasCompared(session.id))) throw error;
-      await device.erasable.erase(comparedIn(session.id));
-      const before = changedBack(ledger.state.roster);
-      const wasIn = before?.constitution.members.some(({ id }) => id === device.id);
-      if (before !== undefined && wasIn === true) onRoster?.(before);
+      if (!signal.aborted) await this.#goBack(session.id);
       throw error;
     });
-    await device.erasable.erase(comparedIn(session.id));
-    onRoster?.(recoveredRoster(ledger, recovery));
+    onRoster?.(recoveredRoster(agent.ledger, recovery));
+  }
+
+  /** When the device starts: does what `follow` would have, where the power went right after a recovery's end. */
+  async resume(): Promise<void> {
+    const { agent, onRoster, signal } = this.#options;
+    const { ledger, device } = agent;
+    for (const state of ledger.state.sessions()) {
+      if (state.protocol !== recoveryProtocol.name) continue;
+      const recovery = this.#pending(state.id);
+      const ending = this.#endingOf(state);
+      if (ending === undefined) continue;
+      await device.erasable.erase(nameOf("compared", state.id));
+      if (signal.aborted) return;
+      if (recovery === undefined) await device.erasable.erase(nameOf("admitted", state.id));
+      else if (ending === "completed") return onRoster?.(recoveredRoster(ledger, recovery));
+      else await this.#goBack(state.id);
+    }
+  }
+
+  /** What a session is to make of the account, as long as its new devices are in it without a vote. */
+  #pending(session: string): AccountRecovery | undefined {
+    const { ledger } = this.#options.agent;
+    const [opened] = ledger.events({ session, step: openedStep }).map(readRecord);
+    const params = opened?.kind === "opened" ? opened.session.params : undefined;
+    if (!fits(recoveryParams, params) || !isRecovering(ledger, params)) return undefined;
+    const voters = new Set(ledger.state.constitution.voters.map(({ id }) => id));
+    return params.add.some(({ device }) => !voters.has(device)) ? params : undefined;
+  }
+
+  /** How it ended for a guardian or a new device. That it is completed, a device believes nobody but itself. */
+  #endingOf({ id: session, status, participants }: SessionState) {
+    const { ledger, device } = this.#options.agent;
+    const roles = rolesPlayedBy(participants, device.id);
+    if (roles.length === 0 || roles.includes("owner")) return undefined;
+    const hasSaid = (step: string): boolean =>
+      ledger.events({ session, step, authors: [device.id] }).length > 0;
+    if (roles.map(completedStep).every(hasSaid)) return "completed";
+    return status === "Aborted" || roles.map(abortedStep).some(hasSaid) ? "failed" : undefined;
+  }
+
+  /** Any member can open a session that fails: that takes back nothing that was done for another. */
+  async #goBack(session: string): Promise<void> {
+    const { agent, onRoster, signal } = this.#options;
+    if (!(await this.#has("admitted", session)) || signal.aborted) return;
+    const before = changedBack(agent.ledger.state.roster);
+    if (before !== undefined) onRoster?.(before);
   }
 
   async answer(invitation: RecoveryInvitation): Promise<void> {
@@ -125,8 +169,12 @@ export class Recoveries {
     return ledger.events({ session, step: openedStep, authors: [device.id] }).length > 0;
   }
 
-  async #hasCompared(session: string): Promise<boolean> {
-    return (await this.#options.agent.device.erasable.load(comparedIn(session))) !== undefined;
+  async #has(mark: Mark, session: string): Promise<boolean> {
+    return (await this.#options.agent.device.erasable.load(nameOf(mark, session))) !== undefined;
+  }
+
+  async #mark(mark: Mark, session: string): Promise<void> {
+    await this.#options.agent.device.erasable.save(nameOf(mark, session), Uint8Array.of(1));
   }
 
   /** Has the guardian's device take the new ones in, once its holder has compared the code. Then it is invited again. */
@@ -136,6 +184,7 @@ export class Recoveries {
     const request = recoveryRequest(invitation.session, agent.ledger);
     if (!(await this.#confirm(session, request, { signal })))
       return agent.decline(invitation, "this guardian does not approve of it");
+    await this.#mark("admitted", session);
     const cards = params.add.map(({ device: id, signingKey }) => ({ id, signingKey }));
     onRoster?.(recoveringRoster(agent.ledger, cards));
   }
@@ -159,11 +208,10 @@ export class Recoveries {
     session: string | undefined,
     ...asked: Parameters<RecoveryDevice["confirm"]>
   ): Promise<boolean> {
-    const { agent, policy } = this.#options;
-    if (session !== undefined && (await this.#hasCompared(session))) return true;
+    const { policy } = this.#options;
+    if (session !== undefined && (await this.#has("compared", session))) return true;
     const isWanted = (await policy.recovery?.isWanted(...asked)) ?? false;
-    if (isWanted && session !== undefined)
-      await agent.device.erasable.save(comparedIn(session), Uint8Array.of(1));
+    if (isWanted && session !== undefined) await this.#mark("compared", session);
     return isWanted;
   }
 }
