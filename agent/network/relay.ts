@@ -5,24 +5,24 @@
  */
 import * as Automerge from "@automerge/automerge/slim";
 import { Repo } from "@automerge/automerge-repo/slim";
+import type { NetworkAdapterInterface } from "@automerge/automerge-repo/slim";
 import { atOnce } from "../../runtime/store/files.ts";
-import type { AfterWriting } from "../../runtime/store/files.ts";
 import { AccountRoom } from "./account-room.ts";
-import type { AccountRoomOptions, KeptRoom } from "./account-room.ts";
+import type { AccountRoomOptions } from "./account-room.ts";
 import { Meeting } from "./meeting.ts";
 import type { MeetingOptions } from "./meeting.ts";
-import type { RelayPlace } from "./place.ts";
+import { requireAddress } from "./place.ts";
+import type { RelayAccess, RelayPlace, RoomSecret } from "./place.ts";
 import { RelaySocket } from "./relay-socket.ts";
 import { Room } from "./room.ts";
 
 /** Where an account meets. */
-export type AccountPlace = RelayPlace & KeptRoom;
+export type AccountPlace = RelayPlace & RoomSecret;
 
-export interface RelayOptions extends Omit<AccountRoomOptions, "repo" | "kept" | "keep"> {
+export interface RelayOptions
+  extends RelayAccess, Omit<AccountRoomOptions, "repo" | "kept" | "keep"> {
   /** Keeps where the account meets from now on. */
   readonly keep: (place: AccountPlace) => void;
-  /** `atOnce` where not given. */
-  readonly afterWriting?: AfterWriting;
 }
 
 /** A device at a relay. */
@@ -35,9 +35,9 @@ export interface RelayConnection {
 /** Connects a device with its account by way of a relay. */
 export async function connectRelay(
   { url, ...kept }: AccountPlace,
-  { keep, afterWriting, ...options }: RelayOptions,
+  { keep, ...options }: RelayOptions,
 ): Promise<RelayConnection> {
-  const { repo, leave } = await enter(url, options.onError, afterWriting);
+  const { repo, leave } = await enter(url, options);
   const room = new AccountRoom({ ...options, repo, kept, keep: (next) => keep({ url, ...next }) });
   return {
     place: () => ({ url, ...room.kept }),
@@ -55,13 +55,9 @@ export async function connectRelay(
  */
 export async function meetAtRelay(
   { url, roomKey }: RelayPlace,
-  {
-    afterWriting,
-    onError,
-    ...options
-  }: Omit<MeetingOptions, "repo" | "room"> & Pick<RelayOptions, "afterWriting" | "onError">,
+  options: Omit<MeetingOptions, "repo" | "room"> & Entering,
 ): Promise<() => Promise<void>> {
-  const { repo, leave } = await enter(url, onError, afterWriting);
+  const { repo, leave } = await enter(url, options);
   const meeting = new Meeting({ ...options, repo, room: new Room(roomKey, options.random) });
   return () => {
     meeting.close();
@@ -69,13 +65,12 @@ export async function meetAtRelay(
   };
 }
 
-async function enter(
-  url: string,
-  onError: RelayOptions["onError"],
-  afterWriting: AfterWriting = atOnce,
-) {
+type Entering = RelayAccess & Pick<RelayOptions, "onError">;
+
+async function enter(url: string, { relayAdapter, afterWriting = atOnce, onError }: Entering) {
+  requireAddress(url, { relayAdapter });
   await loadAutomerge();
-  const adapter = new RelaySocket(url, onError);
+  const adapter: NetworkAdapterInterface = relayAdapter?.(url) ?? new RelaySocket(url, onError);
   // Whatever carries it, nothing leaves the device before it is on its disk.
   const send = adapter.send.bind(adapter);
   adapter.send = (message) => afterWriting(() => send(message));

@@ -10,7 +10,7 @@ import type { Ledger } from "../ledger/ledger.ts";
 import { factEvent } from "../ledger/propose.ts";
 import type { TimeSource } from "../time/time-source.ts";
 import { nameOfKey, offeredBy } from "./offers.ts";
-import { eraseGivenUp, isPartOpen } from "./secret.ts";
+import { eraseLeftOver, isPartOpen } from "./secret.ts";
 import { settled } from "./task.ts";
 import type { Task } from "./task.ts";
 import { lastEpoch } from "./write.ts";
@@ -28,7 +28,7 @@ export interface Keyholder {
  */
 export function* offerKey(holder: Keyholder): Task<void> {
   const { device, ledger } = holder;
-  yield* eraseGivenUp(holder);
+  yield* eraseLeftOver(holder);
   const [latest] = offeredBy(ledger, device.id);
   const isGood =
     latest !== undefined &&
@@ -106,12 +106,12 @@ export function* eraseKeys(holder: Keyholder, session: Session): Task<void> {
 function* namedByOpen(holder: Keyholder): Task<ReadonlySet<string>> {
   const { device, ledger } = holder;
   const names = new Set<string>();
-  for (const { id } of ledger.state.sessions()) {
-    for (const event of ledger.events({ session: id, step: openedStep })) {
+  for (const session of ledger.state.sessions()) {
+    if (!(yield* isPartOpen(holder, session))) continue;
+    for (const event of ledger.events({ session: session.id, step: openedStep })) {
       const record = readRecord(event);
       const name = record.kind === "opened" ? record.session.sealingKeys?.[device.id] : undefined;
-      if (record.kind !== "opened" || name === undefined) continue;
-      if (yield* isPartOpen(holder, record.session)) names.add(name);
+      if (name !== undefined) names.add(name);
     }
   }
   return names;
