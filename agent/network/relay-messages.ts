@@ -77,9 +77,9 @@ export function inPieces<M extends Pick<Message, "type" | "data">>(whole: M): re
 function decodeSmall(encoded: Uint8Array): unknown {
   const tokens = new Tokenizer(encoded);
   for (let items = 0; !tokens.done(); items += 1) {
-    const { type, value } = tokens.next();
-    const isLong = !type.terminal && value > MOST_ITEMS;
-    if (items === MOST_ITEMS || type === Type.tag || isLong) return undefined;
+    const token = tokens.next();
+    const isLong = !token.type.terminal && token.value > MOST_ITEMS;
+    if (items === MOST_ITEMS || token.type === Type.tag || isLong) return undefined;
   }
   return cbor.decode(encoded);
 }

@@ -30,7 +30,9 @@ export class RelayStorage extends NodeFSStorageAdapter {
    */
   override async loadRange(prefix: StorageKey): Promise<Chunk[]> {
     const chunks = await super.loadRange(prefix).catch((cause: unknown) => this.#report(cause));
-    const whole = (chunks ?? []).filter(({ data }) => data && readDocument(data).damaged === 0);
+    const whole = (chunks ?? []).filter(
+      ({ data }) => data !== undefined && readDocument(data).damaged === 0,
+    );
     return [...whole, { key: [...prefix, "empty"], data: new Uint8Array() }];
   }
 

@@ -95,7 +95,7 @@ it.each(["ours", "stock"] as const)(
     mallory.send(syncOf({ changes: [bomb, changeOf("with it")] }));
     await bob.hears("with it");
     await carries(url, "after");
-    expect(Object.keys(Object(bob.letters.doc()))).not.toContain("bomb");
+    expect(bob.letters.doc()).not.toHaveProperty("bomb");
   },
 );
 

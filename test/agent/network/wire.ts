@@ -22,8 +22,9 @@ export const CBOR_BOMBS = [
   `c25a00040000${"ff".repeat(0x40000)}`,
 ].map((hex) => Buffer.from(hex, "hex"));
 
-export const until = async (isSo: () => boolean) =>
+export async function until(isSo: () => boolean): Promise<void> {
   await expect.poll(isSo, { interval: 5 }).toBe(true);
+}
 
 export const changeOf = (text: string) => documentOf([{ bytes: utf8ToBytes(text) }]);
 
