@@ -6,12 +6,15 @@ const policy =
   "default-src 'none'; script-src 'unsafe-inline'; style-src 'unsafe-inline'; worker-src blob:";
 
 /**
- * @param name of its script and its styles in `pages/`, as the build makes them
+ * @param name of its script and its styles, as the build makes them
  * @param scripts run before its own
  */
-export function pageOf(name: "explorer/main" | "receipt", scripts: readonly string[] = []): string {
+export function pageOf(
+  name: "explorer/browser/main" | "pages/receipt",
+  scripts: readonly string[] = [],
+): string {
   const part = (kind: string): string =>
-    readFileSync(new URL(`pages/${name}.${kind}`, import.meta.url), "utf8").trimEnd();
+    readFileSync(new URL(`${name}.${kind}`, import.meta.url), "utf8").trimEnd();
   return `<!doctype html>
 <html lang="en">
 <meta charset="utf-8">

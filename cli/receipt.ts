@@ -32,7 +32,7 @@ export const addReceipt: AddCommand = (program, host, exit) => {
       "write the page that checks receipts in any browser, without a network",
     )
     .action((folder: string | undefined, session: string | undefined, flags: ReceiptFlags) => {
-      if (flags.page !== undefined) save(flags.page, pageOf("receipt"), host);
+      if (flags.page !== undefined) save(flags.page, pageOf("pages/receipt"), host);
       else if (flags.check !== undefined) {
         if (!check(flags.check, host)) exit(1);
       } else if (folder === undefined || session === undefined) {

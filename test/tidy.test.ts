@@ -61,6 +61,13 @@ describe("folders", () => {
 
   it("hold files of at most 400 lines", () => {
     expectNone(all.flatMap(longFiles));
+    const ofPages = readdirSync(join(tree.root, "cli"), {
+      recursive: true,
+      encoding: "utf8",
+    }).filter((path) => /\.(?:css|tsx)$/.test(path));
+    expect(
+      ofPages.filter((path) => textOf(`cli/${path}`).trimEnd().split("\n").length > 400),
+    ).toEqual([]);
   });
 
   it("hold files of 150 lines in the middle", () => {

@@ -64,7 +64,9 @@ export async function explorerPage(
     doubts.push(error.message);
   }
   const data = { explored: { ...shown, runs: [...given, ...played], doubts }, simulator };
-  const page = pageOf("explorer/main", [`Object.assign(globalThis, ${JSON.stringify(data)})`]);
+  const page = pageOf("explorer/browser/main", [
+    `Object.assign(globalThis, ${JSON.stringify(data)})`,
+  ]);
   return { page, doubts };
 }
 

@@ -1,7 +1,7 @@
 /** The whole page: the protocol on one side, a run of it on the other, both at the same moment. */
 import { useEffect, useMemo, useState } from "preact/hooks";
 import type { JSX } from "preact";
-import type { Explored, ShownRun, PlayedWorld } from "../../explorer/model.ts";
+import type { Explored, ShownRun, PlayedWorld } from "../model.ts";
 import { Protocol, allSteps } from "./protocol.tsx";
 import { Runs } from "./run.tsx";
 import { Simulator } from "./simulator.ts";

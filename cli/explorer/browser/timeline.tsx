@@ -1,7 +1,7 @@
 /** Lines of time, one a lane, from top to bottom. Only what can be seen is drawn. */
 import { useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
 import type { JSX } from "preact";
-import type { Moment, ShownRun } from "../../explorer/model.ts";
+import type { Moment, ShownRun } from "../model.ts";
 
 const row = 26;
 /** Rows drawn above and below what is seen. */

@@ -1,7 +1,7 @@
 /** What if it were otherwise? Each change runs the protocol again. */
 import type { JSX } from "preact";
 import type { DeviceFault } from "aura-choreography/simulator";
-import type { Moment, ShownRun, ShownStep, PlayedWorld } from "../../explorer/model.ts";
+import type { Moment, ShownRun, ShownStep, PlayedWorld } from "../model.ts";
 
 interface WhatIfProps {
   readonly world: PlayedWorld;

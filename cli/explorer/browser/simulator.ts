@@ -1,5 +1,5 @@
 /** The simulator beside the page: a worker, so that the page stays quick while it runs. */
-import type { SimulatorAnswer, PlayedWorld } from "../../explorer/model.ts";
+import type { SimulatorAnswer, PlayedWorld } from "../model.ts";
 
 declare global {
   /** The script of the worker, which the command writes into the page where the protocol can run. */

@@ -1,14 +1,7 @@
 /** The choreography, step by step, and where each device stands in it. */
 import { useEffect, useRef, useState } from "preact/hooks";
 import type { JSX } from "preact";
-import type {
-  Explored,
-  Finding,
-  Lane,
-  Moment,
-  ShownRole,
-  ShownStep,
-} from "../../explorer/model.ts";
+import type { Explored, Finding, Lane, Moment, ShownRole, ShownStep } from "../model.ts";
 import { Details } from "./details.tsx";
 import type { Status } from "./status.ts";
 import { Telling } from "./telling.tsx";

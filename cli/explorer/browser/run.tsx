@@ -1,7 +1,7 @@
 /** Runs, moment by moment: who does what, who waits, and for whom. */
 import { useMemo } from "preact/hooks";
 import type { ComponentChildren, JSX } from "preact";
-import type { Lane, ShownRun, ShownRole } from "../../explorer/model.ts";
+import type { Lane, ShownRun, ShownRole } from "../model.ts";
 import { Whereabouts, momentOfParting, whyItWaits } from "./status.ts";
 import type { Status } from "./status.ts";
 import { Timeline } from "./timeline.tsx";

@@ -1,6 +1,6 @@
 /** All that is to say of one step. */
 import type { JSX } from "preact";
-import type { ShownStep } from "../../explorer/model.ts";
+import type { ShownStep } from "../model.ts";
 
 interface DetailsProps {
   readonly step: ShownStep | undefined;

@@ -1,5 +1,5 @@
 /** Where everybody stands at a moment of a run, and why. */
-import type { Moment, ShownRun, ShownWait } from "../../explorer/model.ts";
+import type { Moment, ShownRun, ShownWait } from "../model.ts";
 
 export interface Status {
   /** The last that the lane did; missing where it has done nothing yet. */

@@ -1,6 +1,6 @@
 /** The page of `aura explore`. */
 import { render } from "preact";
-import type { Explored } from "../../explorer/model.ts";
+import type { Explored } from "../model.ts";
 import { Explorer } from "./explorer.tsx";
 
 declare global {

@@ -1,6 +1,6 @@
 /** A small picture of a step: a line for each role, and who tells whom. */
 import type { JSX } from "preact";
-import type { ShownRole, ShownStep } from "../../explorer/model.ts";
+import type { ShownRole, ShownStep } from "../model.ts";
 
 const wide = 22;
 
