@@ -4,6 +4,7 @@ import { dirname, resolve } from "node:path";
 import { Option } from "commander";
 import type { AddCommand, CommandHost } from "../codegen/command.ts";
 import { onDisk } from "../codegen/generate.ts";
+import { systemEntropy } from "../runtime/index.ts";
 import type { WantedRuns } from "./explorer/page.ts";
 import { naturalNumber } from "./flags.ts";
 import { followSources } from "./follow.ts";
@@ -16,7 +17,7 @@ interface ExploreFlags extends WantedRuns {
   readonly open: boolean;
 }
 
-export const addExplore: AddCommand = (program, host) => {
+export const addExplore: AddCommand = (program, host, exit) => {
   program
     .command("explore")
     .description("show a choreography and a run of it on a page, to step through")
@@ -24,11 +25,14 @@ export const addExplore: AddCommand = (program, host) => {
     .option("--out <file>", "write the page to a file, which needs no network, and end")
     .option("--watch", "show the page again after each change of the protocol")
     .option("--replay <run...>", "show this run, as aura simulate or aura verify named it")
-    .option("--run <from...>", "show what devices signed: the folder of a ledger, or a receipt")
+    .option(
+      "--run <from...>",
+      "show what devices signed: a receipt, or the folder of a device, which is followed live",
+    )
     .addOption(new Option("--port <number>").argParser(naturalNumber).default(0, "any"))
     .option("--no-open", "leave the browser alone")
     .action(async (protocol: string, flags: ExploreFlags) => {
-      if (flags.out === undefined) await show(protocol, flags, host);
+      if (flags.out === undefined) exit(await show(protocol, flags, host));
       else await write(protocol, flags, flags.out, host);
     });
 };
@@ -42,20 +46,40 @@ async function write(protocol: string, flags: WantedRuns, out: string, host: Com
   host.out(`written: ${out}`);
 }
 
-async function show(protocol: string, flags: ExploreFlags, host: CommandHost): Promise<void> {
+/** @returns the exit code */
+async function show(protocol: string, flags: ExploreFlags, host: CommandHost): Promise<0 | 2> {
   const { openInBrowser, startExplorer } = await import("./explorer/server.ts");
+  const { followLedger } = await import("./explorer/live.ts");
+  const { choreographyIn } = await import("./explorer/page.ts");
   const { replay = [], run = [], port, open } = flags;
   const runs = [
     ...replay.flatMap((word) => ["--replay", word]),
     ...run.flatMap((from) => ["--run", from]),
   ];
-  const server = await startExplorer([protocol, ...runs], port);
-  host.out(`${protocol} is shown at ${server.url} until you press Ctrl+C`);
-  if (open) openInBrowser(server.url);
-  if (flags.watch === true)
-    await followSources(folderOf(resolve(host.cwd, protocol)), server.update);
-  else await untilInterrupted();
-  server.close();
+  const server = await startExplorer([protocol, ...runs], port, systemEntropy);
+  try {
+    // While watching, a mistake is shown on the page until it is mended.
+    const failure = flags.watch === true && run.length === 0 ? undefined : await server.failure();
+    if (failure !== undefined) {
+      host.error(failure);
+      return 2;
+    }
+    const following = [
+      flags.watch === true
+        ? followSources(folderOf(resolve(host.cwd, protocol)), server.update)
+        : untilInterrupted(),
+      ...run.map(async (from, at) => {
+        const shown = choreographyIn(protocol, host.cwd);
+        await followLedger(resolve(host.cwd, from), shown, (live) => server.show(at, live));
+      }),
+    ];
+    host.out(`${protocol} is shown at ${server.url} until you press Ctrl+C`);
+    if (open) openInBrowser(server.url);
+    await Promise.all(following);
+    return 0;
+  } finally {
+    server.close();
+  }
 }
 
 function folderOf(place: string): string {

@@ -1,4 +1,4 @@
-/** Follows a folder of source while somebody edits it. */
+/** Follows a folder while somebody edits it, or a device writes to it. */
 import { readdirSync, statSync, watch } from "node:fs";
 import { join } from "node:path";
 import { wallClock } from "../runtime/index.ts";
@@ -7,18 +7,23 @@ import { untilInterrupted } from "./interrupt.ts";
 
 const skipped = /(?:^|[\\/])(?:node_modules|dist|\.git)(?:[\\/]|$)/;
 
-/** Acts after each change of a source in `folder`, until somebody presses Ctrl+C. */
+/**
+ * Acts after each change of a source in `folder`, until somebody presses Ctrl+C.
+ *
+ * @param names of the files that count
+ */
 export async function followSources(
   folder: string,
   act: () => void | Promise<void>,
+  names = /\.(?:ts|js|scr)$/,
 ): Promise<void> {
-  let before = stateOf(folder);
+  let before = stateOf(folder, names);
   let fail: (error: unknown) => void = () => undefined;
   const failed = new Promise<never>((_, reject) => (fail = reject));
   const inTurn = oneByOne();
   const look = (): void => {
     inTurn(async () => {
-      const now = stateOf(folder);
+      const now = stateOf(folder, names);
       // An editor touches a file more than once.
       if (now === before) return;
       before = now;
@@ -38,11 +43,13 @@ export async function followSources(
 }
 
 /** When each source was written last. */
-function stateOf(folder: string): string {
+function stateOf(folder: string, names: RegExp): string {
   return readdirSync(folder, { recursive: true, encoding: "utf8" })
-    .filter((name) => /\.(?:ts|js|scr)$/.test(name) && !skipped.test(name))
-    .map(
-      (name) => `${name} ${statSync(join(folder, name), { throwIfNoEntry: false })?.mtimeMs ?? 0}`,
-    )
+    .filter((name) => names.test(name) && !skipped.test(name))
+    .map((name) => {
+      const { mtimeMs = 0, size = 0 } =
+        statSync(join(folder, name), { throwIfNoEntry: false }) ?? {};
+      return `${name} ${mtimeMs} ${size}`;
+    })
     .join("\n");
 }

@@ -128,13 +128,13 @@ function tableOf(results: readonly CheckedWorld[], file: string): readonly strin
   ]);
   const head = ["protocol", "devices", "crashes", "timeouts", "states", "verdict"];
   const shown = new Set<string>();
-  const examples = results.flatMap(({ protocol, counterexamples }) =>
+  const examples = results.flatMap(({ protocol, devices, counterexamples }) =>
     counterexamples.flatMap(({ property, broken, steps, diagram }) => {
       if (shown.has(`${protocol} ${property}`)) return [];
       shown.add(`${protocol} ${property}`);
       const title = `${protocol}: it does not hold that ${broken}:`;
       const lines = steps.map((step, at) => `  ${at + 1}. ${step}`);
-      const see = `See it: aura explore ${file} --replay ${wordOfTold({ broken, steps: [...steps] })}`;
+      const see = `See it: aura explore ${file} --replay ${wordOfTold({ protocol, devices, broken, steps: [...steps] })}`;
       return ["", title, ...lines, see, "", diagram.trimEnd()];
     }),
   );

@@ -3,7 +3,7 @@ import { allNodes } from "../../dsl/projection/script.ts";
 import type { Script } from "../../dsl/projection/script.ts";
 import type { Notice } from "../../runtime/session/notices.ts";
 import type { ScriptsByRole } from "../../runtime/monitor/local-types.ts";
-import type { Lane, Moment } from "./model.ts";
+import type { Moment } from "./model.ts";
 
 /** A role of the choreography that is shown; `step` is the one that runs another, where it plays in that. */
 export interface PlayedRole {
@@ -14,16 +14,13 @@ export interface PlayedRole {
 type Said = Pick<Moment, "kind" | "text"> & { readonly more?: string };
 
 export class Cast {
-  readonly lanes: readonly Lane[];
   /** By protocol and role. */
   readonly #parts = new Map<string, PlayedRole>();
   /** Labels of what is written, and of choices, which are told by what is written. */
   readonly #said = new Set<string>();
   readonly #computed = new Set<string>();
 
-  /** @param lanes known before the run; others come as they play */
-  constructor(scripts: ScriptsByRole, lanes: readonly Lane[] = []) {
-    this.lanes = lanes;
+  constructor(scripts: ScriptsByRole) {
     for (const [role, script] of Object.entries(scripts)) this.#add(script, { role });
   }
 
@@ -46,14 +43,14 @@ export class Cast {
       case "received": {
         const { from } = notice;
         if (from.length === 0) return { kind: "heard", text: `goes on without ${step}` };
-        return { kind: "heard", text: `has heard ${step}`, more: `of ${from.join(", ")}` };
+        return { kind: "heard", text: `has heard ${step}`, more: `from ${from.join(", ")}` };
       }
       case "slept":
         return { kind: "did", text: `has slept ${notice.epochs} epochs` };
       case "blamed": {
         const { device, reason, evidence } = notice.blame;
         const shown = evidence.map((hash) => hash.slice(0, 12)).join(", ");
-        const more = shown === "" ? "for its silence" : `evidence: the signed events ${shown}`;
+        const more = shown === "" ? "for its silence" : `for what it signed: ${shown}`;
         return { kind: "blamed", text: `blames ${device}: ${reason}`, more };
       }
       case "returned":

@@ -83,6 +83,7 @@ class Reader {
       label: step.label,
       kind: kinds[step.verb],
       ...this.#whoIn(step),
+      isByOne: "only" in step,
       says: sentenceOf(step, global.roles),
       about: commentOn(purposeOf(step)),
       does: this.#does(step.label),
@@ -128,7 +129,7 @@ class Reader {
       ...detail("Known from here on to", fact?.audience.join(", ")),
       ...detail("Is it the same for all?", fact && sameness(fact.view)),
       ...detail("Counts only if", isEventStep(step) ? ruleOf(step) : undefined),
-      ...detail("Who waits gives up", isEventStep(step) ? patience(step) : undefined),
+      ...detail("Times out", isEventStep(step) ? patience(step) : undefined),
       ...detail("Done at the latest", isTimed ? latest(lengthUntil(global, step)) : undefined),
     ];
   }
@@ -194,7 +195,7 @@ function ruleOf({ accept }: EventStep): string | undefined {
 function patience(step: EventStep): string {
   const after = `after ${epochs(step.within)}`;
   return canBeMissing(step)
-    ? `${after}, and goes on without what is missing`
+    ? `${after}, and the session goes on without it`
     : `${after}, and ends the session`;
 }
 

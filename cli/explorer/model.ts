@@ -49,6 +49,8 @@ export interface ShownStep {
   /** Who does it, and who is told. */
   readonly from: readonly string[];
   readonly to: readonly string[];
+  /** Only one device of the family does it. */
+  readonly isByOne?: boolean;
   /** What happens, in a sentence without its full stop. */
   readonly says: string;
   /** What for, in the words of its author. */
@@ -90,6 +92,8 @@ export interface ShownRun {
 export interface PlayedWorld {
   readonly scenario: Scenario;
   readonly branches: Readonly<Record<string, string>>;
+  /** Whether what devices say is made up. Where missing, it is if the protocol cannot run otherwise. */
+  readonly isMadeUp?: boolean;
 }
 
 /** What the simulator in the page answers. */
@@ -113,6 +117,10 @@ export interface Moment {
   readonly text: string;
   /** What it says, or why; empty where there is nothing more. */
   readonly more: string;
+  /** Of a write: its own label, also in a nested choreography, and the turn of its loop, from 0. */
+  readonly slot?: { readonly label: string; readonly turn: number };
+  /** Of a blame: numbers of the moments in which its evidence was signed. */
+  readonly evidence?: readonly number[];
 }
 
 /** What the one wrote, the other has seen: numbers of moments. */
@@ -135,6 +143,11 @@ export interface ShownWait {
   readonly missing: readonly string[];
   readonly have: number;
   readonly need: number;
-  /** The epoch at which it gives up, where that is known. */
+  /** Its deadline. Missing where the wait was not observed, but inferred from what was written. */
   readonly until?: number;
+}
+
+/** Each step, and after it those inside it. */
+export function flatSteps(steps: readonly ShownStep[]): readonly ShownStep[] {
+  return steps.flatMap((step) => [step, ...flatSteps(step.parts.flatMap((part) => part.steps))]);
 }

@@ -13,10 +13,10 @@ import { bundled } from "./bundle.ts";
 import { choreographyFile } from "./file.ts";
 import { explored } from "./choreography.ts";
 import { commentAtHead } from "./comments.ts";
+import { flatSteps } from "./model.ts";
 import type { Explored, ShownRun } from "./model.ts";
 import { calmWorld, play } from "./play.ts";
-import { receiptIn } from "./receipt-in.ts";
-import { runOfReceipt } from "./signed-run.ts";
+import { signedRunIn } from "./receipt-in.ts";
 import { isToldWord, runOfTold, toldOfWord } from "./told-run.ts";
 
 /** Which runs are shown; a calm one where none is named. */
@@ -38,27 +38,27 @@ export async function explorerPage(
   wanted: WantedRuns,
   cwd: string,
 ): Promise<ExplorerPage> {
-  const shown = choreographyIn(protocol, cwd);
   const { replay = [], run = [] } = wanted;
-  const signed = run.map((from) =>
-    runOfReceipt(receiptIn(resolve(cwd, from), shown.name), shown.steps),
-  );
-  const told = replay.filter(isToldWord).map((word) => runOfTold(toldOfWord(word), shown.roles));
+  const told = replay.filter(isToldWord).map(toldOfWord);
+  const shown = choreographyIn(protocol, cwd, told[0]?.protocol);
+  const signed = run.map((from) => signedRunIn(resolve(cwd, from), shown));
   const scenarios = replay.filter((word) => !isToldWord(word)).map(scenarioOfWord);
-  const given = [...signed, ...told];
+  const given = [...signed, ...told.map((each) => runOfTold(each, shown))];
   const worlds =
     given.length + scenarios.length === 0
       ? [calmWorld(3)]
-      : scenarios.map((scenario) => ({ scenario, branches: {} }));
+      : scenarios.map((scenario) => ({ scenario, branches: {}, isMadeUp: false }));
   const doubts: string[] = [];
   const played: ShownRun[] = [];
   let simulator: string | undefined;
   try {
     if (isWrong(shown)) throw unfinished;
-    expectCurrent(protocol, cwd);
-    const { trial, modules } = await findTrial(protocol, cwd);
-    for (const world of worlds) played.push(await play(trial, world));
-    simulator = await bundled(modules);
+    if (worlds.length > 0) {
+      expectCurrent(protocol, cwd);
+      const { trial, modules } = await findTrial(protocol, cwd);
+      for (const world of worlds) played.push(await play(trial, world));
+      simulator = await bundled(modules);
+    }
   } catch (error) {
     if (!(error instanceof ProtocolError)) throw error;
     doubts.push(error.message);
@@ -67,15 +67,23 @@ export async function explorerPage(
   const page = pageOf("explorer/browser/main", [
     `Object.assign(globalThis, ${JSON.stringify(data)})`,
   ]);
-  return { page, doubts };
+  const empty = signed.filter(({ moments }) => moments.length === 0);
+  return { page, doubts: [...doubts, ...empty.map(({ title }) => title)] };
 }
 
-function choreographyIn(protocol: string, cwd: string): Omit<Explored, "runs" | "doubts"> {
+/** @param name of the choreography, where the file has several */
+export function choreographyIn(
+  protocol: string,
+  cwd: string,
+  name?: string,
+): Omit<Explored, "runs" | "doubts"> {
   const [path = ""] = existing([choreographyFile(resolve(cwd, protocol)) ?? protocol], cwd);
   const source = onDisk(protocol, () => openProject().addSourceFileAtPath(path));
   ownModules(source);
   const compiled = compile(source);
-  const [choreography] = compiled.choreographies;
+  const { choreographies } = compiled;
+  const choreography =
+    choreographies.find(({ global }) => global.name === name) ?? choreographies[0];
   if (choreography !== undefined) return explored(choreography, compiled, commentAtHead(source));
   const [problem] = compiled.problems;
   throw problem === undefined ? noChoreography(protocol) : errorOf(problem);
@@ -88,9 +96,5 @@ const unfinished = new ProtocolError({
 });
 
 function isWrong({ findings, steps }: Pick<Explored, "findings" | "steps">): boolean {
-  const inside = steps.flatMap(({ parts }) => parts);
-  return (
-    [{ findings }, ...steps].some((each) => each.findings.length > 0) ||
-    inside.some((part) => isWrong({ findings: [], steps: part.steps }))
-  );
+  return [{ findings }, ...flatSteps(steps)].some((each) => each.findings.length > 0);
 }

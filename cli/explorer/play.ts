@@ -10,20 +10,28 @@ import { Recorder } from "./recorder.ts";
 
 /** Where the protocol has no trial and needs one, what devices say is made up. */
 export async function play(trial: Trial, world: PlayedWorld): Promise<ShownRun> {
-  const run = await playWith(trial, world);
-  if (trial.begin !== undefined || run.broken.length === 0) return run;
-  const scripts = changed(trial, madeUp);
-  const shown = await playWith({ scripts }, world);
-  return { ...shown, title: `${shown.title}. What they say is made up: there is no trial.ts` };
+  const { scenario, branches, isMadeUp } = world;
+  if (isMadeUp === undefined) {
+    const run = await play(trial, { ...world, isMadeUp: false });
+    const canRun = trial.begin !== undefined || run.broken.length === 0;
+    return canRun ? run : play(trial, { ...world, isMadeUp: true });
+  }
+  const played = isMadeUp ? { scripts: changed(trial, madeUp) } : trial;
+  const scripts = changed(played, (script) => deciding(script, branches));
+  const recorder = new Recorder(new Cast(scripts));
+  const { broken } = await runScenario({ ...played, scripts }, scenario, recorder);
+  const run = recorder.run(scenario.devices);
+  const note = isMadeUp ? ["what they say is made up: there is no trial.ts"] : [];
+  const title = [titleOf(scenario), ...quorumIn(run.waits), ...note].join("; ");
+  return { ...run, title, broken: broken.map(({ what }) => what), world };
 }
 
-async function playWith(trial: Trial, world: PlayedWorld): Promise<ShownRun> {
-  const { scenario, branches } = world;
-  const scripts = changed(trial, (script) => deciding(script, branches));
-  const recorder = new Recorder(new Cast(scripts));
-  const { broken } = await runScenario({ ...trial, scripts }, scenario, recorder);
-  const wrong = broken.map(({ what }) => what);
-  return { ...recorder.run(titleOf(scenario), wrong), world };
+/** What "threshold" comes to in this run, by its first wait for fewer than all. */
+function quorumIn(waits: ShownRun["waits"]): readonly string[] {
+  const wait = waits.find(
+    ({ step, need, have, missing }) => step !== "" && need < have + missing.length,
+  );
+  return wait === undefined ? [] : [`${wait.step} needs ${wait.need} of them`];
 }
 
 function changed({ scripts }: Trial, change: (script: Script) => Script): Trial["scripts"] {
@@ -35,8 +43,7 @@ function changed({ scripts }: Trial, change: (script: Script) => Script): Trial[
 function titleOf({ devices, network: { latency = [0, 0] } }: Scenario): string {
   const [least, most] = latency;
   const span = least === most ? `${most}` : `${least} to ${most}`;
-  const epochs = most === 1 ? "epoch, a tick of their clocks" : "epochs, ticks of their clocks";
-  return `${devices.length} devices; a message takes ${span} ${epochs}`;
+  return `simulated: ${devices.length} devices; a message takes ${span} ${span === "1" ? "epoch" : "epochs"}`;
 }
 
 /** A calm world in which one sees who waits for whom. */

@@ -1,29 +1,44 @@
 /** What devices signed in a session: read from a device's ledger, or from a receipt. */
 import { readFileSync, statSync } from "node:fs";
+import { join } from "node:path";
 import { onDisk } from "../../codegen/generate.ts";
 import { ProtocolError } from "../../dsl/index.ts";
 import { checkReceipt, makeReceipt } from "../../runtime/index.ts";
 import type { Receipt } from "../../runtime/index.ts";
 import { readLedger } from "../../runtime/node.ts";
+import type { Explored, ShownRun } from "./model.ts";
+import { runOfReceipt } from "./signed-run.ts";
+
+/** The folder of the ledger, where `path` is that or its device's. */
+export function ledgerFolder(path: string): string | undefined {
+  const isFolder = (place: string) =>
+    statSync(place, { throwIfNoEntry: false })?.isDirectory() === true;
+  return isFolder(path) ? [join(path, "ledger"), path].find(isFolder) : undefined;
+}
 
 /**
- * The receipt in a file, or that of the last session of `protocol` in the folder of a ledger.
+ * The run of the receipt in a file, or of the protocol's last session in a ledger: an empty one until there is a session.
  *
- * @throws ProtocolError `InvalidInput` where there is none; `NotAdmitted` for a receipt that does not hold
+ * @throws ProtocolError `InvalidInput` for a receipt of another protocol; `NotAdmitted` for one that does not hold
  */
-export function receiptIn(path: string, protocol: string): Receipt {
-  const isFolder = statSync(path, { throwIfNoEntry: false })?.isDirectory() === true;
-  const receipt = isFolder
-    ? lastIn(path, protocol)
-    : checkReceipt(onDisk(path, () => readFileSync(path, "utf8")));
-  if (receipt?.protocol === protocol) return receipt;
+export function signedRunIn(
+  path: string,
+  { name, steps }: Pick<Explored, "name" | "steps">,
+): ShownRun {
+  const folder = ledgerFolder(path);
+  const receipt =
+    folder === undefined
+      ? checkReceipt(onDisk(path, () => readFileSync(path, "utf8")))
+      : lastIn(folder, name);
+  if (receipt === undefined) {
+    const title = `the ledger holds no session of ${name}`;
+    return { title, lanes: [], moments: [], arrows: [], waits: [], broken: [] };
+  }
+  if (receipt.protocol === name) return runOfReceipt(receipt, steps);
   throw new ProtocolError({
     code: "InvalidInput",
-    what: `there is no session of ${protocol} in ${path}`,
-    todo:
-      receipt === undefined
-        ? "Name another ledger"
-        : `It is of ${receipt.protocol}: name that protocol`,
+    what: `there is no session of ${name} in ${path}`,
+    todo: `It is of ${receipt.protocol}: name that protocol`,
   });
 }
 
@@ -32,7 +47,9 @@ function lastIn(folder: string, protocol: string): Receipt | undefined {
   const begun = (id: string): number => ledger.events({ session: id })[0]?.epoch ?? -1;
   const ids = ledger.state
     .sessions()
-    .flatMap((session) => (session.protocol === protocol ? [session.id] : []));
+    .flatMap((session) =>
+      session.protocol === protocol && ledger.closed(session.id) === undefined ? [session.id] : [],
+    );
   const last = ids.toSorted((one, other) => begun(other) - begun(one))[0];
   return last === undefined ? undefined : makeReceipt(ledger, last);
 }

@@ -16,12 +16,13 @@ export class Recorder implements Onlooker {
   readonly #waits: OpenWait[] = [];
   /** The wait that each lane is in. */
   readonly #open = new Map<number, OpenWait>();
-  /** The moment at which each event was written, by its session, step and author. */
+  /** The moment at which each event was written: by its hash; by its session, step and author; and by these and its turn. */
   readonly #written = new Map<string, number>();
+  /** How many turns of a step each lane has heard. */
+  readonly #heard = new Map<string, number>();
 
   constructor(cast: Cast) {
     this.#cast = cast;
-    for (const { device, role } of cast.lanes) this.#laneOf(device, role);
   }
 
   notice(notice: Notice, written?: SignedEvent): void {
@@ -33,13 +34,31 @@ export class Recorder implements Onlooker {
 
   fault(epoch: number, device: string, text: string): void {
     const hit = this.#lanes.flatMap((lane, at) => (lane.device === device ? [at] : []));
-    for (const lane of hit) this.#end(lane);
-    this.#moments.push({ epoch, lane: hit[0] ?? 0, kind: "fault", step: "", text, more: "" });
+    if (hit.length === 0) hit.push(this.#laneOf(device, ""));
+    // Only this stops all its roles: a device that is cut off goes on waiting.
+    const isOff = text === "loses power";
+    for (const lane of isOff ? hit : hit.slice(-1)) {
+      if (isOff) this.#end(lane);
+      this.#moments.push({ epoch, lane, kind: "fault", step: "", text, more: "" });
+    }
   }
 
-  run(title: string, broken: readonly string[]): ShownRun {
-    const [lanes, moments] = [this.#lanes, this.#moments];
-    return { title, lanes, moments, arrows: this.#arrows, waits: this.#waits, broken };
+  /** @param devices in the order of their lanes, which is then the same in runs that are compared */
+  run(devices: readonly string[]): Omit<ShownRun, "title" | "broken"> {
+    const lanes = this.#lanes.toSorted(
+      (a, b) => devices.indexOf(a.device) - devices.indexOf(b.device) || (a.role < b.role ? -1 : 1),
+    );
+    const places = this.#lanes.map((lane) => lanes.indexOf(lane));
+    const moved = <T extends Moment | ShownWait>(each: T): T => ({
+      ...each,
+      lane: places[each.lane] ?? 0,
+    });
+    return {
+      lanes,
+      moments: this.#moments.map(moved),
+      arrows: this.#arrows,
+      waits: this.#waits.map(moved),
+    };
   }
 
   #take(
@@ -55,17 +74,28 @@ export class Recorder implements Onlooker {
     const before = this.#moments.at(-1);
     const isMore = before?.lane === lane && before.text === said.text && notice.kind === "wrote";
     // What is told to each of a family is told at once.
-    if (isMore) return;
+    if (isMore && written === undefined) return;
     this.#end(lane);
     const at = this.#moments.length;
     const words = written === undefined ? (said.more ?? "") : eventInWords(written);
     const more = words === "nothing more" ? "" : words;
     const moment = { epoch, lane, step: part.step ?? step, ...said, more };
-    this.#moments.push(moment);
-    if (notice.kind === "wrote") this.#written.set(place(device), at);
+    if (notice.kind === "wrote") {
+      const turn = written?.iteration ?? 0;
+      this.#moments.push({ ...moment, slot: { label: step, turn } });
+      this.#written.set(place(device), at);
+      if (written) this.#written.set(written.hash, at).set(`${place(device)} ${turn}`, at);
+    } else if (notice.kind === "blamed") {
+      const evidence = notice.blame.evidence.flatMap((hash) => this.#written.get(hash) ?? []);
+      this.#moments.push({ ...moment, evidence });
+    } else this.#moments.push(moment);
     if (notice.kind !== "received") return;
+    const hearer = `${place(device)} ${notice.role}`;
+    const turn = this.#heard.get(hearer) ?? 0;
+    this.#heard.set(hearer, turn + 1);
     for (const author of notice.from) {
-      const from = this.#written.get(place(author));
+      const from =
+        this.#written.get(`${place(author)} ${turn}`) ?? this.#written.get(place(author));
       if (from !== undefined) this.#arrows.push({ from, to: at });
     }
   }
@@ -91,8 +121,13 @@ export class Recorder implements Onlooker {
     this.#open.delete(lane);
   }
 
+  /** A fault can come before a device has played any role: its first role takes over that lane. */
   #laneOf(device: string, role: string): number {
-    const found = this.#lanes.findIndex((lane) => lane.device === device && lane.role === role);
-    return found >= 0 ? found : this.#lanes.push({ device, role }) - 1;
+    const found = this.#lanes.findIndex(
+      (lane) => lane.device === device && [role, ""].includes(lane.role),
+    );
+    const at = found >= 0 ? found : this.#lanes.length;
+    this.#lanes[at] = { device, role };
+    return at;
   }
 }

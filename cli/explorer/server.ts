@@ -1,16 +1,25 @@
 /** Shows the explorer's page in a browser of this machine, and again after each change of the protocol. */
 import { execFile, spawn } from "node:child_process";
+import { once } from "node:events";
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { createServer } from "node:http";
-import type { ServerResponse } from "node:http";
+import type { Server, ServerResponse } from "node:http";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
+import { ProtocolError } from "../../dsl/index.ts";
+import type { RandomBytes } from "../../dsl/index.ts";
+import { toHex } from "../../runtime/crypto/hash.ts";
+import type { ShownRun } from "./model.ts";
 
 export interface ExplorerServer {
   readonly url: string;
   /** Makes the page again, and has the browser show it. */
   readonly update: () => Promise<void>;
+  /** Why no page could be made, where that is so. */
+  readonly failure: () => Promise<string | undefined>;
+  /** Has the browser show this in the place of the run with that number. */
+  readonly show: (at: number, run: ShownRun) => void;
   readonly close: () => void;
 }
 
@@ -18,56 +27,93 @@ export interface ExplorerServer {
 export async function startExplorer(
   args: readonly string[],
   port: number,
+  random: RandomBytes,
 ): Promise<ExplorerServer> {
-  const folder = mkdtempSync(join(tmpdir(), "aura-explore-"));
-  const make = (): Promise<string> => pageFor(args, join(folder, "page.html"));
+  const server = createServer();
+  const bound = await listen(server, port);
+  // Other users of this machine reach the port, and so do web sites, by DNS rebinding. Neither can guess the path.
+  const path = `/${toHex(random(16))}/`;
   const listeners = new Set<ServerResponse>();
+  const runs = new Map<number, string>();
   // Whoever asks before it is there waits for it.
-  let page = make();
-  const server = createServer((request, response) => {
-    if (request.url === "/changes") {
-      response.writeHead(200, { "content-type": "text/event-stream" }).write("\n");
+  let made = pageFor(args);
+  server.on("request", (request, response) => {
+    response.setHeader("cache-control", "no-store");
+    if (request.url === `${path}changes`) {
+      response.writeHead(200, { "content-type": "text/event-stream" });
+      response.write(`\n${[...runs.values()].join("")}`);
       listeners.add(response);
-      request.on("close", () => listeners.delete(response));
-      return;
-    }
-    response.writeHead(200, { "content-type": "text/html; charset=utf-8" });
-    void page.then((text) => response.end(following(text)));
+      response.on("close", () => listeners.delete(response));
+    } else if (request.url === path) {
+      response.writeHead(200, { "content-type": "text/html; charset=utf-8" });
+      void made.then(({ page }) => response.end(following(page)));
+    } else response.writeHead(404).end("Open the whole address that aura explore printed.");
   });
-  await new Promise<void>((resolve, reject) => {
-    server.once("error", reject).listen(port, "127.0.0.1", resolve);
-  });
-  const address = server.address();
-  const bound = typeof address === "object" && address !== null ? address.port : port;
   return {
-    url: `http://127.0.0.1:${bound}/`,
+    url: `http://127.0.0.1:${bound}${path}`,
     update: async () => {
-      page = make();
-      await page;
+      made = pageFor(args);
+      await made;
       for (const each of listeners) each.write("data: changed\n\n");
+    },
+    failure: async () => (await made).failure,
+    show: (at, run) => {
+      const message = `event: run\ndata: ${JSON.stringify({ [at]: run })}\n\n`;
+      if (runs.get(at) !== message) for (const each of listeners) each.write(message);
+      runs.set(at, message);
     },
     close: () => {
       server.close();
       server.closeAllConnections();
-      void page.then(() => rmSync(folder, { recursive: true }));
     },
   };
 }
 
+/** @returns the port that it has got */
+async function listen(server: Server, port: number): Promise<number> {
+  try {
+    await once(server.listen(port, "127.0.0.1"), "listening");
+  } catch (cause) {
+    const [what, todo] = [
+      `port ${port} is in use, or not allowed`,
+      "Name another, or leave --port out",
+    ];
+    throw new ProtocolError({ code: "InvalidInput", what, todo, cause });
+  }
+  const address = server.address();
+  return typeof address === "object" && address !== null ? address.port : port;
+}
+
 /** The page, made in a process of its own: this one would see modules as they were first. */
-function pageFor(args: readonly string[], file: string): Promise<string> {
+function pageFor(args: readonly string[]): Promise<{ page: string; failure?: string }> {
   const main = fileURLToPath(new URL("../main.js", import.meta.url));
+  const folder = mkdtempSync(join(tmpdir(), "aura-explore-"));
+  const file = join(folder, "page.html");
   return new Promise((resolve) => {
-    execFile(process.execPath, [main, "explore", ...args, "--out", file], (error, _, said) =>
-      resolve(error === null ? readFileSync(file, "utf8") : errorPage(said.trim())),
-    );
+    execFile(process.execPath, [main, "explore", ...args, "--out", file], (error, _, said) => {
+      const failure = said.trim();
+      resolve(
+        error === null
+          ? { page: readFileSync(file, "utf8") }
+          : { page: errorPage(failure), failure },
+      );
+      rmSync(folder, { recursive: true });
+    });
   });
 }
 
+/** Passes on to the page what the server says: see `browser/hooks.tsx`. */
+const follower = `<script>{
+const changes = new EventSource("changes");
+const tell = (name, detail) => dispatchEvent(new CustomEvent(name, { detail }));
+changes.onmessage = () => { tell("aura:reload"); location.reload(); };
+changes.onerror = () => tell("aura:offline");
+changes.addEventListener("run", ({ data }) => tell("aura:runs", JSON.parse(data)));
+}</script>`;
+
 /** The page, which may hear of changes from this server, and from nobody else. */
 function following(page: string): string {
-  const listen = `<script>new EventSource("/changes").onmessage = () => location.reload()</script>`;
-  return page.replace("default-src 'none'", "default-src 'none'; connect-src 'self'") + listen;
+  return page.replace("default-src 'none'", "default-src 'none'; connect-src 'self'") + follower;
 }
 
 function errorPage(text: string): string {

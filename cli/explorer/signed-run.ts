@@ -3,14 +3,16 @@ import { membersOf } from "../../runtime/event/session.ts";
 import { addresseeOf } from "../../runtime/event/addressed.ts";
 import { recordStep } from "../../runtime/event/record.ts";
 import type { Receipt, ReceiptEvent } from "../../runtime/index.ts";
-import type { Lane, Moment, ShownRun, ShownStep, ShownWait } from "./model.ts";
+import { inferredWaits } from "./inferred-waits.ts";
+import { flatSteps } from "./model.ts";
+import type { Lane, Moment, ShownRun, ShownStep } from "./model.ts";
 
 export function runOfReceipt(receipt: Receipt, steps: readonly ShownStep[]): ShownRun {
-  const { participants, events, faults, session, outcome } = receipt;
+  const { participants, events, faults, session, outcome } = byEpoch(receipt);
   const lanes = Object.keys(participants).flatMap((role) =>
     membersOf(participants, role).map((device): Lane => ({ device, role })),
   );
-  const all = allOf(steps);
+  const all = flatSteps(steps);
   // A real clock has counted for long.
   const start = Math.min(...events.map(({ epoch }) => epoch));
   const said = events.map((event) =>
@@ -26,37 +28,52 @@ export function runOfReceipt(receipt: Receipt, steps: readonly ShownStep[]): Sho
     const source = saidBy.length === 0 ? "it signed both itself" : `says ${saidBy.join(", ")}`;
     return {
       epoch,
-      lane: Math.max(
-        lanes.findIndex((lane) => lane.device === device),
-        0,
-      ),
+      lane: laneOf(device, lanes),
       kind: "blamed",
       step: events[(shown.at(-1) ?? 0) - 1]?.step ?? "",
       text: `is to blame: ${what}`,
-      more: `${source}; evidence: ${shown.map((number) => `moment ${number}`).join(", ")}`,
+      more: source,
+      evidence: shown.map((number) => number - 1),
     };
   });
   const moments = [...said, ...blamed];
-  const waits = outcome.status === "open" ? openWaits(receipt, lanes, all) : [];
+  const waits = inferredWaits({ lanes, moments }, steps).map((wait) =>
+    outcome.status === "open" ? wait : { to: said.length - 1, ...wait },
+  );
   const title = `session ${session.slice(0, 12)}, as its devices signed it`;
   return { title, lanes, moments, arrows, waits, broken: [] };
 }
 
-function momentOf(
-  event: ReceiptEvent,
-  lanes: readonly Lane[],
-  steps: readonly ShownStep[],
-): Moment {
-  const { author, epoch, says } = event;
+/** Its events in the order of time, but none before one that its author had seen. */
+function byEpoch(receipt: Receipt): Receipt {
+  const timed: { event: ReceiptEvent; number: number; epoch: number }[] = [];
+  for (const event of receipt.events) {
+    const seen = event.after.map((number) => timed[number - 1]?.epoch ?? 0);
+    timed.push({ event, number: timed.length + 1, epoch: Math.max(event.epoch, ...seen) });
+  }
+  timed.sort((a, b) => a.epoch - b.epoch);
+  const places = new Map(timed.map(({ number }, at) => [number, at + 1]));
+  const moved = (numbers: readonly number[]) => numbers.flatMap((each) => places.get(each) ?? []);
+  return {
+    ...receipt,
+    events: timed.map(({ event }) => ({ ...event, after: moved(event.after) })),
+    faults: receipt.faults.map((fault) => ({ ...fault, events: moved(fault.events) })),
+  };
+}
+
+function momentOf(event: ReceiptEvent, lanes: Lane[], steps: readonly ShownStep[]): Moment {
+  const { author, epoch, says, turn } = event;
   const record = recordStep(event.step);
   const label = labelOf(event);
   const step = steps.find((each) => each.label === label);
   const isOf = ({ device, role }: Lane): boolean =>
     device === author &&
     (record === undefined ? (step?.from.includes(role) ?? true) : role === record.role);
-  const lane = Math.max(lanes.findIndex(isOf), 0);
+  const lane = lanes.some(isOf) ? lanes.findIndex(isOf) : laneOf(author, lanes);
   if (record === undefined && step !== undefined) {
-    return { epoch, lane, kind: "wrote", step: label, text: `says ${label}`, more: says };
+    const to = addresseeOf(event.step);
+    const text = to === undefined ? `says ${label}` : `says ${label} to ${to}`;
+    return { epoch, lane, kind: "wrote", step: label, text, more: says, slot: { label, turn } };
   }
   const kind = record === undefined ? "wrote" : record.kind === "aborted" ? "gave up" : "returned";
   return { epoch, lane, kind, step: "", text: says, more: "" };
@@ -68,37 +85,8 @@ function labelOf({ step }: Pick<ReceiptEvent, "step">): string {
   return device === undefined ? step : step.slice(0, -device.length - 1);
 }
 
-/**
- * Where a session stands still: each role that is not done waits for the first step that it is told and that somebody
- * has not taken.
- */
-function openWaits(
-  { participants, events }: Receipt,
-  lanes: readonly Lane[],
-  steps: readonly ShownStep[],
-): readonly ShownWait[] {
-  const last = events.length - 1;
-  const authors = (label: string) =>
-    new Set(events.filter((event) => labelOf(event) === label).map(({ author }) => author));
-  return lanes.flatMap(({ device, role }, lane) => {
-    const isDone = events.some((event) => {
-      const record = recordStep(event.step);
-      return event.author === device && record?.role === role;
-    });
-    if (isDone) return [];
-    for (const { label, from, to, kind } of steps) {
-      if (kind !== "tells" || !to.includes(role)) continue;
-      const all = [...new Set(from.flatMap((each) => membersOf(participants, each)))];
-      const heard = authors(label);
-      const missing = all.filter((each) => !heard.has(each));
-      if (missing.length === 0) continue;
-      const have = all.length - missing.length;
-      return [{ lane, from: last, step: label, at: label, missing, have, need: all.length }];
-    }
-    return [];
-  });
-}
-
-function allOf(steps: readonly ShownStep[]): readonly ShownStep[] {
-  return steps.flatMap((step) => [step, ...allOf(step.parts.flatMap((part) => part.steps))]);
+/** The first lane of a device; one that has no role gets a lane of its own. */
+function laneOf(device: string, lanes: Lane[]): number {
+  const found = lanes.findIndex((lane) => lane.device === device);
+  return found >= 0 ? found : lanes.push({ device, role: "" }) - 1;
 }

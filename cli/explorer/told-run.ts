@@ -2,9 +2,16 @@
 import { deflateRawSync, inflateRawSync } from "node:zlib";
 import * as v from "valibot";
 import { ProtocolError } from "../../dsl/index.ts";
-import type { Arrow, Lane, Moment, ShownRun, ShownRole } from "./model.ts";
+import { inferredWaits } from "./inferred-waits.ts";
+import type { Arrow, Explored, Lane, Moment, ShownRun } from "./model.ts";
 
-const toldShape = v.strictObject({ broken: v.string(), steps: v.array(v.string()) });
+const toldShape = v.strictObject({
+  protocol: v.string(),
+  /** How many play each family. */
+  devices: v.record(v.string(), v.pipe(v.number(), v.maxValue(100))),
+  broken: v.string(),
+  steps: v.array(v.string()),
+});
 
 /** What does not hold, and the steps that show it. */
 export type Told = v.InferOutput<typeof toldShape>;
@@ -34,34 +41,51 @@ export function toldOfWord(word: string): Told {
   }
 }
 
-/** @param roles of the choreography: a family's devices have numbers, as in `voter 2` */
-export function runOfTold({ broken, steps }: Told, roles: readonly ShownRole[]): ShownRun {
-  // Who waits in vain does nothing that a step could tell of.
-  const alone = roles.filter(({ isFamily }) => !isFamily);
-  const lanes: Lane[] = alone.map(({ name }) => ({ device: name, role: name }));
-  const written = new Map<string, number>();
+export function runOfTold(
+  { devices, broken, steps }: Told,
+  shown: Pick<Explored, "roles" | "steps">,
+): ShownRun {
+  // Also those that do nothing: they may be the ones that wait for ever.
+  const lanes = shown.roles.flatMap(({ name: role, isFamily }): Lane[] =>
+    isFamily
+      ? Array.from({ length: devices[role] ?? 0 }, (_, at) => ({
+          device: `${role} ${at + 1}`,
+          role,
+        }))
+      : [{ device: role, role }],
+  );
+  /** The moments in which a device did the same, turn by turn. */
+  const done = new Map<string, readonly number[]>();
   const arrows: Arrow[] = [];
   const moments = steps.map((sentence, at): Moment => {
     const [, device = "", text = ""] = /^(\S+(?: \d+)?) (.*)$/.exec(sentence) ?? [];
     const role = device.replace(/ \d+$/, "");
     const known = lanes.findIndex((lane) => lane.device === device);
     const lane = known < 0 ? lanes.push({ device, role }) - 1 : known;
-    const [, verb = "", step = "", authors = ""] =
-      /^(writes|reads) ([^\s,]+)(?: of (.*))?/.exec(text) ?? [];
-    if (verb === "writes") written.set(`${step} ${device}`, at);
+    const [, verb, label = "", authors = ""] =
+      /^(writes|goes on with) ([^\s,]+)(?: of (.*))?/.exec(text) ?? [];
+    // In a nested choreography, a label begins with that of the step that runs it.
+    const [step = ""] = /\b[A-Z]\w*/.exec(text) ?? [];
+    const moment = { lane, step, text, more: "" };
+    if (verb === undefined) return { ...moment, kind: kindOf(text) };
+    const before = done.get(`${device} ${verb} ${label}`) ?? [];
+    done.set(`${device} ${verb} ${label}`, [...before, at]);
+    const turn = before.length;
+    if (verb === "writes") return { ...moment, kind: "wrote", slot: { label, turn } };
     for (const author of authors.split(", ")) {
-      const from = written.get(`${step} ${author}`);
+      const writes = done.get(`${author} writes ${label}`);
+      const from = writes?.[turn] ?? writes?.at(-1);
       if (from !== undefined) arrows.push({ from, to: at });
     }
-    const kind = verb === "writes" ? "wrote" : verb === "reads" ? "heard" : kindOf(text);
-    return { lane, kind, step, text, more: "" };
+    return { ...moment, kind: "heard" };
   });
-  const title = "the shortest one that goes wrong, found by aura verify";
-  return { title, lanes, moments, arrows, waits: [], broken: [`It does not hold that ${broken}`] };
+  const title = "the shortest run that goes wrong, found by aura verify";
+  const waits = inferredWaits({ lanes, moments }, shown.steps);
+  return { title, lanes, moments, arrows, waits, broken: [`It does not hold that ${broken}`] };
 }
 
 function kindOf(text: string): Moment["kind"] {
   if (text.startsWith("crash")) return "fault";
-  if (/gives? up/.test(text)) return "gave up";
+  if (/gave up|too long|vetoes|is over/.test(text)) return "gave up";
   return "did";
 }

@@ -8,24 +8,23 @@ import { promisify } from "node:util";
 import { gzipSync } from "node:zlib";
 import type { Browser, Page } from "playwright-core";
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { wordOfTold } from "../../cli/explorer/told-run.ts";
 import type { Explored } from "../../cli/explorer/model.ts";
 import { openBrowser } from "../browser.ts";
+import { aura } from "../codegen/workbench.ts";
 import { root } from "../tidy/source.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "aura-explorer-"));
 const errors: string[] = [];
 let browser: Browser;
 
-const counterexample = wordOfTold({
-  broken: "every device ends",
-  steps: ["alice writes Offer", "bob reads Offer of alice", "alice crashes"],
-});
+const stuck = "verify examples/25-approvals/choreography.ts --devices 3 --faults 1 --timeouts none";
+const { out } = await aura(root, stuck.split(" "));
+const [, link = ""] = /See it: aura explore (.*)/.exec(out.join("\n")) ?? [];
 const pages: Readonly<Record<string, readonly string[]>> = {
   dkd: ["protocols/dkd"],
   recovery: ["protocols/recovery"],
   "two-buyer": ["examples/06-two-buyer"],
-  counterexample: ["examples/02-diffie-hellman", "--replay", counterexample],
+  counterexample: link.split(" "),
 };
 const fileOf = (name: string): string => join(folder, `${name}.html`);
 
@@ -81,22 +80,36 @@ it("says of dkd what it is for, and why a device waits, as one steps through", a
   expect(await page.innerText("header")).toContain("any threshold devices derive one key");
   await press(page, 1);
   expect(await page.innerText(".lanes li:first-child")).toMatch(
-    /phone coordinator\s+waits for Commit of phone, laptop and tablet. It gives up in epoch 10./,
+    /phone\s+as coordinator\s+waits for Commit from phone, laptop and tablet, until epoch 10/,
   );
   expect(await page.innerText("[aria-current=step]")).toContain("Describe");
   await page.keyboard.press("ArrowLeft");
   expect(await page.innerText("[aria-current=step]")).toContain("Initiate");
   await press(page, 14);
   await picture(page, "dkd");
+  expect(await page.innerText(".summary")).toMatch(
+    /Reveal needs 2.*phone, laptop and tablet finished/s,
+  );
+  await page.getByRole("button", { name: /^Finalize/ }).focus();
+  expect(await page.innerText("aside h3")).toBe("Finalize");
+  // As the server does it after an edit.
+  await page.evaluate(() => dispatchEvent(new Event("aura:reload")));
+  await page.reload();
+  expect(await page.getByRole("slider").inputValue()).toBe("14");
 });
 
 it("has a timeline on a phone that is no higher than its screen", async () => {
   const page = await open("dkd");
   await page.setViewportSize({ width: 400, height: 800 });
   // A button that moves all the time can't be pressed.
-  await page.getByRole("button", { name: /lost power here/ }).click();
+  await page.getByRole("button", { name: /lost power/ }).click();
   await page.getByText("loses power").first().waitFor();
   expect((await page.locator(".timeline").boundingBox())?.height).toBeLessThan(800);
+  const slider = page.getByRole("slider");
+  await slider.focus();
+  const before = await slider.boundingBox();
+  await press(page, 3);
+  expect(await slider.boundingBox()).toEqual(before);
   await picture(page, "phone");
 });
 
@@ -115,7 +128,7 @@ it("plays two-buyer again on another branch, and beside the first run", async ()
   await page.getByText("says Reject").waitFor();
   await page.getByLabel("beside the first run").check();
   await page.getByRole("button", { name: /^moment/ }).click();
-  expect(await page.innerText("p.moment")).toContain("laptop says Reject");
+  expect(await page.innerText(".pane:last-child p.moment")).toContain("laptop says Reject");
   expect(await page.locator(".pane").count()).toBe(2);
   await picture(page, "two-buyer");
 });
@@ -123,8 +136,8 @@ it("plays two-buyer again on another branch, and beside the first run", async ()
 it("opens a counterexample by its link", async () => {
   const page = await open("counterexample");
   expect(await page.innerText(".pane")).toContain("It does not hold that every device ends.");
-  await press(page, 2);
-  expect(await page.innerText("p.moment")).toContain("alice crashes");
+  expect(await page.innerText(".lanes")).toMatch(/approver 3\s+lacks Request from clerk/);
+  expect(await page.innerText("p.moment")).toContain("clerk crashes");
   await picture(page, "counterexample");
 });
 
@@ -149,6 +162,11 @@ it("goes smoothly through 5,000 moments, of which it draws those that are seen",
   console.info(`a step of the slider takes ${times[25]?.toFixed(0)} ms`);
   expect(await page.locator("g.moment").count()).toBeLessThan(80);
   expect(await page.innerText(".scroll")).toContain("says");
+  const top = async (part: string) => (await page.locator(part).boundingBox())?.y ?? Number.NaN;
+  expect(
+    Math.abs((await top("rect.now")) - (await top(".timeline"))),
+    "the moment is in sight",
+  ).toBeLessThan(300);
 });
 
 /** In the page: makes the run that the page is given as long as this, by going on with it from its start. */

@@ -2,8 +2,10 @@
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { join } from "node:path";
-import { afterAll, expect, it } from "vitest";
+import { afterAll, expect, it, onTestFinished } from "vitest";
 import { rightSource, workbench } from "../codegen/workbench.ts";
+import { openLedger } from "../../runtime/node.ts";
+import { payment } from "../runtime/receipt/scene.ts";
 import { found } from "../runtime/stage.ts";
 import { root } from "../tidy/source.ts";
 
@@ -15,6 +17,7 @@ function start(...args: readonly string[]) {
   const child = spawn(process.execPath, [join(root, "dist/cli/main.js"), ...args], {
     cwd: bench.folder,
   });
+  onTestFinished(() => void child.kill());
   let text = "";
   child.stdout.on("data", (bytes: Buffer) => (text += bytes.toString()));
   return {
@@ -35,11 +38,43 @@ it("shows the choreography as it is now, and tells the browser of each change", 
   const explorer = start("explore", "poll", "--watch", "--no-open");
   const [, url = ""] = await explorer.says(/(http:\S+)/);
   expect(await (await fetch(url)).text()).toContain("chair tells everyone");
+  for (const guess of ["/", "/changes"])
+    expect((await fetch(new URL(guess, url))).status).toBe(404);
+  const second = await bench.aura("explore", "poll", "--no-open", "--port", new URL(url).port);
+  expect(second.errors.join()).toContain("is in use");
   const changes = found((await fetch(`${url}changes`)).body ?? undefined).getReader();
   await changes.read();
   bench.write("poll/choreography.ts", rightSource.replaceAll("chair", "speaker"));
   expect(new TextDecoder().decode((await changes.read()).value)).toContain("data: changed");
   expect(await (await fetch(url)).text()).toContain("speaker tells everyone");
+  expect(await explorer.stop()).toBe(0);
+});
+
+it("follows a ledger that a device has open", async () => {
+  const { ledger, session } = await payment();
+  const device = openLedger(join(bench.folder, "laptop/ledger"), {
+    roster: ledger.state.roster,
+    device: "laptop",
+  });
+  onTestFinished(device.close);
+  const explorer = start(
+    "explore",
+    join(root, "examples/25-approvals"),
+    "--run",
+    "laptop",
+    "--no-open",
+  );
+  const [, url = ""] = await explorer.says(/(http:\S+)/);
+  const changes = found((await fetch(`${url}changes`)).body ?? undefined).getReader();
+  let text = "";
+  const hears = async (what: string): Promise<void> => {
+    while (!text.includes(what))
+      text += new TextDecoder().decode(found((await changes.read()).value));
+  };
+  await hears("the ledger holds no session of approvals");
+  for (const { bytes } of ledger.events({ session: session.id })) device.ledger.append(bytes);
+  await hears("says Release");
+  await changes.cancel();
   expect(await explorer.stop()).toBe(0);
 });
 

@@ -4,7 +4,6 @@ import type { ShownStep } from "../model.ts";
 
 interface DetailsProps {
   readonly step: ShownStep | undefined;
-  readonly role: string | undefined;
 }
 
 export function Details({ step }: DetailsProps): JSX.Element | null {
@@ -12,7 +11,7 @@ export function Details({ step }: DetailsProps): JSX.Element | null {
   return (
     <aside aria-label={`About ${step.label}`}>
       <h3>{step.label}</h3>
-      <dl>
+      <dl id="details">
         {step.details.map(({ name, text }) => (
           <div>
             <dt>{name}</dt>

@@ -1,7 +1,8 @@
 /** The choreography, step by step, and where each device stands in it. */
-import { useEffect, useRef, useState } from "preact/hooks";
+import { useLayoutEffect, useRef, useState } from "preact/hooks";
 import type { JSX } from "preact";
 import type { Explored, Finding, Lane, Moment, ShownRole, ShownStep } from "../model.ts";
+import { flatSteps } from "../model.ts";
 import { Details } from "./details.tsx";
 import type { Status } from "./status.ts";
 import { Telling } from "./telling.tsx";
@@ -36,15 +37,20 @@ export function Protocol({ shown, lanes, status, now }: ProtocolProps): JSX.Elem
   const [chosen, choose] = useState<ShownStep>();
   const [pointed, point] = useState<ShownStep>();
   const here = tokensOf(lanes, status, roles);
-  const current = allSteps(steps).find(({ label }) => label === now?.step);
+  const current = flatSteps(steps).find(({ label }) => label === now?.step);
   const list = useRef<HTMLElement>(null);
-  useEffect(() => {
-    list.current?.querySelector("[aria-current]")?.scrollIntoView({ block: "nearest" });
+  useLayoutEffect(() => {
+    // Only the list may scroll: on a phone, the page would take the slider from under the finger.
+    const frame = list.current?.querySelector("ol");
+    if (frame && frame.scrollHeight > frame.clientHeight)
+      frame.querySelector("[aria-current]")?.scrollIntoView({ block: "nearest" });
   }, [current]);
   const scene = { roles, role, here, now: now?.step, chosen, choose, point };
   return (
     <section class="protocol" ref={list} aria-labelledby="protocol">
-      <h2 id="protocol">The protocol</h2>
+      <h2 id="protocol">
+        The protocol <small>Pick a role to see its part</small>
+      </h2>
       <div class="roles" role="group" aria-label="What a role sees">
         <RoleButton name="Everything" isOn={role === undefined} onClick={() => see(undefined)} />
         {roles.map(({ name, isFamily }, at) => (
@@ -60,7 +66,7 @@ export function Protocol({ shown, lanes, status, now }: ProtocolProps): JSX.Elem
         <Wrong finding={finding} />
       ))}
       <StepList steps={steps} scene={scene} />
-      <Details step={pointed ?? chosen ?? current ?? steps[0]} role={role} />
+      <Details step={pointed ?? chosen ?? current ?? steps[0]} />
     </section>
   );
 }
@@ -114,26 +120,36 @@ function Step({ step, scene }: { readonly step: ShownStep; readonly scene: Scene
         aria-current={now === step.label ? "step" : undefined}
         aria-pressed={chosen === step}
         onClick={() => choose(chosen === step ? undefined : step)}
+        aria-describedby="details"
+        onFocus={() => point(step)}
+        onBlur={() => point(undefined)}
         onPointerEnter={() => point(step)}
         onPointerLeave={() => point(undefined)}
       >
         <Telling step={step} roles={roles} />
         <span class="what">
           <b>{step.label}</b> {sentence(says)}
+          {isFaded && <small>No part for {role}.</small>}
           {step.about !== "" && <small>{step.about}</small>}
           {step.findings.map((finding) => (
             <Wrong finding={finding} />
           ))}
         </span>
-        <span class="tokens">
+        <span class="tokens" aria-hidden="true">
           {here.get(step.label)?.map(({ device, role: colour, isWaiting }) => (
             <i class={`token role-${colour % 6} ${isWaiting ? "waiting" : ""}`}>{device}</i>
           ))}
         </span>
       </button>
       {step.parts.map((part) => (
-        <div class={`part ${step.kind === "loop" ? "loop" : ""}`}>
-          {step.parts.length > 1 && <h3>{part.label}</h3>}
+        <div
+          class={`part ${step.kind.replaceAll(" ", "-")} ${part.wrong.length > 0 ? "marked" : ""}`}
+        >
+          {step.parts.length > 1 && (
+            <h3>
+              {step.kind === "choice" ? "Branch" : "Block"} {part.label}
+            </h3>
+          )}
           {part.wrong.map((what) => (
             <em>{sentence(what)}</em>
           ))}
@@ -162,7 +178,7 @@ function isPartOf(step: ShownStep, role: string): boolean {
   return (
     isNamed ||
     role in step.does ||
-    allSteps(step.parts.flatMap(({ steps }) => steps)).some((each) => role in each.does)
+    flatSteps(step.parts.flatMap(({ steps }) => steps)).some((each) => role in each.does)
   );
 }
 
@@ -181,8 +197,4 @@ function tokensOf(
     tokens.set(label, [...(tokens.get(label) ?? []), token]);
   });
   return tokens;
-}
-
-export function allSteps(steps: readonly ShownStep[]): readonly ShownStep[] {
-  return steps.flatMap((step) => [step, ...allSteps(step.parts.flatMap((part) => part.steps))]);
 }

@@ -2,9 +2,15 @@
 import { useMemo } from "preact/hooks";
 import type { ComponentChildren, JSX } from "preact";
 import type { Lane, ShownRun, ShownRole } from "../model.ts";
-import { Whereabouts, momentOfParting, whyItWaits } from "./status.ts";
+import {
+  Whereabouts,
+  momentInWords,
+  momentOfParting,
+  outcomeInWords,
+  whyItWaits,
+} from "./status.ts";
 import type { Status } from "./status.ts";
-import { Timeline } from "./timeline.tsx";
+import { Legend, Timeline } from "./timeline.tsx";
 
 interface RunsProps {
   /** One, or two side by side; the slider tells of the last. */
@@ -13,21 +19,18 @@ interface RunsProps {
   readonly last: number;
   readonly go: (moment: number) => void;
   readonly roles: readonly ShownRole[];
-  /** Another run is on its way. */
-  readonly busy: boolean;
+  /** That it is live, or that another run is on its way; else empty. */
+  readonly state: string;
   readonly children: ComponentChildren;
 }
 
-export function Runs({ runs, now, last, go, roles, busy, children }: RunsProps): JSX.Element {
-  const run = runs.at(-1);
-  const moment = run?.moments[Math.min(now, run.moments.length - 1)];
-  const who = run?.lanes[moment?.lane ?? 0]?.device ?? "";
-  const sentence = `${who} ${moment?.text ?? ""}`;
+export function Runs({ runs, now, last, go, roles, state, children }: RunsProps): JSX.Element {
+  const sentence = runs.map((run) => momentInWords(run, now)).join("; ");
   return (
     <section class="run" aria-labelledby="run">
       <h2 id="run">
-        {runs.length > 1 ? "Two runs" : "A run"}
-        <small>{busy ? "Another is on its way …" : "Go through it with ← and →"}</small>
+        {runs.length > 1 ? "Two runs" : "A run"} <small>Step through it with ← and →</small>{" "}
+        <span role="status">{state}</span>
       </h2>
       <div class="time">
         <Step name="One moment back" sign="‹" isOff={now === 0} onClick={() => go(now - 1)} />
@@ -41,17 +44,17 @@ export function Runs({ runs, now, last, go, roles, busy, children }: RunsProps):
           onInput={(event) => go(Number(event.currentTarget.value))}
         />
         <Step name="One moment on" sign="›" isOff={now === last} onClick={() => go(now + 1)} />
+        <span class="epoch count">
+          {now + 1} / {last + 1}
+        </span>
       </div>
-      <p class="moment" aria-live="polite">
-        <span class="epoch">{moment?.epoch === undefined ? "" : `epoch ${moment.epoch}`}</span>{" "}
-        <b>{sentence}</b> {moment?.more}
-      </p>
       <Difference runs={runs} go={go} />
       <div class="panes">
         {runs.map((each) => (
           <Pane run={each} now={now} go={go} roles={roles} />
         ))}
       </div>
+      <Legend />
       {children}
     </section>
   );
@@ -66,7 +69,7 @@ interface StepProps {
 
 function Step({ name, sign, isOff, onClick }: StepProps): JSX.Element {
   return (
-    <button type="button" aria-label={name} disabled={isOff} onClick={onClick}>
+    <button type="button" aria-label={name} aria-disabled={isOff} onClick={onClick}>
       {sign}
     </button>
   );
@@ -77,16 +80,83 @@ function Difference({
   go,
 }: Pick<RunsProps, "runs" | "go">): JSX.Element | null {
   const at = useMemo(() => one && other && momentOfParting(one, other), [one, other]);
-  if (other === undefined) return null;
+  if (one === undefined || other === undefined) return null;
   if (at === undefined) return <p>They are the same.</p>;
+  const [before, after] = [momentInWords(one, at), momentInWords(other, at)];
   return (
     <p>
       They differ first in{" "}
-      <button type="button" class="link" onClick={() => go(at)}>
+      <Link to={at} go={go}>
         moment {at + 1}
-      </button>
+      </Link>
+      :{" "}
+      {before === after
+        ? `${before}, in another epoch or with other content`
+        : `in the first run ${before}, in the second ${after}`}
       .
     </p>
+  );
+}
+
+function Link({
+  to,
+  go,
+  children,
+}: Pick<RunsProps, "go" | "children"> & { readonly to: number }): JSX.Element {
+  return (
+    <button type="button" class="link" onClick={() => go(to)}>
+      {children}
+    </button>
+  );
+}
+
+/** What happens now, with all that is known of it. */
+function Caption({ run, now, go }: Omit<PaneProps, "roles">): JSX.Element {
+  const { epoch, more, slot, evidence = [] } = run.moments[now] ?? {};
+  return (
+    <p class="moment" aria-live="polite" aria-atomic="true">
+      {epoch !== undefined && <span class="epoch">epoch {epoch} </span>}
+      <b>{momentInWords(run, now)}</b>
+      {slot !== undefined && slot.turn > 0 && ` in turn ${slot.turn + 1}`} <small>{more}</small>
+      {evidence.map((at) => (
+        <>
+          {" "}
+          <Link to={at} go={go}>
+            Evidence: {momentInWords(run, at)}
+          </Link>
+        </>
+      ))}
+    </p>
+  );
+}
+
+/** What run it is, and what came of it. */
+function Summary({ run, go }: Pick<PaneProps, "run" | "go">): JSX.Element {
+  const [outcome, blame] = useMemo(
+    () =>
+      [outcomeInWords(run), run.moments.findLastIndex(({ kind }) => kind === "blamed")] as const,
+    [run],
+  );
+  return (
+    <div class="summary" aria-live="polite">
+      <p class="quiet">{run.title}</p>
+      {run.moments[0]?.epoch !== undefined && (
+        <p>
+          <Link to={run.moments.length - 1} go={go}>
+            By epoch {run.moments.at(-1)?.epoch}
+          </Link>
+          : {outcome}.{" "}
+          {blame >= 0 && (
+            <Link to={blame} go={go}>
+              {momentInWords(run, blame)}
+            </Link>
+          )}
+        </p>
+      )}
+      {run.broken.map((what) => (
+        <p class="wrong">{what}.</p>
+      ))}
+    </div>
   );
 }
 
@@ -104,12 +174,10 @@ function Pane({ run, now: wanted, go, roles }: PaneProps): JSX.Element {
   const colours = run.lanes.map(({ role }) => roles.findIndex(({ name }) => name === role) % 6);
   return (
     <div class="pane">
-      <p class="quiet">{run.title}</p>
-      {run.broken.map((what) => (
-        <p class="wrong">{what}.</p>
-      ))}
+      <Summary run={run} go={go} />
+      <Caption run={run} now={now} go={go} />
       <div class="scroll" style={{ "--lanes": run.lanes.length }}>
-        <ul class="lanes">
+        <ul class="lanes" aria-label="What each device does now">
           {run.lanes.map((lane, at) => (
             <LaneCard
               lane={lane}
@@ -137,7 +205,7 @@ function LaneCard({ lane, colour, status, isNow }: LaneCardProps): JSX.Element {
   const does = wait === undefined ? (last?.text ?? "has done nothing yet") : whyItWaits(wait);
   return (
     <li class={`role-${colour} ${isNow ? "now" : ""}`}>
-      <b>{lane.device}</b> {lane.role !== lane.device && <small>{lane.role}</small>}
+      <b>{lane.device}</b> {!lane.device.startsWith(lane.role) && <small>as {lane.role}</small>}
       <p>{does}</p>
     </li>
   );

@@ -7,26 +7,23 @@ declare global {
 }
 
 export class Simulator {
-  readonly #worker: Worker;
-  /** How many worlds are not answered yet. */
-  #open = 0;
-  #answer: (played: SimulatorAnswer) => void = () => undefined;
+  readonly #script: string;
+  #worker: Worker | undefined;
 
   constructor(code: string) {
-    const script = new Blob([code], { type: "text/javascript" });
-    this.#worker = new Worker(URL.createObjectURL(script));
-    this.#worker.addEventListener("message", ({ data }: MessageEvent<SimulatorAnswer>) =>
-      this.#answer(data),
-    );
+    this.#script = URL.createObjectURL(new Blob([code], { type: "text/javascript" }));
   }
 
-  /** Only the last that was asked for is answered. */
+  /** Stops the run before it, which may be a long one. */
   play(world: PlayedWorld, answer: (played: SimulatorAnswer) => void): void {
-    this.#open += 1;
-    this.#answer = (played) => {
-      this.#open -= 1;
-      if (this.#open === 0) answer(played);
-    };
+    this.#worker?.terminate();
+    this.#worker = new Worker(this.#script);
+    this.#worker.addEventListener("message", ({ data }: MessageEvent<SimulatorAnswer>) =>
+      answer(data),
+    );
+    this.#worker.addEventListener("error", ({ message }) =>
+      answer({ failed: `The simulator has stopped: ${message}` }),
+    );
     this.#worker.postMessage(world, []);
   }
 }

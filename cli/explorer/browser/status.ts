@@ -54,13 +54,42 @@ function lastUntil<T>(
 
 /** Why a device waits, as one goes on after its name. */
 export function whyItWaits({ step, missing, have, need, until }: ShownWait): string {
-  const end = until === undefined ? "" : ` It gives up in epoch ${until}.`;
-  if (step === "") return `waits until ${listed(missing, "and")} came to the same end.`;
+  if (step === "") return `waits for ${listed(missing, "and")} to confirm the end`;
   const left = need - have;
-  if (left > 0 && left < missing.length) {
-    return `waits for ${left} more ${step}: of ${listed(missing, "or")}.${end}`;
-  }
-  return `waits for ${step} of ${listed(missing, "and")}.${end}`;
+  const what =
+    left > 0 && left < missing.length
+      ? `${left} more ${step} from ${listed(missing, "or")}`
+      : `${step} from ${listed(missing, "and")}`;
+  return until === undefined ? `lacks ${what}` : `waits for ${what}, until epoch ${until}`;
+}
+
+/** Who does what in a moment. */
+export function momentInWords({ moments, lanes }: ShownRun, at: number): string {
+  const moment = moments[at];
+  return moment === undefined ? "nothing happens" : `${lanes[moment.lane]?.device} ${moment.text}`;
+}
+
+/** How far the devices have come at the end of a run. */
+export function outcomeInWords({ moments, lanes }: ShownRun): string {
+  const ends = new Map(
+    moments
+      .filter(({ kind }) => kind === "returned" || kind === "gave up")
+      .map(({ lane, kind }) => [lane, kind]),
+  );
+  const endOf = (device: string): string => {
+    const own = new Set(
+      lanes.flatMap((lane, at) => (lane.device === device ? [ends.get(at)] : [])),
+    );
+    if (own.has("gave up")) return "gave up";
+    return own.has(undefined) ? "not finished" : "finished";
+  };
+  const devices = [...new Set(lanes.map(({ device }) => device))];
+  const ending = (end: string) =>
+    listed(
+      devices.filter((device) => endOf(device) === end),
+      "and",
+    );
+  return [...new Set(devices.map(endOf))].map((end) => `${ending(end)} ${end}`).join("; ");
 }
 
 function listed(names: readonly string[], last: string): string {
@@ -68,16 +97,14 @@ function listed(names: readonly string[], last: string): string {
   return others.length === 0 ? end : `${others.toReversed().join(", ")} ${last} ${end}`;
 }
 
-/** The number of the first moment in which two runs differ; missing where they are the same. */
+/** The first moment in which two runs do something else; where there is none, the first with another epoch or content. */
 export function momentOfParting(one: ShownRun, other: ShownRun): number | undefined {
-  const said = ({ moments, lanes }: ShownRun, at: number): string => {
-    const moment = moments[at];
-    const { device = "", role = "" } = lanes[moment?.lane ?? -1] ?? {};
-    return `${device} ${role} ${moment?.text ?? ""}`;
-  };
-  const longest = Math.max(one.moments.length, other.moments.length);
-  const at = Array.from({ length: longest }).findIndex(
-    (_, each) => said(one, each) !== said(other, each),
-  );
-  return at < 0 ? undefined : at;
+  const deed = (run: ShownRun, at: number) =>
+    `${run.lanes[run.moments[at]?.lane ?? -1]?.role} ${momentInWords(run, at)}`;
+  const detail = ({ moments }: ShownRun, at: number) =>
+    `${moments[at]?.epoch} ${moments[at]?.more}`;
+  const all = Array.from({ length: Math.max(one.moments.length, other.moments.length) });
+  return [deed, detail]
+    .map((of) => all.findIndex((_, at) => of(one, at) !== of(other, at)))
+    .find((at) => at >= 0);
 }

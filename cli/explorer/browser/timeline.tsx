@@ -1,7 +1,8 @@
 /** Lines of time, one a lane, from top to bottom. Only what can be seen is drawn. */
-import { useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
+import { useLayoutEffect, useRef, useState } from "preact/hooks";
 import type { JSX } from "preact";
 import type { Moment, ShownRun } from "../model.ts";
+import { whyItWaits } from "./status.ts";
 
 const row = 26;
 /** Rows drawn above and below what is seen. */
@@ -16,72 +17,124 @@ interface TimelineProps {
 
 export function Timeline({ run, now, go, colours }: TimelineProps): JSX.Element {
   const frame = useRef<HTMLDivElement>(null);
-  const { first, last, width } = useWindow(frame, now);
+  const { first, last, width } = useWindow(frame, now, run);
   const { lanes, moments } = run;
   const margin = 34;
   const x = (lane: number): number => margin + ((lane + 0.5) * (width - margin)) / lanes.length;
   const y = (moment: number): number => (moment - first) * row + row / 2;
   const isSeen = (from: number, to: number): boolean => from <= last && to >= first;
-  const waits = run.waits.filter(({ from, to = moments.length }) => isSeen(from, to));
-  const arrows = run.arrows.filter(({ from, to }) => isSeen(from, to));
+  const waits = run.waits.filter(({ from, to = Infinity }) => isSeen(from, to));
+  const arrows = run.arrows.filter(({ from, to }) => isSeen(from, from) || isSeen(to, to));
   const seen = moments.slice(first, last + 1).map((moment, at) => ({ moment, at: first + at }));
   return (
-    <div class="timeline" ref={frame}>
-      <div style={{ height: moments.length * row }}>
+    <div class="timeline" ref={frame} tabIndex={-1}>
+      <div
+        style={{ height: `${(moments.length + 2) * row}px`, minHeight: "100%", overflow: "clip" }}
+      >
         <svg
           width={width}
           height={(last - first + 1) * row}
           style={{ transform: `translateY(${first * row}px)` }}
           aria-hidden="true"
+          onClick={({ clientY, currentTarget }) =>
+            go(first + Math.floor((clientY - currentTarget.getBoundingClientRect().top) / row))
+          }
         >
+          {moments[now]?.evidence?.map((at) => (
+            <rect class="evidence" width={width} y={y(at) - row / 2} height={row} />
+          ))}
           <rect class="now" x="0" width={width} y={y(now) - row / 2} height={row} />
           {lanes.map((_, lane) => (
             <line class="life" x1={x(lane)} x2={x(lane)} y1="0" y2="100%" />
           ))}
           {waits.map((wait) => {
-            const to = wait.to ?? moments.length;
+            const to = wait.to ?? Infinity;
             const look = `wait role-${colours[wait.lane]} ${wait.from <= now && now < to ? "on" : ""}`;
             const from = y(Math.max(wait.from, first - 1)) + 8;
             const end = y(Math.min(to, last + 1)) - 8;
             return end <= from ? null : (
               <line class={look} x1={x(wait.lane)} x2={x(wait.lane)} y1={from} y2={end}>
-                <title>{`missing: ${wait.missing.join(", ")}`}</title>
+                <title>{whyItWaits(wait)}</title>
               </line>
             );
           })}
           {arrows.map(({ from, to }) => {
             const [a, b] = [moments[from]?.lane ?? 0, moments[to]?.lane ?? 0];
             const look = `arrow role-${colours[a]} ${to === now || from === now ? "on" : ""}`;
-            return <line class={look} x1={x(a)} y1={y(from)} x2={x(b)} y2={y(to)} />;
+            return a === b ? null : <path class={look} d={arrowPath(x(a), y(from), x(b), y(to))} />;
           })}
-          {seen.map(({ moment, at }) => {
-            const isRight = moment.lane >= lanes.length / 2 && lanes.length > 1;
-            const isNew = moments[at - 1]?.epoch !== moment.epoch;
-            return (
-              <g
-                class={`moment ${moment.kind.replace(" ", "-")} role-${colours[moment.lane]} ${at > now ? "later" : ""}`}
-                onClick={() => go(at)}
-              >
-                <rect x="0" width={width} y={y(at) - row / 2} height={row} />
-                {isNew && (
-                  <text class="epoch" x="4" y={y(at) + 4}>
-                    {moment.epoch}
-                  </text>
-                )}
-                <Mark kind={moment.kind} x={x(moment.lane)} y={y(at)} />
-                <text
-                  x={x(moment.lane) + (isRight ? -11 : 11)}
-                  y={y(at) + 4}
-                  text-anchor={isRight ? "end" : "start"}
-                >
-                  {moment.text}
-                </text>
-              </g>
-            );
-          })}
+          {seen.map(({ moment, at }) => (
+            <g
+              class={`moment ${moment.kind.replace(" ", "-")} role-${colours[moment.lane]} ${at > now ? "later" : ""}`}
+              transform={`translate(0 ${y(at)})`}
+            >
+              <Row moment={moment} before={moments[at - 1]} x={x(moment.lane)} width={width} />
+            </g>
+          ))}
         </svg>
       </div>
     </div>
+  );
+}
+
+interface RowProps {
+  readonly moment: Moment;
+  readonly before: Moment | undefined;
+  readonly x: number;
+  readonly width: number;
+}
+
+function Row({ moment: { epoch, kind, text }, before, x, width }: RowProps): JSX.Element {
+  const isRight = x > width * 0.6;
+  return (
+    <>
+      {before?.epoch !== epoch && (
+        <>
+          <line class="tick" x2={width} y1={-row / 2} y2={-row / 2} />
+          <text class="epoch" x="4" y="2">
+            epoch {epoch}
+          </text>
+        </>
+      )}
+      <Mark kind={kind} x={x} y={0} />
+      <text x={x + (isRight ? -11 : 11)} y="4" text-anchor={isRight ? "end" : "start"}>
+        {text}
+      </text>
+    </>
+  );
+}
+
+/** A line with a head, which stops short of the mark that it points at. */
+function arrowPath(x1: number, y1: number, x2: number, y2: number): string {
+  const angle = Math.atan2(y2 - y1, x2 - x1);
+  const back = (by: number, turn = 0): string =>
+    `${x2 - by * Math.cos(angle + turn)} ${y2 - by * Math.sin(angle + turn)}`;
+  return `M${x1} ${y1}L${back(7)}M${back(14, 0.25)}L${back(7)}L${back(14, -0.25)}`;
+}
+
+export function Legend(): JSX.Element {
+  const signs = {
+    says: <Mark kind="wrote" x={10} y={8} />,
+    "hears or computes": (
+      <g class="heard">
+        <Mark kind="heard" x={10} y={8} />
+      </g>
+    ),
+    "was seen by": <path class="arrow on" d={arrowPath(0, 8, 24, 8)} />,
+    waits: <line class="wait on" x1="12" x2="12" y2="16" />,
+  };
+  return (
+    <p class="legend">
+      {Object.entries(signs).map(([name, sign]) => (
+        <span aria-hidden="true">
+          <svg width="20" height="16">
+            {sign}
+          </svg>
+          {name}
+        </span>
+      ))}
+      <span>epoch: a tick of the clock</span>
+    </p>
   );
 }
 
@@ -102,9 +155,9 @@ function Mark({
 }
 
 /** Which rows are seen. The moment `now` is always among them. */
-function useWindow(frame: { readonly current: HTMLDivElement | null }, now: number) {
+function useWindow(frame: { readonly current: HTMLDivElement | null }, now: number, run: ShownRun) {
   const [{ top, height, width }, measure] = useState({ top: 0, height: 600, width: 600 });
-  useEffect(() => {
+  useLayoutEffect(() => {
     const element = frame.current;
     if (element === null) return undefined;
     const look = (): void =>
@@ -117,8 +170,14 @@ function useWindow(frame: { readonly current: HTMLDivElement | null }, now: numb
   // Of two runs side by side, the same moment is at the same height.
   useLayoutEffect(() => {
     const element = frame.current;
-    if (element !== null) element.scrollTop = now * row - element.clientHeight * 0.4;
-  }, [now, height]);
+    if (element === null) return;
+    element.scrollTop = now * row - element.clientHeight * 0.4;
+    measure((before) => ({ ...before, top: element.scrollTop }));
+    // Where not all lanes fit, the one that acts is in the middle.
+    const middle = ((run.moments[now]?.lane ?? 0) + 0.5) / run.lanes.length;
+    const outer = element.parentElement;
+    if (outer !== null) outer.scrollLeft = middle * outer.scrollWidth - outer.clientWidth / 2;
+  }, [now, height, run]);
   const first = Math.max(Math.floor(top / row) - spare, 0);
   return { first, last: Math.ceil((top + height) / row) + spare, width };
 }

@@ -18,8 +18,9 @@ export function WhatIf({ world, run, moment, choices, change }: WhatIfProps): JS
   const device = run.lanes[moment?.lane ?? 0]?.device ?? "";
   const withFaults = (all: readonly DeviceFault[]): void =>
     change({ ...world, scenario: { ...scenario, faults: all } });
-  const add = (fault: Pick<DeviceFault, "kind" | "at" | "step">): void =>
-    withFaults([...faults, { ...fault, devices: [device] }]);
+  const add = (fault: DeviceFault): void =>
+    withFaults([...faults.filter((each) => faultText(each) !== faultText(fault)), fault]);
+  const offered = faultsAt(moment, [device]);
   return (
     <fieldset>
       <legend>What if …</legend>
@@ -40,7 +41,7 @@ export function WhatIf({ world, run, moment, choices, change }: WhatIfProps): JS
       </label>
       {choices.map(({ label, parts }) => (
         <label>
-          the choice were{" "}
+          the choice {choices.length > 1 && label} were{" "}
           <select
             value={branches[label] ?? ""}
             onChange={({ currentTarget: { value } }) => {
@@ -56,14 +57,11 @@ export function WhatIf({ world, run, moment, choices, change }: WhatIfProps): JS
         </label>
       ))}
       <div>
-        <button type="button" onClick={() => add({ kind: "crash", at: moment?.epoch ?? 0 })}>
-          {device} lost power here
-        </button>
-        {moment?.kind === "wrote" && (
-          <button type="button" onClick={() => add({ kind: "mute", at: 0, step: moment.step })}>
-            nobody heard {moment.step} of {device}
+        {offered.map((fault) => (
+          <button type="button" onClick={() => add(fault)}>
+            {faultText(fault)}
           </button>
-        )}
+        ))}
         {faults.map((fault) => (
           <button
             type="button"
@@ -79,10 +77,17 @@ export function WhatIf({ world, run, moment, choices, change }: WhatIfProps): JS
   );
 }
 
+/** What could go wrong with a device in this moment. */
+function faultsAt(moment: Moment | undefined, devices: readonly string[]): readonly DeviceFault[] {
+  const crash = { kind: "crash", devices, at: moment?.epoch ?? 0 } as const;
+  const step = moment?.slot?.label;
+  if (step === undefined) return [crash];
+  return [crash, { kind: "mute", devices, at: 0, step }, { kind: "corrupt", devices, at: 0, step }];
+}
+
 function faultText({ kind, devices, at, step }: DeviceFault): string {
   const who = devices.join(", ");
-  if (kind === "crash") return `${who} loses power in epoch ${at}`;
-  return step === undefined
-    ? `${who}: ${kind} from epoch ${at}`
-    : `${who} is not heard from ${step} on`;
+  if (kind === "crash") return `${who} lost power in epoch ${at}`;
+  if (step === undefined) return `${who}: ${kind} from epoch ${at}`;
+  return kind === "corrupt" ? `${who} lied in ${step}` : `nobody heard ${who} from ${step} on`;
 }

@@ -1,11 +1,15 @@
 /** Runs as the explorer shows them: simulated, signed by devices, and found by `aura verify`. */
 import { expect, it } from "vitest";
 import { calmWorld, play } from "../../../cli/explorer/play.ts";
+import { Cast } from "../../../cli/explorer/cast.ts";
+import { Recorder } from "../../../cli/explorer/recorder.ts";
 import { runOfReceipt } from "../../../cli/explorer/signed-run.ts";
 import { runOfTold, toldOfWord, wordOfTold } from "../../../cli/explorer/told-run.ts";
 import type { ShownRun, ShownStep } from "../../../cli/explorer/model.ts";
 import { trial } from "../../../examples/06-two-buyer/trial.ts";
+import { trial as dkd } from "../../../protocols/dkd/trial.ts";
 import { makeReceipt } from "../../../runtime/index.ts";
+import { found } from "../../runtime/stage.ts";
 import { payment } from "../../runtime/receipt/scene.ts";
 
 const said = ({ moments, lanes }: ShownRun) =>
@@ -42,6 +46,56 @@ it("makes up what devices say where nobody has said how the protocol begins", as
   expect(run.moments.filter(({ kind }) => kind === "returned").length).toBe(3);
 });
 
+it("does not hide a failure of aura simulate behind made-up payloads", async () => {
+  const run = await play({ scripts: trial.scripts }, { ...calmWorld(3), isMadeUp: false });
+  expect(run.broken).not.toEqual([]);
+});
+
+it("shows a fault at its own device, though that has done nothing yet", async () => {
+  const { scenario, branches } = calmWorld(3);
+  const faults = [{ kind: "corrupt", devices: ["tablet"], at: 0 }] as const;
+  const run = await play(trial, { scenario: { ...scenario, faults }, branches });
+  expect(said(run)[0]).toBe("tablet errs from now on");
+  expect(run.lanes.map(({ role }) => role)).toEqual(["buyer1", "buyer2", "seller"]);
+});
+
+it("leads from a blame to the event that proves it", async () => {
+  const { scenario, branches } = calmWorld(3);
+  const faults = [{ kind: "corrupt", devices: ["laptop"], at: 0, step: "Reveal" }] as const;
+  const run = await play(dkd, { scenario: { ...scenario, faults }, branches });
+  const blame = run.moments.find(({ kind }) => kind === "blamed");
+  expect(blame?.evidence?.map((at) => said(run)[at])).toEqual(["laptop says Reveal"]);
+});
+
+const paid = await payment();
+
+it("keeps the turns of a loop apart where the writer is ahead", () => {
+  const recorder = new Recorder(new Cast(trial.scripts));
+  const place = { session: "", protocol: "two-buyer", step: "Title", epoch: 0 };
+  const event = found(paid.ledger.events({ session: paid.session.id })[0]);
+  const wrote = { ...place, device: "a", role: "buyer1", kind: "wrote", event: "" } as const;
+  for (const iteration of [0, 1]) recorder.notice(wrote, { ...event, iteration });
+  for (const epoch of [1, 2])
+    recorder.notice({
+      ...place,
+      epoch,
+      device: "b",
+      role: "seller",
+      kind: "received",
+      from: ["a"],
+    });
+  expect(recorder.run(["a", "b"]).arrows).toEqual([
+    { from: 0, to: 2 },
+    { from: 1, to: 3 },
+  ]);
+});
+
+/** Who lacks what in the end. */
+const lacking = ({ waits, lanes }: ShownRun) =>
+  waits
+    .filter(({ to }) => to === undefined)
+    .map(({ lane, at, missing }) => `${lanes[lane]?.device}: ${at} of ${missing.join()}`);
+
 const step = (label: string, from: string, to: readonly string[]): ShownStep => ({
   id: 0,
   label,
@@ -57,7 +111,7 @@ const step = (label: string, from: string, to: readonly string[]): ShownStep => 
 });
 
 it("shows what devices signed, and for whom an open session waits", async () => {
-  const { ledger, session } = await payment();
+  const { ledger, session } = paid;
   const receipt = makeReceipt(ledger, session.id);
   const steps = [
     step("Request", "clerk", ["approver"]),
@@ -66,28 +120,83 @@ it("shows what devices signed, and for whom an open session waits", async () => 
   const run = runOfReceipt(receipt, steps);
   expect(said(run)).toContain("phone says Approve");
   expect(run.arrows.every(({ from, to }) => from < to)).toBe(true);
-  expect(run.waits).toEqual([]);
+  expect(lacking(run)).toEqual([]);
+  expect(run.waits).toContainEqual(
+    expect.objectContaining({ step: "Request", missing: ["laptop"] }),
+  );
   // The same before anybody was done.
   const events = receipt.events.filter(({ step: label }) => !/^[a-z]+\./.test(label));
   const open = runOfReceipt({ ...receipt, events, outcome: { status: "open", by: [] } }, steps);
-  expect(open.waits[0]).toMatchObject({ step: "Approve", missing: ["watch"], have: 2, need: 3 });
+  expect(open.waits.find(({ to }) => to === undefined)).toMatchObject({
+    step: "Approve",
+    missing: ["watch"],
+    have: 2,
+    need: 3,
+  });
+  // The clerk has gone on: two were enough.
+  const released = [...steps, step("Release", "clerk", ["approver"])];
+  expect(
+    lacking(runOfReceipt({ ...receipt, events, outcome: { status: "open", by: [] } }, released)),
+  ).toEqual([]);
 });
 
-it("shows a counterexample, which travels as one word", () => {
-  const told = {
-    broken: "every device ends",
-    steps: ["host writes Ask", "voter 1 reads Ask of host", "voter 1 crashes"],
-  };
+it("shows signed events in the order of time, and evidence where it then stands", () => {
+  const receipt = makeReceipt(paid.ledger, paid.session.id);
+  const events = [0, 4, 1].map((epoch) => ({ ...found(receipt.events[0]), epoch }));
+  const faults = [{ device: "laptop", what: "BadProof", events: [2], saidBy: ["phone"] }];
+  const { moments } = runOfReceipt({ ...receipt, events, faults }, []);
+  expect(moments.map(({ epoch }) => epoch)).toEqual([0, 1, 4, 4]);
+  expect(moments[3]?.evidence).toEqual([2]);
+});
+
+const part = (...steps: readonly ShownStep[]) => ({ label: "", wrong: [], steps });
+
+/** A counterexample of `rec Poll { Ask . Vote* . { Stop | More . Poll } }`, in the words of `aura verify`. */
+function poll(...steps: string[]): ShownRun {
+  const host = (label: string) => step(label, "host", ["voter"]);
+  const parts = [part(host("Stop")), part(host("More"), { ...host("Poll"), kind: "again" })];
+  const body = part(host("Ask"), step("Vote", "voter", ["host"]), {
+    ...host("Stop | More"),
+    kind: "choice",
+    parts,
+  });
   const roles = [
     { name: "host", isFamily: false },
     { name: "voter", isFamily: true },
   ];
-  const run = runOfTold(toldOfWord(wordOfTold(told)), roles);
+  const word = wordOfTold({
+    protocol: "poll",
+    devices: { voter: 2 },
+    broken: "every device ends",
+    steps,
+  });
+  return runOfTold(toldOfWord(word), {
+    roles,
+    steps: [{ ...host("Poll"), kind: "loop", parts: [body] }],
+  });
+}
+
+it("shows a counterexample, which travels as one word", () => {
+  const run = poll("host writes Ask", "voter 1 goes on with Ask of host", "voter 1 crashes");
   expect(run.lanes).toEqual([
     { device: "host", role: "host" },
     { device: "voter 1", role: "voter" },
+    { device: "voter 2", role: "voter" },
   ]);
   expect(run.arrows).toEqual([{ from: 0, to: 1 }]);
   expect(run.moments[2]).toMatchObject({ kind: "fault", lane: 1, text: "crashes" });
   expect(() => toldOfWord("told.abc")).toThrow("this is no run, or not all of it");
+});
+
+it("infers who lacks what along the branches and turns that were taken", () => {
+  const turn = ["host writes Ask", "voter 1 writes Vote"];
+  expect(lacking(poll(...turn))).toEqual(["host: Vote of voter 2", "voter 1: Stop | More of host"]);
+  expect(lacking(poll(...turn, "host writes Stop"))).toEqual([]);
+  expect(lacking(poll(...turn, "host writes More"))).toEqual([
+    "voter 1: Ask of host",
+    "voter 2: Ask of host",
+  ]);
+  expect(lacking(poll(...turn, "host writes More", "host writes Ask"))).toEqual([
+    "host: Vote of voter 1,voter 2",
+  ]);
 });

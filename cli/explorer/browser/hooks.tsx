@@ -1,0 +1,77 @@
+/** What changes while the page is open: the moment that is shown, simulated runs, and live ones. */
+import { useLayoutEffect, useMemo, useState } from "preact/hooks";
+import type { PlayedWorld, ShownRun } from "../model.ts";
+import { Simulator } from "./simulator.ts";
+
+declare global {
+  /** From the server of `aura explore`. */
+  interface WindowEventMap {
+    "aura:runs": CustomEvent<Readonly<Record<number, ShownRun>>>;
+    "aura:reload": Event;
+    "aura:offline": Event;
+  }
+}
+
+function useEvent<Name extends keyof WindowEventMap>(
+  name: Name,
+  listen: (event: WindowEventMap[Name]) => void,
+): void {
+  useLayoutEffect(() => {
+    addEventListener(name, listen);
+    return () => removeEventListener(name, listen);
+  });
+}
+
+/** The runs of the page, those of devices as they are now. */
+export function useLive(given: readonly ShownRun[]) {
+  const [runs, show] = useState(given);
+  const [isLive, setLive] = useState(false);
+  useEvent("aura:runs", ({ detail }) => {
+    show((before) => before.map((run, at) => detail[at] ?? run));
+    setLive(true);
+  });
+  useEvent("aura:offline", () => setLive(false));
+  return { runs, isLive };
+}
+
+/** The moment that is shown; `#12` in the address begins at the twelfth. Whoever is at the end of a run stays at its end. */
+export function useMoment(last: number, isLive: boolean) {
+  const [wanted, want] = useState(() =>
+    /^#[1-9]\d*$/.test(location.hash) ? Number(location.hash.slice(1)) - 1 : undefined,
+  );
+  useLayoutEffect(() => {
+    if (isLive) want((at) => at ?? Infinity);
+  }, [isLive]);
+  const now = Math.min(wanted ?? 0, last);
+  const kept = (at: number): number => (at >= last ? Infinity : Math.max(at, 0));
+  useEvent("aura:reload", () => history.replaceState(null, "", `#${now + 1}`));
+  useEvent("keydown", (event) => {
+    const by = { ArrowRight: 1, ArrowLeft: -1, Home: -Infinity, End: Infinity }[event.key];
+    const isTaken =
+      event.target instanceof Element && event.target.matches("select, input:not([type=checkbox])");
+    if (by === undefined || isTaken || event.ctrlKey || event.altKey || event.metaKey) return;
+    event.preventDefault();
+    // Keys can come faster than the page is drawn.
+    want((at = 0) => kept(Math.min(at, last) + by));
+  });
+  return { now, go: (at: number) => want(kept(at)) };
+}
+
+/** The last "what if": its world at once, and its run when that is there. */
+export function useSimulator() {
+  const [world, ask] = useState<PlayedWorld>();
+  const [run, show] = useState<ShownRun>();
+  const [busy, setBusy] = useState(false);
+  const [failed, fail] = useState("");
+  const simulator = useMemo(() => new Simulator(globalThis.simulator ?? ""), []);
+  const change = (next: PlayedWorld): void => {
+    ask(next);
+    setBusy(true);
+    simulator.play(next, (played) => {
+      setBusy(false);
+      fail("failed" in played ? played.failed : "");
+      if ("run" in played) show(played.run);
+    });
+  };
+  return { world, run, busy, failed, change };
+}

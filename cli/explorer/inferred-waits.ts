@@ -1,0 +1,106 @@
+/** Whose events each device lacked, in a run of which only the writes are known: a ledger, or a counterexample. */
+import { flatSteps } from "./model.ts";
+import type { ShownRun, ShownStep, ShownWait } from "./model.ts";
+
+type Written = Pick<ShownRun, "lanes" | "moments">;
+
+/** The moment at which each lane wrote. */
+type Writes = ReadonlyMap<number, number>;
+
+/** One turn of a step. */
+interface Visit extends ShownStep {
+  readonly writes: Writes;
+}
+
+export function inferredWaits(run: Written, steps: readonly ShownStep[]): readonly ShownWait[] {
+  const path = withEnds(pathOf(run, steps), run);
+  return run.lanes.flatMap(({ role }, lane) => {
+    const last = run.moments.findIndex(
+      (moment) => moment.lane === lane && ["returned", "gave up", "fault"].includes(moment.kind),
+    );
+    const waits: ShownWait[] = [];
+    let now = 0;
+    for (const { label, kind, from, to, writes, authors, need, end } of path) {
+      if (from.includes(role)) now = Math.max(now, writes.get(lane) ?? end);
+      if (!to.includes(role) || kind !== "tells") continue;
+      const stop = Math.min(end, last < 0 ? Infinity : last);
+      while (now < stop) {
+        const late = authors.filter(({ at }) => at > now);
+        const next = Math.min(stop, ...late.map(({ at }) => at));
+        const [missing, have] = [late.map(({ device }) => device), authors.length - late.length];
+        const wait = { lane, from: now, step: label, at: label, missing, have, need };
+        waits.push(next === Infinity ? wait : { ...wait, to: next });
+        now = next;
+      }
+    }
+    return waits;
+  });
+}
+
+/** A step is over once all have written it, or a role that waits for it has gone on: a quorum was enough, or time was up. */
+function withEnds(path: readonly Visit[], { lanes }: Written) {
+  const wentOn = new Map<string, number>();
+  const first = (roles: readonly string[]): number =>
+    Math.min(...roles.map((role) => wentOn.get(role) ?? Infinity));
+  const backwards = path.toReversed().map((visit) => {
+    const authors = lanes.flatMap(({ device, role }, lane) =>
+      visit.from.includes(role) ? [{ device, role, at: visit.writes.get(lane) ?? Infinity }] : [],
+    );
+    const need = visit.isByOne === true ? 1 : authors.length;
+    const complete = authors.map(({ at }) => at).toSorted((a, b) => a - b)[need - 1] ?? 0;
+    const end = Math.min(complete, first(visit.kind === "tells" ? visit.to : visit.from));
+    for (const { role, at } of authors) wentOn.set(role, Math.min(at, first([role])));
+    return { ...visit, authors, need, end };
+  });
+  return backwards.toReversed();
+}
+
+/** The steps that take time, along the branches and turns that were taken, up to the first choice that is still open. */
+function pathOf({ moments }: Written, all: readonly ShownStep[]): readonly Visit[] {
+  const slots = new Map<string, Writes>();
+  for (const [at, { lane, slot }] of moments.entries()) {
+    if (slot === undefined) continue;
+    const key = `${slot.label} ${slot.turn}`;
+    slots.set(key, new Map(slots.get(key)).set(lane, at));
+  }
+  const turns = new Map<string, number>();
+  const writesOf = ({ label }: ShownStep): Writes =>
+    slots.get(`${label} ${turns.get(label) ?? 0}`) ?? new Map();
+  const told = (steps: readonly ShownStep[]) =>
+    flatSteps(steps).filter(({ kind }) => kind === "tells");
+  const begun = (steps: readonly ShownStep[]): number =>
+    Math.min(...told(steps).flatMap((step) => [...writesOf(step).values()]));
+  const path: Visit[] = [];
+  /** @returns the step that keeps it from going on: an `again`, an abort, or an open choice */
+  const walk = (steps: readonly ShownStep[]): ShownStep | undefined =>
+    steps.reduce<ShownStep | undefined>((exit, step) => exit ?? visit(step), undefined);
+  const choose = (step: ShownStep): ShownStep | undefined => {
+    const branches = step.parts.map(({ steps }) => steps);
+    const earliest = Math.min(...branches.map(begun));
+    const taken = branches.find((steps) => begun(steps) === earliest);
+    if (taken !== undefined && earliest < Infinity) return walk(taken);
+    const firsts = branches.flatMap((steps) => told(steps).slice(0, 1));
+    const [from, to] = [firsts.flatMap((each) => each.from), firsts.flatMap((each) => each.to)];
+    // Nothing tells whether a branch without events was taken.
+    if (firsts.length === branches.length)
+      path.push({ ...step, kind: "tells", from, to, writes: new Map() });
+    return step;
+  };
+  const visit = (step: ShownStep): ShownStep | undefined => {
+    const { kind, label, parts } = step;
+    const inside = parts.flatMap(({ steps }) => steps);
+    if (kind === "again" || kind === "gives up") return step;
+    if (kind === "choice") return choose(step);
+    if (kind === "tells" || kind === "sleeps" || kind === "runs") {
+      path.push({ ...step, writes: writesOf(step) });
+      turns.set(label, (turns.get(label) ?? 0) + 1);
+    }
+    for (;;) {
+      const isLast = kind !== "loop" || begun(inside) === Infinity;
+      const exit = walk(inside);
+      if (isLast || exit?.kind !== "again" || exit.label !== label) return exit;
+    }
+  };
+  walk(all);
+  return path;
+}
