@@ -31,11 +31,13 @@ export const addCheck: AddCommand = (program, host, exit) => {
       const reports = checkFiles(files, host.cwd);
       for (const line of printed(reports, json === true ? "json" : format)) host.out(line);
       if (watch === true) {
-        host.out(watching);
-        return followSources(host.cwd, () => {
+        const following = followSources(host.cwd, () => {
           const found = printed(checkFiles(files, host.cwd), format);
           for (const line of [looking, ...found, watching]) host.out(line);
         });
+        // Only now: what is saved after this line must count as a change.
+        host.out(watching);
+        return following;
       }
       if (reports.length === 0) throw noneFound("check");
       if (reports.some(({ problems }) => problems.length > 0)) exit(1);
