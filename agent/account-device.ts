@@ -32,6 +32,7 @@ import { openedStep, readRecord } from "../runtime/event/record.ts";
 import { fits } from "../runtime/schema.ts";
 import { AccountKeys } from "./account-keys.ts";
 import { AccountRoles } from "./account-roles.ts";
+import { askWhileWanted } from "./asking.ts";
 import type {
   AccountDeviceOptions,
   OwnLockOptions,
@@ -187,11 +188,12 @@ export class AccountDevice {
   /**
    * Has a device leave the account, and shares each key anew that it has a share of: what it has is worth nothing then.
    *
-   * @param present ids of the devices that are on; all that stay, where absent
+   * @param present ids of the devices that are on; where absent, all that stay, and the one that leaves if they are no quorum
    */
   async removeDevice(id: string, present?: readonly string[]): Promise<void> {
-    const on =
-      present ?? this.constitution.devices.map((one) => one.id).filter((one) => one !== id);
+    const { devices, voters, quorum } = this.constitution;
+    const isNeeded = voters.filter((one) => one.id !== id).length < quorum;
+    const on = present ?? devices.map((one) => one.id).filter((one) => isNeeded || one !== id);
     const [first, ...others] = await this.#keys.sharedWith(id);
     // It belongs to the account until no other key is left: whoever is interrupted does it again.
     for (const { keyset, members, threshold } of others) {
@@ -362,6 +364,9 @@ export class AccountDevice {
     const { from, added, removed, keys } = proposal;
     const expected = await Promise.all(keys.map((key) => this.#keys.isExpected(key, from)));
     if (added.length + removed.length === 0 && expected.every(Boolean)) return true;
-    return this.#options.policy.change(proposal);
+    const { ledger, policy } = this.#options;
+    const isLate = (): boolean => this.constitution.height >= proposal.next.height;
+    const wanted = { ledger, signal: this.#closing.signal, isLate };
+    return (await askWhileWanted(wanted, (asking) => policy.change(proposal, asking))) ?? false;
   }
 }

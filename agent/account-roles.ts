@@ -16,6 +16,7 @@ import {
 } from "../protocols/index.ts";
 import type {
   AboutKey,
+  Asking,
   CompleteResharing,
   KeptShares,
   KeyShare,
@@ -31,10 +32,12 @@ import type {
   Invitation,
   SessionRun,
 } from "../runtime/index.ts";
+import { abortedStep } from "../runtime/event/record.ts";
 import { show } from "../runtime/event/show.ts";
 import { fits } from "../runtime/schema.ts";
 import type { AccountKeys } from "./account-keys.ts";
-import type { AccountDeviceOptions } from "./options.ts";
+import { askWhileWanted } from "./asking.ts";
+import type { AccountDeviceOptions, KeySharing } from "./options.ts";
 import type { Recoveries } from "./recoveries.ts";
 
 interface AccountRolesOptions extends Pick<AccountDeviceOptions, "policy" | "onError"> {
@@ -69,7 +72,10 @@ export class AccountRoles {
    * @param key the device's share of the key that signs
    * @param approve asks the device's holder where not given
    */
-  signing(key: KeyShare, approve: SigningDevice["approve"] = (asked) => this.#approveOf(asked)) {
+  signing(
+    key: KeyShare,
+    approve: SigningDevice["approve"] = (...asked) => this.#approveOf(...asked),
+  ) {
     return { inputs: { key, nonces: this.#options.nonces, approve } };
   }
 
@@ -87,7 +93,7 @@ export class AccountRoles {
         where: { device: agent.device.id },
       });
     };
-    const approve = (asked: Resharing) => this.#approveResharing(asked);
+    const approve = (asked: Resharing, asking: Asking) => this.#approveResharing(asked, asking);
     // Needed where this device goes on with what it had proposed, too.
     const adopt = async (next: GroupKey, leaving: readonly string[]): Promise<void> => {
       const isDone = show(keys.named(next.keyset)) === show(next);
@@ -119,13 +125,19 @@ export class AccountRoles {
 
   /** From now on, the device takes part in what the others start. */
   answer(): void {
-    const { agent, keys, recoveries, shares, policy } = this.#options;
+    const { agent, keys, recoveries, shares } = this.#options;
     this.#answer(genesisProtocol, async (invitation) => {
       const { from: proposer, session } = invitation;
       const { member: members } = session.participants;
       const replaces = keys.named(session.params.keyset) !== undefined;
-      const verdict = await policy.reshare({ ...session.params, members, proposer, replaces });
-      if (verdict.accepted) agent.join(invitation, this.genesis);
+      const verdict = await this.#approveKey(session.id, {
+        ...session.params,
+        members,
+        proposer,
+        replaces,
+      });
+      if (this.#options.signal.aborted) return;
+      if (verdict?.accepted === true) agent.join(invitation, this.genesis);
       else agent.decline(invitation, "this device does not approve of the key");
     });
     this.#answer(takeLockProtocol, async (invitation) => {
@@ -176,18 +188,27 @@ export class AccountRoles {
     return new Set(members.filter(({ kind }) => kind === "guardian").map(({ id }) => id));
   }
 
+  /** Asks before the device joins the session: there is no answer where the proposer gives up first. */
+  #approveKey(session: string, asked: KeySharing): Promise<Verdict | undefined> {
+    const { agent, policy, signal } = this.#options;
+    const { ledger } = agent;
+    const givenUp = { session, step: abortedStep("member"), authors: [asked.proposer] };
+    const isLate = (): boolean => ledger.events(givenUp).length > 0;
+    return askWhileWanted({ ledger, signal, isLate }, (asking) => policy.reshare(asked, asking));
+  }
+
   /** A guardian gives devices nothing but in a recovery: there, the account's devices have time to object. */
-  #approveResharing(asked: Resharing): Awaitable<Verdict> {
+  #approveResharing(asked: Resharing, asking: Asking): Awaitable<Verdict> {
     const guardians = this.#guardians;
     const isGuardian = guardians.has(this.#options.agent.device.id);
     return isGuardian && !asked.members.every((id) => guardians.has(id))
       ? rejected("NoRecovery", "guardians help new devices in a recovery alone")
-      : this.#options.policy.reshare({ ...asked, replaces: false });
+      : this.#options.policy.reshare({ ...asked, replaces: false }, asking);
   }
 
-  #approveOf(asked: StatementAsked): Awaitable<Verdict> {
+  #approveOf(asked: StatementAsked, asking: Asking): Awaitable<Verdict> {
     const silent = rejected("NoStatements", "this device signs no statements for others");
-    return this.#options.policy.sign?.(asked) ?? silent;
+    return this.#options.policy.sign?.(asked, asking) ?? silent;
   }
 
   /** Takes part in what the others start. */

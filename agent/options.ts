@@ -2,6 +2,7 @@
 import type { Awaitable } from "../dsl/action.ts";
 import type { Verdict } from "../dsl/index.ts";
 import type {
+  Asking,
   BurnMarks,
   Derivation,
   RecoveryDevice,
@@ -27,12 +28,12 @@ export interface Policy {
    * Whether the account is to change so. There is no question where a key that it has was shared anew under the lock, for
    * no lower threshold, and this device has its share.
    */
-  readonly change: (proposal: Proposal) => Awaitable<boolean>;
-  readonly derive: (derivation: Derivation) => Awaitable<Verdict>;
+  readonly change: (proposal: Proposal, asking: Asking) => Awaitable<boolean>;
+  readonly derive: (derivation: Derivation, asking: Asking) => Awaitable<Verdict>;
   /** Whether these devices are to share a key: one that there is, or a new one. */
-  readonly reshare: (resharing: KeySharing) => Awaitable<Verdict>;
+  readonly reshare: (resharing: KeySharing, asking: Asking) => Awaitable<Verdict>;
   /** Whether the account is to sign a statement that another device asks for. Where absent, this one signs none. */
-  readonly sign?: (asked: StatementAsked) => Awaitable<Verdict>;
+  readonly sign?: (asked: StatementAsked, asking: Asking) => Awaitable<Verdict>;
   /** Where absent, the device is no help as a guardian, and ends every recovery of its own account. */
   readonly recovery?: RecoveryPolicy;
 }

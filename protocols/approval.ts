@@ -1,6 +1,21 @@
-/** What becomes of a device whose policy says no. */
+/** How a device's policy is asked, and what becomes of the device where it says no. */
 import { ProtocolError } from "../dsl/index.ts";
 import type { Verdict } from "../dsl/index.ts";
+
+/** What a policy is given beside the question. */
+export interface Asking {
+  /** Fires when the answer is not wanted any more: take the question off the screen. */
+  readonly signal: AbortSignal;
+}
+
+/** Reads the action's signal only if the policy does: an action that has read it counts as waiting for a person. */
+export function askingIn(context: Asking): Asking {
+  return {
+    get signal() {
+      return context.signal;
+    },
+  };
+}
 
 /**
  * Goes on where the device's policy approves. Otherwise the device leaves the session, and the others go on.

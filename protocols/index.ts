@@ -16,3 +16,4 @@ export { KeptShares } from "./kept-shares.ts";
 export type { KeyHistory } from "./kept-shares.ts";
 export { aboutKey, groupKeyOf, keyShare, packageHash } from "./shared-key.ts";
 export type { AboutKey, KeyShare, PublicPackage } from "./shared-key.ts";
+export type { Asking } from "./approval.ts";

@@ -4,6 +4,7 @@ import type { Awaitable } from "../../dsl/action.ts";
 import type { Participants } from "../../dsl/role.ts";
 import type { AboutKey, KeyShare } from "../shared-key.ts";
 import type { BlindedInput, DescribeDkdSession, RevealDkdPoint } from "./events.ts";
+import type { Asking } from "../approval.ts";
 
 /** What a key is derived for. That is between the devices: the session's parameters say of which key it is derived. */
 export type DkdRequest = Pick<DescribeDkdSession, "application" | "context">;
@@ -24,7 +25,7 @@ export interface Derivation extends DkdRequest {
 export interface DkdDevice {
   readonly key: KeyShare;
   /** Whether this device helps to derive that. Asked again when it restarts in the midst of a session. */
-  readonly approve: (derivation: Derivation) => Awaitable<Verdict>;
+  readonly approve: (derivation: Derivation, asking: Asking) => Awaitable<Verdict>;
   /** What the coordinator asks for. */
   readonly request?: DkdRequest;
 }

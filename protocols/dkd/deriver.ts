@@ -122,9 +122,9 @@ export class Deriver {
       agent.decline(invitation, "this device has no share of the key");
       throw this.#withoutShare();
     }
-    const asked: DkdDevice["approve"] = (derivation) => {
+    const asked: DkdDevice["approve"] = (derivation, asking) => {
       hear(derivation);
-      return approve(derivation);
+      return approve(derivation, asking);
     };
     const inputs = { key: share, approve: asked };
     return agent.join(invitation, { inputs, ...this.#stopping() }).result;

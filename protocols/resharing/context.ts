@@ -9,6 +9,7 @@ import type { HeldLock, LockParams } from "../locking/context.ts";
 import { bytes, integer, record } from "../../runtime/schema.ts";
 import type { MadeShare } from "../dealing.ts";
 import type * as events from "./events.ts";
+import type { Asking } from "../approval.ts";
 
 /** The key as it is now. Dealers are those of its members who are asked; the threshold of them is enough. */
 export interface ResharingParams extends AboutKey {
@@ -50,7 +51,7 @@ export interface ResharingDevice {
   /** This device's share of the key as it is now: dealers have one, and the proposer. */
   readonly key?: KeyShare;
   /** Whether this device helps with that. Asked again when it restarts in the midst of a session. */
-  readonly approve: (resharing: Resharing) => Awaitable<Verdict>;
+  readonly approve: (resharing: Resharing, asking: Asking) => Awaitable<Verdict>;
   /**
    * Keeps this member's new share, before the others hear that it has one. The old one is good until the account's
    * constitution names the new package.

@@ -7,6 +7,7 @@ import type { AboutKey, KeyShare } from "../shared-key.ts";
 import type { CommitNonces, PinSigners, RetrySigning, ShareSignature } from "./events.ts";
 import type { NonceVault } from "./nonce-vault.ts";
 import type { Statement } from "./statement.ts";
+import type { Asking } from "../approval.ts";
 
 /** An event that the coordinator is about to write, and what it says. */
 export type EventAsked = Omit<GroupEvent, "account" | "author">;
@@ -31,7 +32,7 @@ export interface SigningDevice {
   /** One for as long as the process lives, whatever sessions come and go. */
   readonly nonces: NonceVault;
   /** Whether this device signs that. Asked again when it restarts in the midst of a session. */
-  readonly approve: (asked: StatementAsked) => Awaitable<Verdict>;
+  readonly approve: (asked: StatementAsked, asking: Asking) => Awaitable<Verdict>;
   /** Whether this device signs the event; it signs none where not given. */
   readonly approveEvent?: (event: GroupEvent, signal: AbortSignal) => Awaitable<Verdict>;
 }

@@ -1,6 +1,6 @@
 /** What an application does with its account beside making and deriving keys. */
 import { beforeAll, expect, it } from "vitest";
-import type { AccountDevice } from "../../agent/index.ts";
+import type { AccountDevice, Policy } from "../../agent/index.ts";
 import { accepted, rejected } from "../../dsl/index.ts";
 import { verifyStatement } from "../../protocols/index.ts";
 import { found } from "../runtime/stage.ts";
@@ -8,10 +8,23 @@ import { teamOf } from "./team.ts";
 
 const names = ["alice", "bob", "carol"];
 const statement = { purpose: "invoice", message: Uint8Array.of(7), until: 2000 };
-const team = await teamOf(names, (name) => ({
-  sign: ({ purpose }) =>
-    purpose === "invoice" && name !== "carol" ? accepted : rejected("No", "its holder says no"),
-}));
+/** Of the questions that Carol leaves unanswered, while she is away. */
+let unanswered: AbortSignal[] | undefined;
+const team = await teamOf(names, (name): Policy => {
+  const say = <Answer>(answer: Answer, asking: { readonly signal: AbortSignal }) => {
+    if (name !== "carol" || unanswered === undefined) return answer;
+    unanswered.push(asking.signal);
+    return new Promise<Answer>(() => undefined);
+  };
+  const no = rejected("No", "its holder says no");
+  return {
+    sign: ({ purpose }, asking) =>
+      say(purpose === "invoice" && name !== "carol" ? accepted : no, asking),
+    derive: (_, asking) => say(accepted, asking),
+    reshare: (_, asking) => say(accepted, asking),
+    change: (_, asking) => say(true, asking),
+  };
+});
 const accountOf = (at: number): AccountDevice => found(team.members[at]).account;
 const [alice, bob, carol] = [accountOf(0), accountOf(1), accountOf(2)];
 
@@ -53,8 +66,37 @@ it("says what it is at, and gives that up when it is told to", async () => {
   release();
 });
 
+/** The signal of the question that Carol is asked about this. */
+async function questionOf(begin: () => Promise<unknown>): Promise<AbortSignal> {
+  const signals: AbortSignal[] = (unanswered = []);
+  begin().catch(() => undefined);
+  for (let epochs = 0; epochs < 20 && signals.length === 0; epochs += 1) await team.pass(1);
+  unanswered = undefined;
+  return found(signals[0]);
+}
+
+it.each<[string, () => Promise<unknown>]>([
+  ["deriving", () => alice.derive({ application: "mail", context: "" }, ["alice", "carol"])],
+  ["signing", () => alice.sign(statement, ["alice", "carol"])],
+  ["a new key", () => alice.makeKey("other", { members: names, threshold: 2 })],
+  [
+    "sharing anew",
+    () => alice.entrust("dkd", { members: names, threshold: 3 }, ["alice", "carol"]),
+  ],
+])("a question about %s is withdrawn when its session is over", async (_, begin) => {
+  const signal = await questionOf(begin);
+  expect(signal.aborted).toBe(false);
+  for (const run of alice.agent.playing) run.cancel("too late");
+  await team.pass(2);
+  expect(signal.aborted).toBe(true);
+});
+
 it("a device that leaves has no share of any key that counts", async () => {
-  await team.until(alice.removeDevice("carol", names));
+  const overtaken = await questionOf(() => alice.change({ remove: ["bob"] }));
+  expect(overtaken.aborted).toBe(false);
+  // Two of three are no quorum: she votes, too, though nobody says that she is on.
+  await team.until(alice.removeDevice("carol"));
+  expect(overtaken.aborted).toBe(true);
   expect(alice.constitution.devices.map(({ id }) => id)).toEqual(["alice", "bob"]);
   for (const keyset of ["dkd", "sig"]) {
     const share = found(await team.until(alice.key(keyset)));

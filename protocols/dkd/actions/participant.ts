@@ -1,5 +1,5 @@
 /** What each participant says and decides. */
-import { requireApproval } from "../../approval.ts";
+import { askingIn, requireApproval } from "../../approval.ts";
 import { evaluate } from "../../evaluation.ts";
 import { heldKey, verifyingShareOf } from "../../shared-key.ts";
 import { blindInput, isSessionInput } from "../blinded-input.ts";
@@ -29,7 +29,7 @@ export async function approve(context: Described & Committed): Promise<readonly 
   const { application, context: what } = Describe;
   const devices = [...new Set(inputs.map(({ author }) => author))];
   const about = { application, context: what, coordinator, devices, session, epoch };
-  requireApproval(await device.approve(about), context.self, "the derivation");
+  requireApproval(await device.approve(about, askingIn(context)), context.self, "the derivation");
   // A person may have taken a while to answer.
   return inputs.filter(isPresent).map(({ payload }) => payload);
 }

@@ -1,7 +1,7 @@
 /** What a dealer says: it shares its own share among the new members. */
 import { scalars } from "../../../runtime/crypto/ristretto.ts";
 import { drawPolynomial } from "../../../runtime/crypto/secret-sharing.ts";
-import { requireApproval } from "../../approval.ts";
+import { askingIn, requireApproval } from "../../approval.ts";
 import { dealTo, keysFrom } from "../../dealing.ts";
 import { heldKey } from "../../shared-key.ts";
 import type { Joined, Proposed } from "../context.ts";
@@ -13,7 +13,7 @@ export async function approve(context: Proposed): Promise<true> {
   const { keyset } = heldKey(context).publicPackage;
   const { proposer, member: members } = participants;
   const threshold = params.nextThreshold;
-  const verdict = await device.approve({ keyset, members, threshold, proposer });
+  const verdict = await device.approve({ keyset, members, threshold, proposer }, askingIn(context));
   requireApproval(verdict, context.self, "sharing the key so");
   return true;
 }

@@ -4,7 +4,7 @@ import { ProtocolError, rejected } from "../../../dsl/index.ts";
 import type { Verdict } from "../../../dsl/index.ts";
 import { frostShare } from "../../../runtime/crypto/frost.ts";
 import type { FrostSecret } from "../../../runtime/crypto/frost.ts";
-import { requireApproval } from "../../approval.ts";
+import { askingIn, requireApproval } from "../../approval.ts";
 import { heldKey } from "../../shared-key.ts";
 import { askedIn, commitmentsOf, leftOut, signingOf } from "../attempt.ts";
 import type { Attempting, SigningContext, Pinned } from "../context.ts";
@@ -26,7 +26,10 @@ function verdictOf(context: SigningContext): Awaitable<Verdict> {
   const { purpose, message, until, account } = asked.statement;
   const { groupKey } = signingOf(context).frostKey;
   const { coordinator } = participants;
-  return device.approve({ account, purpose, message, until, groupKey, coordinator });
+  return device.approve(
+    { account, purpose, message, until, groupKey, coordinator },
+    askingIn(context),
+  );
 }
 
 /** Commits to nonces of this attempt. */
