@@ -1,11 +1,13 @@
 /** What one types to a device that is on, and what it says. */
 import { createInterface } from "node:readline";
 import { Home } from "../agent/home.ts";
-import type { OwnLock, Policy } from "../agent/index.ts";
+import type { OwnLock } from "../agent/index.ts";
 import type { CommandHost } from "../codegen/command.ts";
-import { ProtocolError, accepted, rejected } from "../dsl/index.ts";
+import { ProtocolError } from "../dsl/index.ts";
 import { toHex, wallClock } from "../runtime/index.ts";
 import type { Notice, Observer, TimeSource } from "../runtime/index.ts";
+import { askedPolicy } from "./device-policy.ts";
+import type { Ask } from "./device-policy.ts";
 import { Questions } from "./questions.ts";
 
 export interface ConsoleOptions {
@@ -18,8 +20,8 @@ export interface ConsoleOptions {
 
 /** In seconds: so long, what the account has signed is good. */
 const A_DAY = 86_400;
-/** In seconds. In an app, it is days: so long, a device that is not lost can object to a recovery. */
-const COOLDOWN = 60;
+/** In seconds: a lock ends by itself after that. */
+const LEASE = 600;
 
 interface Order {
   readonly usage: string;
@@ -35,6 +37,7 @@ export class DeviceConsole {
   readonly #orders: Readonly<Record<string, Order>>;
   /** That this device has, by what it may do. */
   readonly #locks = new Map<string, OwnLock>();
+  #isWatching = false;
 
   private constructor(host: CommandHost, home: Home, questions: Questions) {
     this.#host = host;
@@ -45,7 +48,7 @@ export class DeviceConsole {
       invite: {
         usage: "[guardian]",
         does: "let one more device join; a guardian's is a friend's, and can help to recover the account",
-        run: ([kind]) => this.#invite(kind === "guardian" ? kind : "device"),
+        run: ([kind]) => this.#invite(kind),
       },
       remove: { usage: "<device>", does: "leave a device out", run: ([id]) => this.#remove(id) },
       share: {
@@ -84,9 +87,14 @@ export class DeviceConsole {
         run: ([operation = ""]) => this.#unlock(operation),
       },
       sessions: { usage: "", does: "what the device takes part in", run: () => this.#sessions() },
+      watch: {
+        usage: "",
+        does: "say each step as it happens, or stop that",
+        run: () => this.#watch(),
+      },
       cancel: {
         usage: "<session>",
-        does: "give one of them up",
+        does: "give a session up",
         run: ([id = ""]) => this.#cancel(id),
       },
       help: { usage: "", does: "this list", run: () => this.#help() },
@@ -94,14 +102,20 @@ export class DeviceConsole {
   }
 
   static async open({ agrees, ...options }: ConsoleOptions, host: CommandHost) {
-    const questions = new Questions((line) => host.out(line));
-    const ask = async (question: string): Promise<boolean> => agrees || questions.ask(question);
-    let own = "";
+    const questions = new Questions((line) => host.out(shown(line)), options.time);
+    const ask: Ask = async (...question) => agrees || questions.ask(...question);
+    let opened: DeviceConsole | undefined = undefined;
+    const policy = askedPolicy(ask, () => (opened === undefined ? "" : opened.#home.id));
+    const observe: Observer = (notice) => {
+      options.observe?.(notice);
+      if (opened !== undefined && opened.#isWatching)
+        host.out(sessionLine(notice.session, notice.protocol, notice));
+    };
     const onError = (error: unknown): void => host.error(messageOf(error));
-    const home = await Home.open({ ...options, policy: askedPolicy(ask, () => own), onError });
-    own = home.id;
+    const home = await Home.open({ ...options, policy, observe, onError });
     host.out(`${home.id} is on. Type help to see what it can do.`);
-    return new DeviceConsole(host, home, questions);
+    opened = new DeviceConsole(host, home, questions);
+    return opened;
   }
 
   /** Does what is typed, line by line, until there is no more. */
@@ -109,7 +123,7 @@ export class DeviceConsole {
     for await (const line of createInterface({ input })) {
       const [word = "", ...rest] = line.trim().split(/\s+/);
       if (word === "quit") return;
-      if (word === "yes" || word === "no") this.#questions.answer(word === "yes");
+      if (/^(y|yes|n|no)$/.test(word)) this.#questions.answer(word.startsWith("y"));
       else this.#do(word, rest);
     }
     // Started without a terminal, it stays on.
@@ -123,8 +137,8 @@ export class DeviceConsole {
   /** The next line can be an answer that this waits for. */
   #do(word: string, rest: readonly string[]): void {
     if (word === "") return;
-    const order = Object.hasOwn(this.#orders, word) ? this.#orders[word] : this.#orders["help"];
-    if (order === undefined) return;
+    const order = Object.hasOwn(this.#orders, word) ? this.#orders[word] : undefined;
+    if (order === undefined) return this.#host.out(`There is no command ${word}. Type help.`);
     if (!fitsUsage(rest, order.usage)) return this.#host.out(`Type ${word} ${order.usage}`);
     Promise.resolve(order.run(rest)).catch((error: unknown) => this.#host.error(messageOf(error)));
   }
@@ -132,18 +146,23 @@ export class DeviceConsole {
   #help(): void {
     for (const [name, { usage, does }] of Object.entries(this.#orders))
       this.#host.out(`  ${`${name} ${usage}`.padEnd(32)}${does}`);
+    this.#host.out(
+      `  ${"yes, no".padEnd(32)}answer the question on the screen; no vetoes a recovery`,
+    );
     this.#host.out(`  ${"quit".padEnd(32)}go off`);
   }
 
   #devices(): void {
     const { connected } = this.#home.network;
-    for (const { id } of this.#home.constitution.members) {
+    for (const { id, kind } of this.#home.constitution.members) {
       const state = id === this.#home.id ? "this one" : connected.includes(id) ? "there" : "away";
-      this.#host.out(`  ${id.padEnd(16)}${state}`);
+      this.#host.out(`  ${id.padEnd(16)}${state}${kind === "guardian" ? ", a guardian" : ""}`);
     }
   }
 
-  async #invite(kind: "device" | "guardian"): Promise<void> {
+  async #invite(kind = "device"): Promise<void> {
+    // A slip of the finger is not to give a friend a vote.
+    if (kind !== "device" && kind !== "guardian") return this.#host.out("Type invite [guardian]");
     const { code, joined, withdraw } = await this.#home.invite(kind);
     this.#say(code);
     this.#host.out(`${await joined} has joined the account.`);
@@ -162,6 +181,7 @@ export class DeviceConsole {
       return this.#host.out(
         `The account has ${members.length} guardians. Type invite guardian, and have a friend join.`,
       );
+    this.#requireKey("dkd");
     await account.entrust("dkd", { members, threshold }, this.#there());
     this.#host.out(`Any ${threshold} of ${members.join(", ")} can recover the account.`);
   }
@@ -192,22 +212,27 @@ export class DeviceConsole {
   }
 
   async #derive(application: string, context: string): Promise<void> {
+    this.#requireKey("dkd");
     const { account } = this.#home;
     const { publicKey } = await account.derive({ application, context }, this.#there());
     this.#host.out(`${application} ${context}: ${toHex(publicKey)}`);
   }
 
   async #sign(purpose: string, text: string): Promise<void> {
+    this.#requireKey("sig");
     const message = new TextEncoder().encode(text);
     const until = wallClock({ epochMs: 1000 }).epoch() + A_DAY;
     const signed = await this.#home.account.sign({ purpose, message, until }, this.#there());
     this.#host.out(`${toHex(signed.signature)} by the account's key ${toHex(signed.publicKey)}`);
+    this.#host.out(`It is of account ${signed.statement.account}, and good until ${until}.`);
   }
 
   async #lock(operation: string): Promise<void> {
-    const lock = await this.#home.account.lock(operation, { present: this.#there() });
+    const lock = await this.#home.account.lock(operation, { lease: LEASE, present: this.#there() });
     this.#locks.set(operation, lock);
-    this.#host.out(`Only ${this.#home.id} may ${operation}, until it says unlock ${operation}.`);
+    this.#host.out(
+      `Only ${this.#home.id} may ${operation}, until it says unlock ${operation}: for ${LEASE} seconds at most.`,
+    );
   }
 
   #unlock(operation: string): void {
@@ -221,9 +246,21 @@ export class DeviceConsole {
     const { playing } = this.#home.account.agent;
     if (playing.length === 0) this.#host.out("It takes part in nothing now.");
     for (const { session, latest } of playing)
-      this.#host.out(
-        `  ${session.id.slice(0, 8)}  ${session.protocol.padEnd(20)}${atWhat(latest())}`,
-      );
+      this.#host.out(sessionLine(session.id, session.protocol, latest()));
+  }
+
+  #watch(): void {
+    this.#isWatching = !this.#isWatching;
+    this.#host.out(this.#isWatching ? "Watching. Type watch again to stop." : "Not watching.");
+  }
+
+  #requireKey(keyset: string): void {
+    if (this.#home.constitution.keys.some((key) => key.keyset === keyset)) return;
+    throw new ProtocolError({
+      code: "InvalidState",
+      what: `the account has no ${keyset} key yet`,
+      todo: `Type share <threshold> ${keyset} to make it`,
+    });
   }
 
   #cancel(id: string): void {
@@ -249,57 +286,23 @@ function fitsUsage(words: readonly string[], usage: string): boolean {
   );
 }
 
-/**
- * A policy that asks whoever sits there.
- *
- * @param own the device's id, once it is on: what was typed there is not asked again
- */
-function askedPolicy(ask: (question: string) => Promise<boolean>, own: () => string): Policy {
-  const verdict = async (question: string) =>
-    (await ask(question)) ? accepted : rejected("Refused", "its holder says no");
-  return {
-    change: ({ from, added, removed, keys }) => {
-      const changes = [
-        ...added.map(({ id }) => `take ${id} in`),
-        ...removed.map(({ id }) => `leave ${id} out`),
-        ...keys.map(({ keyset }) => `have a new ${keyset} key`),
-      ];
-      return ask(`${from} wants the account to ${changes.join(" and ")}.`);
-    },
-    derive: ({ coordinator, application, context }) =>
-      verdict(`${coordinator} wants to derive the key of ${application} ${context}.`),
-    recovery: {
-      cooldown: COOLDOWN,
-      isWanted: ({ sponsor, add, code }) =>
-        ask(
-          code === undefined
-            ? `${sponsor} gives the account to ${add.join(", ")}, and this device is to leave. Is that right?`
-            : `${sponsor} gives the account to ${add.join(", ")}. Do the new device and all guardians show ${code}?`,
-        ),
-    },
-    sign: ({ coordinator, purpose, message }) =>
-      verdict(`${coordinator} wants the account to sign ${purpose}: ${shown(message)}.`),
-    reshare: ({ proposer, keyset, members, threshold }) =>
-      proposer === own()
-        ? accepted
-        : verdict(
-            `${proposer} wants any ${threshold} of ${members.join(", ")} to use the ${keyset} key.`,
-          ),
-  };
+/** Other devices choose some of the words: without what would have a terminal do something else than show them. */
+function shown(text: string): string {
+  return text.replaceAll(/[\p{Cc}\p{Cf}]/gu, (one) => `\\u{${one.codePointAt(0)?.toString(16)}}`);
 }
 
-/** Without what would have a terminal do something else than show it. */
-function shown(message: Uint8Array): string {
-  return JSON.stringify(new TextDecoder().decode(message));
+function sessionLine(id: string, protocol: string, notice: Notice | undefined): string {
+  return `  ${id.slice(0, 8)}  ${protocol.padEnd(20)}${atWhat(notice)}`;
 }
 
 function atWhat(notice: Notice | undefined): string {
-  if (notice?.kind !== "waiting") return notice?.step ?? "";
+  if (notice === undefined) return "";
+  if (notice.kind !== "waiting") return `${notice.step}: ${notice.kind}`;
   const { step, from, have, need } = notice;
   return `${step}: waits for ${from.join(", ")} (${have} of ${need})`;
 }
 
 function messageOf(error: unknown): string {
-  if (error instanceof ProtocolError) return error.message;
+  if (error instanceof ProtocolError) return shown(error.message);
   return error instanceof Error ? (error.stack ?? error.message) : String(error);
 }

@@ -8,10 +8,10 @@ import { createAccount, joinAccount } from "../../agent/index.ts";
 import { startRelay } from "../../agent/network/relay-server.ts";
 import { DeviceConsole } from "../../cli/device-console.ts";
 import { Questions } from "../../cli/questions.ts";
-import { wallClock } from "../../runtime/index.ts";
+import { virtualClock, wallClock } from "../../runtime/index.ts";
 
 const cwd = mkdtempSync(join(tmpdir(), "aura-device-"));
-const time = wallClock({ epochMs: 200 });
+const time = wallClock({ epochMs: 1000 });
 const closers: (() => Promise<void>)[] = [];
 afterAll(async () => {
   for (const close of closers.toReversed()) await close();
@@ -57,9 +57,18 @@ it("a laptop invites a phone, and the two derive a key when both say yes", async
   await phone.hears(/laptop wants the account to have a new dkd key/);
   phone.type("yes");
   await laptop.hears(/Any 2 of laptop, phone can use the dkd key together/);
+  laptop.type("watch");
+  laptop.type("derive mail \u202Eother");
+  await phone.hears(/derive the key of mail \\u\{202e\}other/);
+  const [unwanted] = (await laptop.hears(/dkd +\w+: waits for phone/)).trim().split(" ");
+  laptop.type("watch");
+  laptop.type(`cancel ${unwanted}`);
+  await phone.hears(/^That question is over/);
   laptop.type("derive mail ada@example.org");
   await phone.hears(/laptop wants to derive the key of mail ada@example.org/);
+  // Soon after a question was withdrawn, the first one does not count.
   phone.type("yes");
+  phone.type("y");
   expect(await laptop.hears(/mail ada@example.org: [0-9a-f]{64}$/)).toBeDefined();
 
   phone.type("lock backup");
@@ -74,13 +83,26 @@ it("a laptop invites a phone, and the two derive a key when both say yes", async
 
 it("of two questions, the second one comes when the first has its answer", async () => {
   const said: string[] = [];
-  const questions = new Questions((line) => void said.push(line));
-  const answers = [questions.ask("Tea?"), questions.ask("Milk?")];
+  const questions = new Questions((line) => void said.push(line), virtualClock());
+  const asking = new AbortController();
+  const answers = [questions.ask("Tea?", asking), questions.ask("Milk?", asking)];
   expect(said).toEqual(["Tea? Type yes or no."]);
   questions.answer(true);
   expect(said.at(-1)).toBe("Milk? Type yes or no.");
   questions.answer(false);
   expect(await Promise.all(answers)).toEqual([true, false]);
+});
+
+it("a yes to a question that was withdrawn just now is not taken for the next", async () => {
+  const said: string[] = [];
+  const questions = new Questions((line) => void said.push(line), virtualClock());
+  const tea = new AbortController();
+  const answers = [questions.ask("Tea?", tea), questions.ask("All keys?", new AbortController())];
+  tea.abort();
+  expect(said.at(-1)).toBe("All keys? Type yes or no.");
+  questions.answer(true);
+  questions.answer(false);
+  expect(await Promise.all(answers)).toEqual([false, false]);
 });
 
 it("who leaves something out is told what to type", async () => {
@@ -90,6 +112,12 @@ it("who leaves something out is told what to type", async () => {
   await desktop.hears(/^Type share <threshold> \[key\]$/);
   desktop.type("derive mail");
   await desktop.hears(/^Type derive <application> <context>$/);
+  desktop.type("invite gaurdian");
+  await desktop.hears(/^Type invite \[guardian\]$/);
+  desktop.type("veto");
+  await desktop.hears(/^There is no command veto/);
+  desktop.type("sign invoice 7");
+  await desktop.hears(/no sig key yet. Type share <threshold> sig/);
   desktop.type("entrust 1");
   await desktop.hears(/has 0 guardians. Type invite guardian/);
   desktop.type("recover");
