@@ -52,6 +52,13 @@ export function saveAccount(store: KeyStore, id: string, { roster, place }: Belo
 }
 
 export function readAccount(store: KeyStore, folder: string): Belonging & { readonly id: string } {
+  if (!keepsAccount(store)) {
+    throw new ProtocolError({
+      code: "Storage",
+      what: `${folder} has no device of an account`,
+      todo: "Create an account there or join one first, or name the folder in which that was done",
+    });
+  }
   const kept = store.load(NAME);
   if (fits(stored, kept)) {
     const { id, roster, place } = kept;
@@ -69,8 +76,12 @@ export function storeOf({ folder, passphrase }: HomeFolder, files: Files): KeySt
   return new KeyStore({ folder: `${folder}/keys`, random: systemEntropy, ...protection }, files);
 }
 
+export function keepsAccount(store: KeyStore): boolean {
+  return store.has(NAME);
+}
+
 export function requireEmpty(store: KeyStore, { folder }: HomeFolder): void {
-  if (!store.has(NAME)) return;
+  if (!keepsAccount(store)) return;
   throw new ProtocolError({
     code: "InvalidState",
     what: `${folder} has a device of an account already`,

@@ -15,12 +15,13 @@ import type {
   TimeSource,
   VotingKey,
 } from "../runtime/index.ts";
+import { DEVICE_ID } from "../runtime/event/envelope.ts";
 import { oneByOne } from "../runtime/event/one-by-one.ts";
 import { openDisk } from "../runtime/store/disk.ts";
 import type { Disk } from "../runtime/store/files.ts";
 import type { AccountDevice } from "./account-device.ts";
 import { keptDevice } from "./disk/kept-device.ts";
-import { requireEmpty, saveAccount, storeOf } from "./home-folder.ts";
+import { keepsAccount, requireEmpty, saveAccount, storeOf } from "./home-folder.ts";
 import type { Belonging, HomeFolder } from "./home-folder.ts";
 import { switchOff, switchOn } from "./home-parts.ts";
 import type { HomeParts, OpenHomeOptions } from "./home-parts.ts";
@@ -61,12 +62,23 @@ export async function joinAccount(
   });
 }
 
+/** Whether there is a device to open: if not, create an account or join one. Ask before it is opened. */
+export async function hasAccount(home: HomeFolder): Promise<boolean> {
+  const disk = await openDisk(home.folder, () => undefined);
+  try {
+    return keepsAccount(storeOf(home, disk.files));
+  } finally {
+    await disk.close();
+  }
+}
+
 /** Has the home keep a new device, and the account that it belongs to. */
 async function begin(
   home: HomeFolder,
   id: string,
   belong: (device: Device, disk: Disk) => Promise<Belonging>,
 ): Promise<void> {
+  requireName(id);
   // What cannot be written, the disk says when it settles.
   const disk = await openDisk(home.folder, () => undefined);
   try {
@@ -108,7 +120,7 @@ export class Home {
     return this.account.agent.device.id;
   }
 
-  /** Another one after a recovery of the account. */
+  /** Another one after a recovery of the account, and after `adopt`; so is `network`. */
   get account(): AccountDevice {
     return this.#on.account;
   }
@@ -162,12 +174,31 @@ export class Home {
     return { ...invitation, recovered };
   }
 
+  /**
+   * Goes on with the account as its holder has changed it without a vote (`changedByHand`), where so many devices are lost
+   * that the others are no quorum. Each of these adopts the same roster: their holder compares its `codeOf` before.
+   *
+   * @throws ProtocolError `InvalidInput` for a roster of another account, or one without this device
+   */
+  async adopt(roster: AccountRoster): Promise<void> {
+    this.#requireOpen();
+    const isIn = roster.constitution.members.some(({ id }) => id === this.id);
+    if (isIn && roster.account === this.account.agent.ledger.account) return this.#move(roster);
+    throw new ProtocolError({
+      code: "InvalidInput",
+      what: "this roster is of another account, or leaves this device out",
+      todo: "Give the one that changedByHand has made on a device of this account",
+      where: { device: this.id },
+    });
+  }
+
   async close(): Promise<void> {
     this.#isClosed = true;
     await this.#inTurn(() => switchOff(this.#on));
   }
 
   async #invite(admit: (member: Required<DeviceMember>) => Promise<unknown>) {
+    this.#requireOpen();
     const { place, afterWriting } = this.#on;
     if (place === undefined) {
       throw new ProtocolError({
@@ -187,6 +218,16 @@ export class Home {
       roster: () => this.account.agent.ledger.state.roster,
       admit,
       onError,
+    });
+  }
+
+  #requireOpen(): void {
+    if (!this.#isClosed) return;
+    throw new ProtocolError({
+      code: "InvalidState",
+      what: "this device is closed",
+      todo: "Open it again with Home.open",
+      where: { device: this.id },
     });
   }
 
@@ -214,6 +255,15 @@ export class Home {
 export interface DeviceRecovery extends DeviceInvitation {
   /** Fails where the guardians, or a device of the account, did not want it. */
   readonly recovered: Promise<void>;
+}
+
+function requireName(id: string): void {
+  if (DEVICE_ID.test(id)) return;
+  throw new ProtocolError({
+    code: "InvalidInput",
+    what: `no device can be named ${JSON.stringify(id)}`,
+    todo: "Use up to 32 lower-case letters, digits and hyphens, and no hyphen first: adas-phone",
+  });
 }
 
 function requireAddress(relay: string): void {

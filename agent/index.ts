@@ -15,7 +15,7 @@ export type {
   SignedStatement,
 } from "./options.ts";
 export { BurnFolder } from "./disk/burn-folder.ts";
-export { Home, createAccount, joinAccount } from "./home.ts";
+export { Home, createAccount, hasAccount, joinAccount } from "./home.ts";
 export type { DeviceRecovery } from "./home.ts";
 export type { HomeFolder } from "./home-folder.ts";
 export type { OpenHomeOptions } from "./home-parts.ts";

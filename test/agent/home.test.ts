@@ -1,13 +1,14 @@
 /** Devices in folders of their own, which find each other by a relay. */
-import { mkdtempSync } from "node:fs";
+import { existsSync, mkdtempSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, it, vi } from "vitest";
-import { Home, createAccount, joinAccount } from "../../agent/home.ts";
+import { Home, createAccount, hasAccount, joinAccount } from "../../agent/home.ts";
 import { startRelay } from "../../agent/network/relay-server.ts";
 import type { RelayServer } from "../../agent/network/relay-server.ts";
 import { accepted } from "../../dsl/index.ts";
-import { accountSays, toHex, wallClock } from "../../runtime/index.ts";
+import { accountSays, changedByHand, toHex, wallClock } from "../../runtime/index.ts";
+import { found } from "../runtime/stage.ts";
 
 const time = wallClock({ epochMs: 100 });
 const root = mkdtempSync(join(tmpdir(), "home-"));
@@ -58,4 +59,25 @@ it("one creates the account, the others join it by a code, and together they hav
   expect(errors).toEqual([]);
   // The relay has brought them together, and they speak without it now.
   await vi.waitFor(() => expect(laptop.network.wayTo("phone")).toBe("direct"), 10_000);
+});
+
+it("two of three go on without a device that is lost, on their holder's word", async () => {
+  const [laptop, phone, tablet] = [found(homes[0]), found(homes[1]), found(homes[2])];
+  await tablet.close();
+  await expect(tablet.invite()).rejects.toThrow(/is closed/);
+  const roster = changedByHand(laptop.account.agent.ledger, { remove: ["tablet"] });
+  const foreign = { ...roster, account: "0".repeat(64) };
+  await expect(phone.adopt(foreign)).rejects.toThrow(/of another account/);
+  for (const home of [laptop, phone]) await home.adopt(roster);
+  expect(phone.constitution.voters.map(({ id }) => id)).toEqual(["laptop", "phone"]);
+  await vi.waitFor(() => expect(laptop.network.connected).toEqual(["phone"]), 30_000);
+});
+
+it("a name that no device can have is refused, and the folder stays empty", async () => {
+  const home = { folder: `${root}/ada` };
+  await expect(createAccount(home, "Ada's Phone")).rejects.toThrow(/lower-case letters/);
+  expect(existsSync(home.folder)).toBe(false);
+  expect(await hasAccount(home)).toBe(false);
+  expect(await hasAccount({ folder: `${root}/tablet` })).toBe(true);
+  await expect(open("ada")).rejects.toThrow(/has no device of an account. Create/);
 });
