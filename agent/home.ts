@@ -5,12 +5,18 @@
  */
 import { ProtocolError } from "../dsl/errors.ts";
 import { recoveringRoster } from "../protocols/index.ts";
-import { accountRoster, makeMember } from "../runtime/index.ts";
+import type { Asking } from "../protocols/index.ts";
+import {
+  accountRoster,
+  changedByHand,
+  fingerprintOf,
+  makeMember,
+  publicSide,
+} from "../runtime/index.ts";
 import type {
   AccountRoster,
   Constitution,
   Device,
-  DeviceMember,
   Member,
   TimeSource,
   VotingKey,
@@ -25,7 +31,7 @@ import { keepsAccount, requireEmpty, saveAccount, storeOf } from "./home-folder.
 import type { Belonging, HomeFolder } from "./home-folder.ts";
 import { switchOff, switchOn } from "./home-parts.ts";
 import type { HomeParts, OpenHomeOptions } from "./home-parts.ts";
-import type { DeviceInvitation } from "./network/invitation.ts";
+import type { DeviceInvitation, Inviting } from "./network/invitation.ts";
 import type { DeviceNetwork } from "./network/network.ts";
 import { ROOM_KEY_BYTES, requireAddress } from "./network/place.ts";
 
@@ -44,6 +50,11 @@ export async function createAccount(home: HomeFolder, id: string, relay?: string
   });
 }
 
+export interface JoiningFolder extends HomeFolder {
+  /** Shows the new device's `fingerprintOf`: its holder compares it on the device that invites. */
+  readonly onFingerprint?: (digits: string) => void;
+}
+
 /**
  * Joins the account that a code is of: see `Home.invite`.
  *
@@ -51,12 +62,13 @@ export async function createAccount(home: HomeFolder, id: string, relay?: string
  *   in, `InvalidState` where the folder has an account
  */
 export async function joinAccount(
-  home: HomeFolder,
+  home: JoiningFolder,
   id: string,
   code: string,
   time: TimeSource,
 ): Promise<void> {
   await begin(home, id, async (device, { afterWriting }) => {
+    home.onFingerprint?.(fingerprintOf(publicSide(device)));
     const { join } = await import("./network/invitation.ts");
     return join(code, device, time, { afterWriting, relayAdapter: home.relayAdapter });
   });
@@ -99,6 +111,7 @@ export class Home {
   #parts: HomeParts | undefined;
   /** It is switched on and off, and moves, one after the other. */
   readonly #inTurn = oneByOne();
+  readonly #invitations = new Set<DeviceInvitation>();
   #isClosed = false;
 
   private constructor(options: OpenHomeOptions) {
@@ -134,22 +147,23 @@ export class Home {
   }
 
   /**
-   * Waits for one new device, which is to call `joinAccount` with the code.
+   * Waits for one new device, which is to call `joinAccount` with the code. `policy.change` is asked about it here, too.
    *
    * @param kind a guardian is a friend's device: it has no vote, and no share of a key until `entrust` gives it one
    * @throws ProtocolError `InvalidState` where the account was created without a relay
    */
   invite(kind: Member["kind"] = "device"): Promise<DeviceInvitation> {
-    return this.#invite(({ id, signingKey, votingKey }) => {
+    return this.#invite(async ({ id, signingKey, votingKey }, asking) => {
       const card = { id, signingKey };
       const member = kind === "guardian" ? { ...card, kind } : { ...card, kind, votingKey };
+      await this.#approve(member, asking);
       return this.account.change({ add: [member] });
     });
   }
 
   /**
    * On a guardian's device: waits for the new device of whoever has lost theirs, which is to call `joinAccount` with the
-   * code, and asks the other guardians to give it the account.
+   * code, asks `policy.change` about it, and then the other guardians to give it the account.
    *
    * @param lost ids of the devices; all that have a vote, where absent
    * @throws ProtocolError `InvalidState` where nobody has entrusted this device with a share
@@ -158,7 +172,8 @@ export class Home {
     await this.account.requireRecovering();
     const remove = lost ?? this.constitution.voters.map(({ id }) => id);
     const add: Record<string, VotingKey> = {};
-    const invitation = await this.#invite(async (member) => {
+    const invitation = await this.#invite(async (member, asking) => {
+      await this.#approve(member, asking);
       const { ledger } = this.account.agent;
       add[member.id] = member.votingKey;
       await this.#move(recoveringRoster(ledger, [member]));
@@ -194,10 +209,24 @@ export class Home {
 
   async close(): Promise<void> {
     this.#isClosed = true;
+    for (const { withdraw } of this.#invitations) await withdraw();
     await this.#inTurn(() => switchOff(this.#on));
   }
 
-  async #invite(admit: (member: Required<DeviceMember>) => Promise<unknown>) {
+  /** Anybody who has seen an invitation's code can come with it. */
+  async #approve(member: Member, asking: Asking): Promise<void> {
+    const next = changedByHand(this.account.agent.ledger, { add: [member] }).constitution;
+    const proposal = { from: this.id, next, added: [member], removed: [], keys: [] };
+    if ((await this.#options.policy.change(proposal, asking)) && !asking.signal.aborted) return;
+    throw new ProtocolError({
+      code: "NotAdmitted",
+      what: `the holder of ${this.id} says no to ${member.id}`,
+      todo: "Where it showed another fingerprint, somebody else has the code: invite anew",
+      where: { device: this.id },
+    });
+  }
+
+  async #invite(admit: Inviting["admit"]): Promise<DeviceInvitation> {
     this.#requireOpen();
     const { place, afterWriting } = this.#on;
     if (place === undefined) {
@@ -210,7 +239,7 @@ export class Home {
     }
     const { invite } = await import("./network/invitation.ts");
     const { time, onError, relayAdapter } = this.#options;
-    return invite({
+    const invitation = await invite({
       device: this.account.agent.device,
       time,
       access: { afterWriting, relayAdapter },
@@ -219,6 +248,9 @@ export class Home {
       admit,
       onError,
     });
+    this.#invitations.add(invitation);
+    if (this.#isClosed) await invitation.withdraw();
+    return invitation;
   }
 
   #requireOpen(): void {

@@ -16,7 +16,7 @@ export type {
 } from "./options.ts";
 export { BurnFolder } from "./disk/burn-folder.ts";
 export { Home, createAccount, hasAccount, joinAccount } from "./home.ts";
-export type { DeviceRecovery } from "./home.ts";
+export type { DeviceRecovery, JoiningFolder } from "./home.ts";
 export type { HomeFolder } from "./home-folder.ts";
 export type { OpenHomeOptions } from "./home-parts.ts";
 export type { DeviceInvitation } from "./network/invitation.ts";

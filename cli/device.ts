@@ -36,8 +36,9 @@ export const addDevice: AddCommand = (program, host) => {
   command("join <name> <code>", "join the account that invites, and stay on").action(
     async (name: string, code: string, flags: DeviceFlags) => {
       const { joinAccount } = await import("../agent/home.ts");
-      host.out("Asking to be taken in. The other devices of the account may have to say yes.");
-      await joinAccount({ folder: folderOf(name, flags, host) }, name, code, time);
+      const onFingerprint = (digits: string): void =>
+        host.out(`Asking to be taken in. Type yes on the other devices, if they show ${digits}.`);
+      await joinAccount({ folder: folderOf(name, flags, host), onFingerprint }, name, code, time);
       await stayOn(name, flags, host);
     },
   );

@@ -72,6 +72,7 @@ export {
   changedBack,
   changedByHand,
   codeOf,
+  fingerprintOf,
   encodeRoster,
   readRoster,
 } from "./membership/by-hand.ts";

@@ -5,6 +5,7 @@
  * invites, either. They can be faster than the new device; then it is told so, and so is whoever invites.
  */
 import { ProtocolError } from "../../dsl/errors.ts";
+import type { Asking } from "../../protocols/index.ts";
 import { equalBytes, labelled } from "../../runtime/crypto/hash.ts";
 import { SEALING_KEY_BYTES, open, seal, sealingKeyOf } from "../../runtime/crypto/hpke.ts";
 import { signatures } from "../../runtime/crypto/signature.ts";
@@ -83,7 +84,7 @@ export interface Inviting {
   /** Where it stands. */
   readonly roster: () => AccountRoster;
   /** Has the account take the device in. */
-  readonly admit: (member: Required<DeviceMember>) => Promise<unknown>;
+  readonly admit: (member: Required<DeviceMember>, asking: Asking) => Promise<unknown>;
   /** Hears why a device that came was not taken in; the code holds for the next try. */
   readonly onError: (error: unknown) => void;
 }
@@ -107,12 +108,12 @@ export async function invite(inviting: Inviting): Promise<DeviceInvitation> {
   const meeting = { url: place().url, roomKey: nameOf(key) };
   const { promise: joined, resolve } = withResolver<string>();
   let isUsed = false;
-  const take = async (card: Card): Promise<void> => {
+  const take = async (card: Card, asking: Asking): Promise<void> => {
     const isBack = isMember(card, inviting.roster());
     if (isUsed && !isBack) throw late();
     isUsed = true;
     if (isBack) return;
-    await inviting.admit({ ...card, kind: "device" }).catch((error: unknown) => {
+    await inviting.admit({ ...card, kind: "device" }, asking).catch((error: unknown) => {
       isUsed = false;
       throw error;
     });
@@ -135,7 +136,7 @@ interface Receiving extends Pick<Inviting, "device" | "place" | "roster" | "time
   readonly key: Uint8Array;
   /** The secret of the key. */
   readonly opening: Uint8Array;
-  readonly take: (card: Card) => Promise<void>;
+  readonly take: (card: Card, asking: Asking) => Promise<void>;
 }
 
 async function receive(channel: Channel, receiving: Receiving): Promise<string> {
@@ -152,8 +153,10 @@ async function receive(channel: Channel, receiving: Receiving): Promise<string> 
     // Whoever asks again has not heard it.
     channel.onMessage(() => channel.send(answered));
   };
+  const gone = new AbortController();
+  channel.onClose(() => gone.abort());
   try {
-    await take(card);
+    await take(card, gone);
   } catch (error) {
     say({ refusal: error instanceof ProtocolError ? error.what : "it could not" });
     throw error;

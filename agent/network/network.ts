@@ -44,6 +44,9 @@ const MOST_UNANSWERED = 3;
 /** Of each way to one device; the oldest makes room. */
 const MOST_LINES = 4;
 
+/** Of one message of the application: it fits a frame on every kind of line. */
+const MAX_MESSAGE_BYTES = 500_000;
+
 /** What a message is about: its first byte says it. */
 const [LEDGER, APPLICATION, ADDRESS, SIGNAL, PING, PONG] = [0, 1, 2, 3, 4, 5];
 
@@ -104,7 +107,7 @@ export class DeviceNetwork {
    * Messages of the application to and from another device, which nobody else can read. While the two are not
    * connected, they are lost.
    *
-   * @throws ProtocolError `InvalidInput` where the account has no such device
+   * @throws ProtocolError `InvalidInput` where the account has no such device; `send` does for more than 500,000 bytes
    */
   connect(peer: string): Channel {
     if (this.#options.ledger.state.member(peer) === undefined) {
@@ -115,7 +118,10 @@ export class DeviceNetwork {
       });
     }
     return this.#inboxOf(peer).channel({
-      send: (message) => this.#lines.get(peer)?.[0]?.channel.send(about(APPLICATION, message)),
+      send: (message) => {
+        requireShort(message, peer);
+        this.#lines.get(peer)?.[0]?.channel.send(about(APPLICATION, message));
+      },
       close: () => {
         this.#inboxOf(peer).close();
         this.#inboxes.delete(peer);
@@ -255,6 +261,15 @@ function isDirect({ way }: Line): boolean {
 
 function heldBack(channel: Channel, afterWriting: AfterWriting = atOnce): Channel {
   return { ...channel, send: (message) => afterWriting(() => channel.send(message)) };
+}
+
+function requireShort({ length }: Uint8Array, peer: string): void {
+  if (length <= MAX_MESSAGE_BYTES) return;
+  throw new ProtocolError({
+    code: "InvalidInput",
+    what: `a message to ${peer} has ${length} bytes`,
+    todo: `Send it in pieces of at most ${MAX_MESSAGE_BYTES}`,
+  });
 }
 
 function about(what: number, message: Uint8Array): Uint8Array {

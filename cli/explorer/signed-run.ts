@@ -41,7 +41,8 @@ export function runOfReceipt(receipt: Receipt, steps: readonly ShownStep[]): Sho
     outcome.status === "open" ? wait : { to: said.length - 1, ...wait },
   );
   const title = `session ${session.slice(0, 12)}, as its devices signed it`;
-  return { title, lanes, moments, arrows, waits, broken: [] };
+  const broken = receipt.doubts.map((doubt) => `Not all is proved: ${doubt}`);
+  return { title, lanes, moments, arrows, waits, broken };
 }
 
 /** Its events in the order of time, but none before one that its author had seen. */

@@ -7,7 +7,7 @@ import { ProtocolError } from "../../dsl/errors.ts";
 import type { AccountRoster } from "../account/authority.ts";
 import { amended, constitutionOf, plainConstitution, faultOf } from "../account/constitution.ts";
 import { constitutionDocument } from "../account/constitution-schema.ts";
-import type { ConstitutionChange } from "../account/constitution.ts";
+import type { ConstitutionChange, Member } from "../account/constitution.ts";
 import { labelled, toHex } from "../crypto/hash.ts";
 import { encode, readCbor } from "../event/cbor.ts";
 import type { Ledger } from "../ledger/ledger.ts";
@@ -45,8 +45,16 @@ function withEarlier(
  * of the account and where it stands, which decides all that comes after; what a device was told of the past can differ.
  */
 export function codeOf({ account, constitution }: AccountRoster): string {
-  const hash = toHex(labelled("aura/roster/code/v2", account, constitution.hash));
-  const digits = (BigInt(`0x${hash}`) % 10n ** 20n).toString().padStart(20, "0");
+  return digitsOf(labelled("aura/roster/code/v2", account, constitution.hash));
+}
+
+/** Twenty digits of a member's key. A new device shows its own, and whoever is asked to take it in compares them. */
+export function fingerprintOf({ signingKey }: Pick<Member, "signingKey">): string {
+  return digitsOf(labelled("aura/member/fingerprint/v1", signingKey));
+}
+
+function digitsOf(hash: Uint8Array): string {
+  const digits = (BigInt(`0x${toHex(hash)}`) % 10n ** 20n).toString().padStart(20, "0");
   return digits.replaceAll(/(\d{5})(?=\d)/g, "$1 ");
 }
 

@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { Repo } from "@automerge/automerge-repo";
 import { BroadcastChannelNetworkAdapter } from "@automerge/automerge-repo-network-broadcastchannel";
 import { MessageChannelNetworkAdapter } from "@automerge/automerge-repo-network-messagechannel";
-import { afterAll, expect, it, onTestFinished } from "vitest";
+import { afterAll, expect, it, onTestFinished, vi } from "vitest";
 import { Home, createAccount, joinAccount } from "../../../agent/index.ts";
 import { accepted } from "../../../dsl/index.ts";
 import { pingPong } from "../../../examples/01-ping-pong/generated/ping-pong.protocol.ts";
@@ -31,7 +31,13 @@ it.each([
     "BroadcastChannel",
     (channelName: string) => new BroadcastChannelNetworkAdapter({ channelName }),
   ],
-])("a device joins over a %s, and the two run a protocol", async (name, relayAdapter) => {
+])("a device joins over a %s, and the two run a protocol", async (name, makeAdapter) => {
+  const disconnects: unknown[] = [];
+  const relayAdapter = (address: string) => {
+    const adapter = makeAdapter(address);
+    disconnects.push(vi.spyOn(adapter, "disconnect"));
+    return adapter;
+  };
   const errors: unknown[] = [];
   const options = { time, policy, onError: (error: unknown) => errors.push(error) };
   const first = { folder: join(root, name, "first"), relayAdapter };
@@ -41,9 +47,8 @@ it.each([
 
   const pinger = await Home.open({ ...options, ...first });
   onTestFinished(() => pinger.close());
-  const { code, withdraw } = await pinger.invite();
+  const { code } = await pinger.invite();
   await joinAccount(second, "second", code, time);
-  await withdraw();
   const ponger = await Home.open({ ...options, ...second });
   onTestFinished(() => ponger.close());
 
@@ -60,4 +65,8 @@ it.each([
     .poll(() => agent.ledger.state.sessions())
     .toMatchObject([{ status: "Completed", blamed: [] }]);
   expect(errors).toEqual([]);
+
+  // Nothing stays connected, not even for the invitation that nobody has withdrawn.
+  await Promise.all([pinger.close(), ponger.close()]);
+  for (const disconnect of disconnects) expect(disconnect).toHaveBeenCalled();
 });

@@ -6,6 +6,7 @@ import { Repo } from "@automerge/automerge-repo";
 import { WebSocketClientAdapter } from "@automerge/automerge-repo-network-websocket";
 import { afterAll, beforeAll, expect, it, vi } from "vitest";
 import { Home, KeyStore, createAccount, joinAccount, keptDevice } from "../../../agent/index.ts";
+import type { Policy } from "../../../agent/index.ts";
 import { join } from "../../../agent/network/invitation.ts";
 import { meetAtRelay } from "../../../agent/network/relay.ts";
 import type { RelayPlace } from "../../../agent/network/place.ts";
@@ -16,7 +17,7 @@ import { seededEntropy } from "../../../runtime/crypto/entropy.ts";
 import { toHex, utf8ToBytes } from "../../../runtime/crypto/hash.ts";
 import { sealingKeyOf } from "../../../runtime/crypto/hpke.ts";
 import { decode, encode } from "../../../runtime/event/cbor.ts";
-import { wallClock } from "../../../runtime/index.ts";
+import { fingerprintOf, wallClock } from "../../../runtime/index.ts";
 import { bytes, fits, integer, record, text } from "../../../runtime/schema.ts";
 import type { Channel } from "../../../runtime/sync/channel.ts";
 import { documentOf } from "../../../runtime/sync/document.ts";
@@ -39,11 +40,11 @@ afterAll(async () => {
   for (const close of closers.toReversed()) await close();
 });
 
-async function open(id: string): Promise<Home> {
+async function open(id: string, change: Policy["change"] = () => true): Promise<Home> {
   const home = await Home.open({
     folder: `${root}/${id}`,
     time,
-    policy: { change: () => true, derive: () => accepted, reshare: () => accepted },
+    policy: { change, derive: () => accepted, reshare: () => accepted },
     onError,
   });
   closers.push(() => home.close());
@@ -94,6 +95,25 @@ it("whoever sees the code and records all that is said does not learn the accoun
   await repo.shutdown();
   expect(heard.length).toBeGreaterThan(3);
   expect(heard.join(" ")).not.toContain(toHex(secretIn("phone")));
+});
+
+it("whoever finds the code does not get in: the holder compares the new device's fingerprint", async () => {
+  const other = await laptop.invite();
+  await other.withdraw();
+  await createAccount({ folder: `${root}/alone` }, "alone", placeOf(other.code).url);
+  let shown = "";
+  const alone = await open("alone", ({ added }) =>
+    added.every((one) => fingerprintOf(one) === shown),
+  );
+  const { code } = await alone.invite();
+  await expect(joinAccount({ folder: `${root}/finder` }, "second", code, time)).rejects.toThrow(
+    /says no/,
+  );
+  expect(String(errors.splice(0))).toMatch(/says no/);
+  const onFingerprint = (digits: string): void => void (shown = digits);
+  await joinAccount({ folder: `${root}/second`, onFingerprint }, "second", code, time);
+  expect(alone.constitution.members.map(fingerprintOf)).toContain(shown);
+  await alone.close();
 });
 
 it("a device that went off before it knew that it was taken in comes again, and has its vote", async () => {

@@ -124,6 +124,8 @@ it("shows what devices signed, and for whom an open session waits", async () => 
   expect(run.waits).toContainEqual(
     expect.objectContaining({ step: "Request", missing: ["laptop"] }),
   );
+  const doubted = runOfReceipt({ ...receipt, doubts: ["no votes are here"] }, steps);
+  expect([run.broken, doubted.broken]).toEqual([[], ["Not all is proved: no votes are here"]]);
   // The same before anybody was done.
   const events = receipt.events.filter(({ step: label }) => !/^[a-z]+\./.test(label));
   const open = runOfReceipt({ ...receipt, events, outcome: { status: "open", by: [] } }, steps);
