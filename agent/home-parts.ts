@@ -91,6 +91,15 @@ export async function switchOn(
   }
 }
 
+/** Closes all parts, and then throws the first failure. */
 export async function switchOff({ closers }: Pick<HomeParts, "closers">): Promise<void> {
-  for (const close of closers) await close();
+  const failures: unknown[] = [];
+  for (const close of closers) {
+    try {
+      await close();
+    } catch (error) {
+      failures.push(error);
+    }
+  }
+  if (failures.length > 0) throw failures[0];
 }

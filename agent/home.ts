@@ -191,17 +191,20 @@ export class Home {
 
   /**
    * Goes on with the account as its holder has changed it without a vote (`changedByHand`), where so many devices are lost
-   * that the others are no quorum. Each of these adopts the same roster: their holder compares its `codeOf` before.
+   * that the others are no quorum. Each of these, and each guardian, adopts the same roster: their holders compare its `codeOf` before.
    *
-   * @throws ProtocolError `InvalidInput` for a roster of another account, or one without this device
+   * @throws ProtocolError `InvalidInput` for a roster of another account, one without this device, or one with a device that has left
    */
   async adopt(roster: AccountRoster): Promise<void> {
     this.#requireOpen();
-    const isIn = roster.constitution.members.some(({ id }) => id === this.id);
-    if (isIn && roster.account === this.account.agent.ledger.account) return this.#move(roster);
+    const { members, former } = roster.constitution;
+    const isIn = members.some(({ id }) => id === this.id);
+    const isLater = this.constitution.former.every(({ id }) => former.some((one) => one.id === id));
+    if (isIn && isLater && roster.account === this.account.agent.ledger.account)
+      return this.#move(roster);
     throw new ProtocolError({
       code: "InvalidInput",
-      what: "this roster is of another account, or leaves this device out",
+      what: "this roster is of another account, leaves this device out, or takes back a departure",
       todo: "Give the one that changedByHand has made on a device of this account",
       where: { device: this.id },
     });
@@ -278,8 +281,13 @@ export class Home {
   #move(roster: AccountRoster): Promise<void> {
     return this.#inTurn(async () => {
       if (this.#isClosed) return;
-      await switchOff(this.#on);
-      await this.#switchOn(roster);
+      try {
+        await switchOff(this.#on);
+        await this.#switchOn(roster);
+      } catch (error) {
+        this.#isClosed = true;
+        throw error;
+      }
     });
   }
 }

@@ -20,6 +20,7 @@ import { changedBack, votingKeyMade } from "../runtime/index.ts";
 import type { DeviceAgent, Invitation, SessionRun } from "../runtime/index.ts";
 import { fits } from "../runtime/schema.ts";
 import type { AccountKeys } from "./account-keys.ts";
+import { askWhileWanted } from "./asking.ts";
 import type { AccountDeviceOptions } from "./options.ts";
 
 interface RecoveriesOptions extends Pick<AccountDeviceOptions, "policy" | "onError" | "onRoster"> {
@@ -127,7 +128,10 @@ export class Recoveries {
     const { agent, onRoster, signal } = this.#options;
     if (!(await this.#has("admitted", session)) || signal.aborted) return;
     const before = changedBack(agent.ledger.state.roster);
-    if (before !== undefined) onRoster?.(before);
+    const [admitted] = this.#pending(session)?.add ?? [];
+    if (before === undefined || admitted === undefined) return;
+    // Only the last change can be taken back.
+    if (before.constitution.members.every(({ id }) => id !== admitted.device)) onRoster?.(before);
   }
 
   async answer(invitation: RecoveryInvitation): Promise<void> {
@@ -182,8 +186,13 @@ export class Recoveries {
     const { agent, onRoster, signal } = this.#options;
     const { id: session, params } = invitation.session;
     const request = recoveryRequest(invitation.session, agent.ledger);
-    if (!(await this.#confirm(session, request, { signal })))
-      return agent.decline(invitation, "this guardian does not approve of it");
+    const { ledger } = agent;
+    const isLate = (): boolean => ledger.state.session(session)?.status === "Aborted";
+    const isWanted = await askWhileWanted({ ledger, signal, isLate }, (asking) =>
+      this.#confirm(session, request, asking),
+    );
+    if (signal.aborted) return;
+    if (isWanted !== true) return agent.decline(invitation, "this guardian does not approve of it");
     await this.#mark("admitted", session);
     const cards = params.add.map(({ device: id, signingKey }) => ({ id, signingKey }));
     onRoster?.(recoveringRoster(agent.ledger, cards));

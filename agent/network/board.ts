@@ -33,6 +33,8 @@ export class Board {
   readonly #isSigned = new Map<RoomNotice, boolean>();
   /** Hashes of the events that are here. */
   readonly #posted = new Set<string>();
+  /** Those that the ledger is given at the next look: its disk may be full. */
+  readonly #unstored: (readonly Uint8Array[])[] = [];
   /** Hears no more notices. */
   readonly close: () => void;
 
@@ -49,13 +51,15 @@ export class Board {
         else this.#notices.push(notice);
       }
       for (const event of events) this.#posted.add(eventHash(event));
-      if (events.length > 0) ledger.receive(events, []);
+      if (events.length > 0) this.#unstored.push(events);
       onNotice();
     });
   }
 
   /** Where to go from a room; nothing where the notice that holds names that one, or cannot be opened, or there is none. */
   async direction(from: RoomSecret): Promise<RoomSecret | undefined> {
+    for (; this.#unstored[0] !== undefined; this.#unstored.shift())
+      this.#reader.ledger.receive(this.#unstored[0], []);
     const said = this.#holding(from);
     if (said === undefined || isOf(said, from)) return undefined;
     const roomKey = await openNotice(said, this.#reader);

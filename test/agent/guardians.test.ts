@@ -70,6 +70,23 @@ it("guardians take no device's account where whoever has the device says no", as
   next.close();
 });
 
+it("a guardian's question is withdrawn when the recovery is given up", async () => {
+  const [owner, sponsor, friend] = [found(phone), found(bea), found(cyd)];
+  const next = new Home("other", time, () => undefined);
+  const asked = new Promise<AbortSignal>((resolve) => {
+    friend.isWanted = (_, { signal }) => new Promise(() => resolve(signal));
+  });
+  owner.isWanted = () => true;
+  const roster = recoveringRoster(sponsor.ledger, [publicSide(next.device)]);
+  const other = await makeVotingKey(next.device, roster.constitution.height + 1);
+  sponsor.open(roster, [friend, owner]);
+  const recovered = sponsor.account.recover({ add: { other }, remove: ["phone"], threshold: 1 });
+  const signal = await asked;
+  for (const run of sponsor.account.agent.playing) run.cancel("never mind");
+  await expect(recovered).rejects.toThrow(/never mind/);
+  await expect.poll(() => signal.aborted).toBe(true);
+});
+
 it("guardians are asked again about what came to nothing", async () => {
   const [owner, sponsor, friend] = homes;
   if (owner === undefined || sponsor === undefined || friend === undefined) return;

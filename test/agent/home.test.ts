@@ -3,11 +3,14 @@ import { existsSync, mkdtempSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, it, vi } from "vitest";
+import { readAccount, storeOf } from "../../agent/home-folder.ts";
+import { switchOff } from "../../agent/home-parts.ts";
 import { Home, createAccount, hasAccount, joinAccount } from "../../agent/home.ts";
 import { startRelay } from "../../agent/network/relay-server.ts";
 import type { RelayServer } from "../../agent/network/relay-server.ts";
 import { accepted } from "../../dsl/index.ts";
 import { accountSays, changedByHand, toHex, wallClock } from "../../runtime/index.ts";
+import { nodeFiles } from "../../runtime/store/node-files.ts";
 import { found } from "../runtime/stage.ts";
 
 const time = wallClock({ epochMs: 100 });
@@ -66,9 +69,15 @@ it("two of three go on without a device that is lost, on their holder's word", a
   await tablet.close();
   await expect(tablet.invite()).rejects.toThrow(/is closed/);
   const roster = changedByHand(laptop.account.agent.ledger, { remove: ["tablet"] });
+  const { roster: old } = phone.account.agent.ledger.state;
   const foreign = { ...roster, account: "0".repeat(64) };
   await expect(phone.adopt(foreign)).rejects.toThrow(/of another account/);
   for (const home of [laptop, phone]) await home.adopt(roster);
+  await expect(phone.adopt(old)).rejects.toThrow(/takes back a departure/);
+  // They leave the room that the lost device knows.
+  const leftBy = (id: string) =>
+    readAccount(storeOf({ folder: `${root}/${id}` }, nodeFiles), id).place?.left;
+  await expect.poll(() => ["laptop", "phone"].map(leftBy)).toEqual([1, 1]);
   expect(phone.constitution.voters.map(({ id }) => id)).toEqual(["laptop", "phone"]);
   await vi.waitFor(() => expect(laptop.network.connected).toEqual(["phone"]), 30_000);
 });
@@ -80,4 +89,11 @@ it("a name that no device can have is refused, and the folder stays empty", asyn
   expect(await hasAccount(home)).toBe(false);
   expect(await hasAccount({ folder: `${root}/tablet` })).toBe(true);
   await expect(open("ada")).rejects.toThrow(/has no device of an account. Create/);
+});
+
+it("a part that fails to close keeps no other open", async () => {
+  const last = vi.fn<() => void>();
+  const closers = [() => Promise.reject(new Error("the disk is full")), last];
+  await expect(switchOff({ closers })).rejects.toThrow(/the disk is full/);
+  expect(last).toHaveBeenCalledOnce();
 });

@@ -38,11 +38,11 @@ async function recovering(isWanted: boolean) {
     changedByHand(new MemoryLedger(before), { add: [publicSide(erin)] }),
   );
   const time = virtualClock();
-  const start = (device: Device) => {
+  const start = (device: Device, on = ledger) => {
     const told: string[][] = [];
     const account = new AccountDevice({
       device,
-      ledger,
+      ledger: on,
       time,
       marks: memoryMarks(),
       policy: { ...policy, recovery: { cooldown: 1, isWanted: () => isWanted || device === erin } },
@@ -61,14 +61,20 @@ async function recovering(isWanted: boolean) {
     .recover({ add: { erin: votingKey }, remove: ["alice"], threshold: 1 })
     .then(end, end);
   const isOver = (): boolean => hasEnded && seeker.account.agent.playing.length === 0;
-  // Time passes while nothing else happens.
-  for (let quiet = 0, size = 0; !isOver(); size = ledger.size) {
-    await new Promise(setImmediate);
-    quiet = ledger.size === size ? quiet + 1 : 0;
-    if (quiet % 500 === 499) time.advance(1);
-  }
+  const goOn = (): boolean => {
+    // Sealing takes real time: the clock stands still while the key is shared.
+    const sharing = ledger.state.sessions().find(({ protocol }) => protocol === "resharing");
+    if (sharing === undefined || sharing.status === "Completed") time.advance(1);
+    return isOver();
+  };
+  await expect.poll(goOn, { interval: 1 }).toBe(true);
   for (const { account } of [sponsor, seeker]) account.close();
-  return { before: sponsor.told, after: { carol: start(carol).told, erin: start(erin).told } };
+  return {
+    ledger,
+    restart: (on: MemoryLedger) => start(carol, on).told,
+    before: sponsor.told,
+    after: { carol: start(carol).told, erin: start(erin).told },
+  };
 }
 
 it("after a restart, the new device has the account, and its guardian knows that", async () => {
@@ -81,4 +87,14 @@ it("after a restart, a guardian goes back where the recovery has failed", async 
   const { before, after } = await recovering(false);
   expect(before).toEqual([["alice"]]);
   await expect.poll(() => after).toEqual({ carol: [["alice"]], erin: [] });
+});
+
+it("a guardian takes back no change that came after the recovery's own", async () => {
+  const { ledger, restart } = await recovering(false);
+  const later = new MemoryLedger(changedByHand(ledger, { add: [publicSide(makeDevice("frank"))] }));
+  for (const session of ledger.sessions())
+    for (const { bytes } of ledger.events({ session })) later.append(bytes);
+  const [told, control] = [restart(later), restart(ledger)];
+  await expect.poll(() => control).toEqual([["alice"]]);
+  expect(told).toEqual([]);
 });

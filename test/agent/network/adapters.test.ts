@@ -18,6 +18,7 @@ const time = wallClock({ epochMs: 200 });
 const policy = { change: () => true, derive: () => accepted, reshare: () => accepted };
 /** A stock repository with nothing of ours in it, as a shared worker would have one. */
 const worker = new Repo({ sharePolicy: async () => false });
+afterAll(() => worker.networkSubsystem.disconnect());
 
 function toWorker(): MessageChannelNetworkAdapter {
   const { port1, port2 } = new MessageChannel();

@@ -5,6 +5,7 @@ import { Board } from "../../../agent/network/board.ts";
 import { leaveLetter, lettersIn } from "../../../agent/network/letters.ts";
 import { makeNotice, openNotice, readNotice } from "../../../agent/network/notice.ts";
 import { Room } from "../../../agent/network/room.ts";
+import { MemoryLedger } from "../../../runtime/index.ts";
 import { found } from "../../runtime/stage.ts";
 import { accountOf, firstRoom } from "./departures.ts";
 
@@ -70,4 +71,18 @@ it("nobody follows who has no vote, a number that none could come after, or anot
   expect(await boardOf("alice").direction(room)).toBeUndefined();
   expect(await openNotice(notice, as("alice"))).toBeDefined();
   expect(await openNotice({ ...notice, commitment: "00" }, as("alice"))).toBeUndefined();
+});
+
+it("votes that come while the disk is full are stored at the next look", async () => {
+  const { boardOf, unaware } = await departure();
+  let isFull = true;
+  const ledger = new MemoryLedger(unaware.state.roster, () => {
+    if (isFull) throw new Error("ENOSPC");
+  });
+  for (const { bytes } of unaware.events({ session: unaware.account })) ledger.restore(bytes);
+  await boardOf("alice").write(room);
+  const bob = boardOf("bob", ledger);
+  await expect(bob.direction(room)).rejects.toMatchObject({ code: "Storage" });
+  isFull = false;
+  expect(await bob.direction(room)).toMatchObject({ left: 1 });
 });

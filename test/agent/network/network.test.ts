@@ -125,9 +125,11 @@ it("two devices that take different lines for the best hear each other", async (
 });
 
 it("a device keeps four lines of a way to another, however many that one opens", async () => {
-  const { link } = pair();
+  const { link, tell, bobs } = pair();
   const lines = Array.from({ length: 6 }, () => link("direct"));
   await expect.poll(() => lines.filter(({ isClosed }) => !isClosed).length).toBeLessThanOrEqual(4);
+  tell();
+  await until(() => bobs.size === 1);
 });
 
 it("of messages that nobody reads, four megabytes are kept", () => {

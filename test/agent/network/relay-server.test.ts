@@ -136,6 +136,7 @@ it("puts out whoever opens hundreds of documents at once", async () => {
   for (let at = 0; at < 300; at += 1)
     socket.send(syncOf({}, { documentId: room.document(`${at}`) }));
   await until(() => socket.readyState === socket.CLOSED || passed === 300);
+  expect(passed).toBeGreaterThan(100);
   expect(passed).toBeLessThan(256);
 });
 
