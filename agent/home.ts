@@ -176,7 +176,7 @@ export class Home {
       await this.#approve(member, asking);
       const { ledger } = this.account.agent;
       add[member.id] = member.votingKey;
-      await this.#move(recoveringRoster(ledger, [member]));
+      await this.#reopenWith(recoveringRoster(ledger, [member]));
     });
     const recover = async (): Promise<void> => {
       await invitation.joined;
@@ -201,7 +201,7 @@ export class Home {
     const isIn = members.some(({ id }) => id === this.id);
     const isLater = this.constitution.former.every(({ id }) => former.some((one) => one.id === id));
     if (isIn && isLater && roster.account === this.account.agent.ledger.account)
-      return this.#move(roster);
+      return this.#reopenWith(roster);
     throw new ProtocolError({
       code: "InvalidInput",
       what: "this roster is of another account, leaves this device out, or takes back a departure",
@@ -273,12 +273,12 @@ export class Home {
 
   async #switchOn(roster?: AccountRoster): Promise<void> {
     const { onError } = this.#options;
-    const move = (next: AccountRoster): void => void this.#move(next).catch(onError);
+    const move = (next: AccountRoster): void => void this.#reopenWith(next).catch(onError);
     this.#parts = await switchOn(this.#options, move, roster);
   }
 
   /** Goes on where the account does. */
-  #move(roster: AccountRoster): Promise<void> {
+  #reopenWith(roster: AccountRoster): Promise<void> {
     return this.#inTurn(async () => {
       if (this.#isClosed) return;
       try {

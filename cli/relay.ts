@@ -20,7 +20,7 @@ export const addRelay: AddCommand = (program, host) => {
     .option("--folder <path>", "what it keeps", ".aura/relay")
     .action(async (flags: RelayFlags) => {
       // Other commands do not wait until all this is loaded.
-      const { startRelay } = await import("../agent/network/relay-server.ts");
+      const { startRelay } = await import("../agent/relay/server.ts");
       const relay = await startRelay({ ...flags, folder: resolve(host.cwd, flags.folder) });
       host.out(`Devices reach this relay at ${relay.url}`);
       await untilInterrupted();

@@ -21,7 +21,7 @@ import { meetAtRelay } from "./relay.ts";
 import { ROOM_KEY_BYTES, relayPlace, roomFields } from "./place.ts";
 import type { RelayAccess, RelayPlace, RoomSecret } from "./place.ts";
 import type { AccountPlace } from "./relay.ts";
-import { Room } from "./room.ts";
+import { Room } from "./room/room.ts";
 
 /** What whoever has the code is told. */
 interface Welcome {

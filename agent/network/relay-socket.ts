@@ -21,7 +21,7 @@ export class RelaySocket extends WebSocketClientAdapter {
   /** Those that this device has spoken of. The library would keep any other, too. */
   readonly #documents = new Set<string | undefined>();
   /** Hears once that nobody lets this device in: later, a relay comes and goes. */
-  #onClosed: ((error: unknown) => void) | undefined;
+  #onUnreachable: ((error: unknown) => void) | undefined;
   /** Who has answered on this connection. */
   #relay: PeerId | undefined;
   #received = 0;
@@ -32,11 +32,11 @@ export class RelaySocket extends WebSocketClientAdapter {
   /** @param time in seconds, whatever the account's epochs are */
   constructor(
     url: string,
-    onClosed: (error: unknown) => void,
+    onUnreachable: (error: unknown) => void,
     time = wallClock({ epochMs: 1000 }),
   ) {
     super(url, RETRY_MS);
-    this.#onClosed = onClosed;
+    this.#onUnreachable = onUnreachable;
     this.#time = time;
   }
 
@@ -107,9 +107,9 @@ export class RelaySocket extends WebSocketClientAdapter {
   }
 
   #tell(error?: ProtocolError): void {
-    const onClosed = this.#onClosed;
-    this.#onClosed = undefined;
-    if (error !== undefined && !this.#isLeft) onClosed?.(error);
+    const onUnreachable = this.#onUnreachable;
+    this.#onUnreachable = undefined;
+    if (error !== undefined && !this.#isLeft) onUnreachable?.(error);
   }
 }
 

@@ -7,14 +7,14 @@ import * as Automerge from "@automerge/automerge/slim";
 import { Repo } from "@automerge/automerge-repo/slim";
 import type { NetworkAdapterInterface } from "@automerge/automerge-repo/slim";
 import { atOnce } from "../../runtime/store/files.ts";
-import { AccountRoom } from "./account-room.ts";
-import type { AccountRoomOptions } from "./account-room.ts";
-import { Meeting } from "./meeting.ts";
-import type { MeetingOptions } from "./meeting.ts";
+import { AccountRoom } from "./room/account-room.ts";
+import type { AccountRoomOptions } from "./room/account-room.ts";
+import { Meeting } from "./room/meeting.ts";
+import type { MeetingOptions } from "./room/meeting.ts";
 import { requireAddress } from "./place.ts";
 import type { RelayAccess, RelayPlace, RoomSecret } from "./place.ts";
 import { RelaySocket } from "./relay-socket.ts";
-import { Room } from "./room.ts";
+import { Room } from "./room/room.ts";
 
 /** Where an account meets. */
 export type AccountPlace = RelayPlace & RoomSecret;

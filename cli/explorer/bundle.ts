@@ -15,7 +15,7 @@ export async function bundled(modules: readonly string[]): Promise<string> {
   const { build } = await import("esbuild");
   const names = modules.map((_, at) => `module${at}`);
   const lines = [
-    `import { serve } from ${JSON.stringify(fileURLToPath(new URL("serve.js", import.meta.url)))};`,
+    `import { serve } from ${JSON.stringify(fileURLToPath(new URL("worker.js", import.meta.url)))};`,
     ...modules.map((path, at) => `import * as ${names[at]} from ${JSON.stringify(path)};`),
     `serve([${names.join()}], globalThis);`,
   ];

@@ -2,8 +2,8 @@
 import { Repo } from "@automerge/automerge-repo";
 import { expect, it } from "vitest";
 import { AccountDevice } from "../../agent/index.ts";
-import { Mailbox } from "../../agent/network/mailbox.ts";
-import { Room } from "../../agent/network/room.ts";
+import { Mailbox } from "../../agent/network/room/mailbox.ts";
+import { Room } from "../../agent/network/room/room.ts";
 import { accepted } from "../../dsl/index.ts";
 import { approvals } from "../../examples/25-approvals/generated/approvals.protocol.ts";
 import { memoryMarks } from "../../protocols/index.ts";

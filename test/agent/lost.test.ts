@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { afterAll, expect, it, vi } from "vitest";
 import { Home, createAccount, joinAccount } from "../../agent/home.ts";
 import type { RecoveryPolicy } from "../../agent/index.ts";
-import { startRelay } from "../../agent/network/relay-server.ts";
+import { startRelay } from "../../agent/relay/server.ts";
 import { accepted } from "../../dsl/index.ts";
 import { accountSays, wallClock } from "../../runtime/index.ts";
 

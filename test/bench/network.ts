@@ -7,7 +7,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { Home, createAccount, joinAccount } from "../../agent/home.ts";
-import { startRelay } from "../../agent/network/relay-server.ts";
+import { startRelay } from "../../agent/relay/server.ts";
 import { accepted } from "../../dsl/index.ts";
 import { wallClock } from "../../runtime/index.ts";
 import { medianOfSync } from "./network-automerge.ts";

@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { PassThrough } from "node:stream";
 import { afterAll, expect, it, vi } from "vitest";
 import { createAccount, joinAccount } from "../../agent/index.ts";
-import { startRelay } from "../../agent/network/relay-server.ts";
+import { startRelay } from "../../agent/relay/server.ts";
 import { DeviceConsole } from "../../cli/device-console.ts";
 import { Questions } from "../../cli/questions.ts";
 import { virtualClock, wallClock } from "../../runtime/index.ts";

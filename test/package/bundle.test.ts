@@ -89,7 +89,7 @@ describe("a bundle", () => {
   });
 
   it("of what is for Node does not", async () => {
-    const { imports } = await bundle("agent/network/relay-server.ts");
+    const { imports } = await bundle("agent/relay/server.ts");
     expect(imports).toContain("node:fs");
   });
 

@@ -1,6 +1,6 @@
 /** A device of an account, or its relay, as a process of its own, which a test starts, and kills whenever it likes. */
 import { Home, createAccount, joinAccount } from "../../../agent/index.ts";
-import { startRelay } from "../../../agent/network/relay-server.ts";
+import { startRelay } from "../../../agent/relay/server.ts";
 import { ProtocolError, accepted } from "../../../dsl/index.ts";
 import { wallClock } from "../../../runtime/index.ts";
 import { help } from "./chores.ts";

@@ -7,7 +7,7 @@ import { cbor } from "@automerge/automerge-repo";
 import { afterEach, expect, it, vi } from "vitest";
 import { WebSocket } from "ws";
 import { DeviceNetwork } from "../../../agent/network/network.ts";
-import { startRelay } from "../../../agent/network/relay-server.ts";
+import { startRelay } from "../../../agent/relay/server.ts";
 import { dialDevice, listenForDevices } from "../../../agent/network/web-socket.ts";
 import { seededEntropy } from "../../../runtime/crypto/entropy.ts";
 import {

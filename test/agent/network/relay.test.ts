@@ -5,7 +5,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, expect, it, vi } from "vitest";
 import { DeviceNetwork } from "../../../agent/network/network.ts";
-import { startRelay } from "../../../agent/network/relay-server.ts";
+import { startRelay } from "../../../agent/relay/server.ts";
 import { connectRelay } from "../../../agent/network/relay.ts";
 import { seededEntropy } from "../../../runtime/crypto/entropy.ts";
 import {

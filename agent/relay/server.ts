@@ -13,10 +13,10 @@ import { systemEntropy } from "../../runtime/crypto/system-entropy.ts";
 import { writeWhole } from "../../runtime/store/files.ts";
 import { nodeFiles } from "../../runtime/store/node-files.ts";
 import { MAX_FRAME_BYTES } from "../../runtime/sync/frames.ts";
-import { RelayDoor } from "./relay-door.ts";
-import { RelayStorage } from "./relay-storage.ts";
+import { RelayDoor } from "./door.ts";
+import { RelayStorage } from "./storage.ts";
 import { wallClock } from "../../runtime/time/wall-clock.ts";
-import { unreachable } from "./web-socket.ts";
+import { unreachable } from "../network/web-socket.ts";
 
 export interface RelayServerOptions {
   readonly host: string;

@@ -3,19 +3,19 @@
  * was off. Those who have left can read and write there, too: so beside the notices are the votes that say who they are.
  */
 import type { Repo } from "@automerge/automerge-repo/slim";
-import { labelled } from "../../runtime/crypto/hash.ts";
-import type { Device } from "../../runtime/event/device.ts";
-import { eventHash } from "../../runtime/event/envelope.ts";
-import type { SignedEvent } from "../../runtime/event/envelope.ts";
-import { getOrMake } from "../../runtime/event/get-or-make.ts";
-import type { MemoryLedger } from "../../runtime/ledger/memory.ts";
-import { offeredBy } from "../../runtime/session/offers.ts";
+import { labelled } from "../../../runtime/crypto/hash.ts";
+import type { Device } from "../../../runtime/event/device.ts";
+import { eventHash } from "../../../runtime/event/envelope.ts";
+import type { SignedEvent } from "../../../runtime/event/envelope.ts";
+import { getOrMake } from "../../../runtime/event/get-or-make.ts";
+import type { MemoryLedger } from "../../../runtime/ledger/memory.ts";
+import { offeredBy } from "../../../runtime/session/offers.ts";
 import { leaveLetter, lettersIn, readLetters } from "./letters.ts";
 import type { Letters } from "./letters.ts";
 import { commitmentTo, isSignedWith, makeNotice, openNotice, readNotice } from "./notice.ts";
 import type { NoticeReader, RoomNotice } from "./notice.ts";
-import { ROOM_KEY_BYTES } from "./place.ts";
-import type { RoomSecret } from "./place.ts";
+import { ROOM_KEY_BYTES } from "../place.ts";
+import type { RoomSecret } from "../place.ts";
 import { Room } from "./room.ts";
 
 export interface BoardOptions {
@@ -25,7 +25,7 @@ export interface BoardOptions {
 }
 
 export class Board {
-  readonly #reader: NoticeReader;
+  readonly #reader: NoticeReader & Pick<BoardOptions, "ledger">;
   readonly #key: Uint8Array;
   readonly #room: Room;
   readonly #letters: Letters;

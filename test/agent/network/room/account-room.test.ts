@@ -3,14 +3,22 @@ import { mkdtempSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join as pathOf } from "node:path";
 import { afterAll, expect, it, vi } from "vitest";
-import { Home, KeyStore, createAccount, joinAccount, keptDevice } from "../../../agent/index.ts";
-import { connectRelay } from "../../../agent/network/relay.ts";
-import { startRelay } from "../../../agent/network/relay-server.ts";
-import { accepted } from "../../../dsl/index.ts";
-import { seededEntropy } from "../../../runtime/crypto/entropy.ts";
-import { toHex } from "../../../runtime/crypto/hash.ts";
-import { MemoryLedger, accountSays, factEvent, wallClock } from "../../../runtime/index.ts";
-import { anything, bytes, fits, integer, optional, record, text } from "../../../runtime/schema.ts";
+import { Home, KeyStore, createAccount, joinAccount, keptDevice } from "../../../../agent/index.ts";
+import { connectRelay } from "../../../../agent/network/relay.ts";
+import { startRelay } from "../../../../agent/relay/server.ts";
+import { accepted } from "../../../../dsl/index.ts";
+import { seededEntropy } from "../../../../runtime/crypto/entropy.ts";
+import { toHex } from "../../../../runtime/crypto/hash.ts";
+import { MemoryLedger, accountSays, factEvent, wallClock } from "../../../../runtime/index.ts";
+import {
+  anything,
+  bytes,
+  fits,
+  integer,
+  optional,
+  record,
+  text,
+} from "../../../../runtime/schema.ts";
 
 const time = wallClock({ epochMs: 50 });
 const random = seededEntropy("rooms");

@@ -9,14 +9,23 @@ import { Repo, cbor } from "@automerge/automerge-repo";
 import { WebSocketServerAdapter } from "@automerge/automerge-repo-network-websocket";
 import WebSocket from "isomorphic-ws";
 import { beforeEach, expect, it, onTestFinished } from "vitest";
-import { leaveLetter } from "../../../agent/network/letters.ts";
-import { RelayDoor } from "../../../agent/network/relay-door.ts";
+import { leaveLetter } from "../../../agent/network/room/letters.ts";
+import { RelayDoor } from "../../../agent/relay/door.ts";
 import { readRelayMessage } from "../../../agent/network/relay-messages.ts";
-import { startRelay } from "../../../agent/network/relay-server.ts";
+import { startRelay } from "../../../agent/relay/server.ts";
 import { RelaySocket } from "../../../agent/network/relay-socket.ts";
 import { virtualClock } from "../../../runtime/index.ts";
 import { found } from "../../runtime/stage.ts";
-import { CBOR_BOMBS, about, changeOf, joined, room, syncOf, until, visit } from "./wire.ts";
+import {
+  CBOR_BOMBS,
+  about,
+  changeOf,
+  joined,
+  room,
+  syncOf,
+  until,
+  visit,
+} from "../network/wire.ts";
 
 let folder: string;
 beforeEach(() => {

@@ -1,8 +1,8 @@
 /** Documents at a relay in which devices leave letters for each other: more can come, and none goes. */
 import * as Automerge from "@automerge/automerge/slim";
 import type { DocHandle, Repo } from "@automerge/automerge-repo/slim";
-import { joinBytes, utf8ToBytes } from "../../runtime/crypto/hash.ts";
-import { documentOf, readDocument } from "../../runtime/sync/document.ts";
+import { joinBytes, utf8ToBytes } from "../../../runtime/crypto/hash.ts";
+import { documentOf, readDocument } from "../../../runtime/sync/document.ts";
 import type { Room } from "./room.ts";
 
 /** All devices begin a document alike, so that what they add to it comes together. */

@@ -3,8 +3,8 @@ import { cbor } from "@automerge/automerge-repo";
 import { WebSocketServerAdapter } from "@automerge/automerge-repo-network-websocket";
 import type { WebSocket } from "ws";
 import type { TimeSource } from "../../runtime/time/time-source.ts";
-import { PING_DOCUMENT, inPieces, readRelayMessage } from "./relay-messages.ts";
-import type { RelayMessage } from "./relay-messages.ts";
+import { PING_DOCUMENT, inPieces, readRelayMessage } from "../network/relay-messages.ts";
+import type { RelayMessage } from "../network/relay-messages.ts";
 
 /** What one connection may send at once, and in each epoch after that, in bytes. */
 const BURST = 32 * 1024 * 1024;

@@ -3,16 +3,16 @@
  * another one. A device that was off finds the notice of that on the account's board, and follows.
  */
 import type { Repo } from "@automerge/automerge-repo/slim";
-import type { Device } from "../../runtime/event/device.ts";
-import { oneByOne } from "../../runtime/event/one-by-one.ts";
-import type { MemoryLedger } from "../../runtime/ledger/memory.ts";
-import { offeredBy } from "../../runtime/session/offers.ts";
-import type { Channel } from "../../runtime/sync/channel.ts";
-import type { TimeSource } from "../../runtime/time/time-source.ts";
+import type { Device } from "../../../runtime/event/device.ts";
+import { oneByOne } from "../../../runtime/event/one-by-one.ts";
+import type { MemoryLedger } from "../../../runtime/ledger/memory.ts";
+import { offeredBy } from "../../../runtime/session/offers.ts";
+import type { Channel } from "../../../runtime/sync/channel.ts";
+import type { TimeSource } from "../../../runtime/time/time-source.ts";
 import { Board } from "./board.ts";
 import { Mailbox } from "./mailbox.ts";
 import { Meeting } from "./meeting.ts";
-import type { RoomSecret } from "./place.ts";
+import type { RoomSecret } from "../place.ts";
 import { Room } from "./room.ts";
 
 export interface AccountRoomOptions {

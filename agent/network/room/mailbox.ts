@@ -5,13 +5,13 @@
  * decides nothing.
  */
 import type { Repo } from "@automerge/automerge-repo/slim";
-import { ProtocolError } from "../../dsl/errors.ts";
-import { encode, readCbor } from "../../runtime/event/cbor.ts";
-import { EVENT_LIMITS, eventHash } from "../../runtime/event/envelope.ts";
-import type { SignedEvent } from "../../runtime/event/envelope.ts";
-import type { MemoryLedger } from "../../runtime/ledger/memory.ts";
-import { bytes, fits, list } from "../../runtime/schema.ts";
-import type { TimeSource } from "../../runtime/time/time-source.ts";
+import { ProtocolError } from "../../../dsl/errors.ts";
+import { encode, readCbor } from "../../../runtime/event/cbor.ts";
+import { EVENT_LIMITS, eventHash } from "../../../runtime/event/envelope.ts";
+import type { SignedEvent } from "../../../runtime/event/envelope.ts";
+import type { MemoryLedger } from "../../../runtime/ledger/memory.ts";
+import { bytes, fits, list } from "../../../runtime/schema.ts";
+import type { TimeSource } from "../../../runtime/time/time-source.ts";
 import { leaveLetter, lettersIn, readLetters, sendLetter } from "./letters.ts";
 import type { Letters } from "./letters.ts";
 import type { Room } from "./room.ts";

@@ -1,12 +1,12 @@
 /** Notices on a board that somebody who has left the account can read, and write in, too. */
 import { Repo } from "@automerge/automerge-repo";
 import { expect, it } from "vitest";
-import { Board } from "../../../agent/network/board.ts";
-import { leaveLetter, lettersIn } from "../../../agent/network/letters.ts";
-import { makeNotice, openNotice, readNotice } from "../../../agent/network/notice.ts";
-import { Room } from "../../../agent/network/room.ts";
-import { MemoryLedger } from "../../../runtime/index.ts";
-import { found } from "../../runtime/stage.ts";
+import { Board } from "../../../../agent/network/room/board.ts";
+import { leaveLetter, lettersIn } from "../../../../agent/network/room/letters.ts";
+import { makeNotice, openNotice, readNotice } from "../../../../agent/network/room/notice.ts";
+import { Room } from "../../../../agent/network/room/room.ts";
+import { MemoryLedger } from "../../../../runtime/index.ts";
+import { found } from "../../../runtime/stage.ts";
 import { accountOf, firstRoom } from "./departures.ts";
 
 const room = { ...firstRoom, boardKey: new Uint8Array(32).fill(6) };

@@ -6,10 +6,10 @@ import { xchacha20poly1305 } from "@noble/ciphers/chacha.js";
 import { isValidDocumentId } from "@automerge/automerge-repo/slim";
 import type { DocumentId } from "@automerge/automerge-repo/slim";
 import bs58check from "bs58check";
-import { ProtocolError } from "../../dsl/errors.ts";
-import { concatBytes, hkdf } from "../../runtime/crypto/hash.ts";
-import type { RandomBytes } from "../../dsl/action.ts";
-import { ROOM_KEY_BYTES } from "./place.ts";
+import { ProtocolError } from "../../../dsl/errors.ts";
+import { concatBytes, hkdf } from "../../../runtime/crypto/hash.ts";
+import type { RandomBytes } from "../../../dsl/action.ts";
+import { ROOM_KEY_BYTES } from "../place.ts";
 
 const NONCE_BYTES = 24;
 

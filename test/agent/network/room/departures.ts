@@ -1,10 +1,10 @@
 /** An account of five devices with a vote, frank who has none, and the guardian grace. */
-import { amended, plainConstitution } from "../../../runtime/account/constitution.ts";
-import { votingKeyOf } from "../../../runtime/crypto/voting-key.ts";
-import { DeviceAgent, MemoryLedger, accountRoster, publicSide } from "../../../runtime/index.ts";
-import type { Member } from "../../../runtime/index.ts";
-import { voteEvent } from "../../../runtime/ledger/propose.ts";
-import { deviceNames, makeDevice, stageOf, votesOfAlice } from "../../runtime/stage.ts";
+import { amended, plainConstitution } from "../../../../runtime/account/constitution.ts";
+import { votingKeyOf } from "../../../../runtime/crypto/voting-key.ts";
+import { DeviceAgent, MemoryLedger, accountRoster, publicSide } from "../../../../runtime/index.ts";
+import type { Member } from "../../../../runtime/index.ts";
+import { voteEvent } from "../../../../runtime/ledger/propose.ts";
+import { deviceNames, makeDevice, stageOf, votesOfAlice } from "../../../runtime/stage.ts";
 
 export const firstRoom = { roomKey: new Uint8Array(32).fill(5), left: 0 };
 

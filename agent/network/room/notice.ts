@@ -3,17 +3,17 @@
  * the account. The new secret is sealed to each that is to have it: to the key that it has offered last, whose secret a
  * device keeps however long it is off.
  */
-import { ProtocolError } from "../../dsl/errors.ts";
-import { labelled, lengthPrefixed, toHex } from "../../runtime/crypto/hash.ts";
-import { open, seal } from "../../runtime/crypto/hpke.ts";
-import { signatures } from "../../runtime/crypto/signature.ts";
-import { encode, readCbor } from "../../runtime/event/cbor.ts";
-import type { Device } from "../../runtime/event/device.ts";
-import { secretOfKey } from "../../runtime/event/sealed.ts";
-import type { Ledger } from "../../runtime/ledger/ledger.ts";
-import { bytes, fits, integer, list, record, text } from "../../runtime/schema.ts";
-import { offeredBy } from "../../runtime/session/offers.ts";
-import { ROOM_KEY_BYTES } from "./place.ts";
+import { ProtocolError } from "../../../dsl/errors.ts";
+import { labelled, lengthPrefixed, toHex } from "../../../runtime/crypto/hash.ts";
+import { open, seal } from "../../../runtime/crypto/hpke.ts";
+import { signatures } from "../../../runtime/crypto/signature.ts";
+import { encode, readCbor } from "../../../runtime/event/cbor.ts";
+import type { Device } from "../../../runtime/event/device.ts";
+import { secretOfKey } from "../../../runtime/event/sealed.ts";
+import type { Ledger } from "../../../runtime/ledger/ledger.ts";
+import { bytes, fits, integer, list, record, text } from "../../../runtime/schema.ts";
+import { offeredBy } from "../../../runtime/session/offers.ts";
+import { ROOM_KEY_BYTES } from "../place.ts";
 
 interface Box {
   /** Device id, and the name of the sealing key that it has offered. */

@@ -2,9 +2,9 @@
 import * as Automerge from "@automerge/automerge";
 import { Repo } from "@automerge/automerge-repo";
 import { expect, it } from "vitest";
-import { Mailbox } from "../../../agent/network/mailbox.ts";
-import { Room } from "../../../agent/network/room.ts";
-import { seededEntropy } from "../../../runtime/crypto/entropy.ts";
+import { Mailbox } from "../../../../agent/network/room/mailbox.ts";
+import { Room } from "../../../../agent/network/room/room.ts";
+import { seededEntropy } from "../../../../runtime/crypto/entropy.ts";
 import {
   MemoryLedger,
   accountRoster,
@@ -13,9 +13,9 @@ import {
   factEvent,
   publicSide,
   virtualClock,
-} from "../../../runtime/index.ts";
-import { RelaySocket } from "../../../agent/network/relay-socket.ts";
-import { found } from "../../runtime/stage.ts";
+} from "../../../../runtime/index.ts";
+import { RelaySocket } from "../../../../agent/network/relay-socket.ts";
+import { found } from "../../../runtime/stage.ts";
 
 const random = seededEntropy("mailbox");
 const alice = deviceOf("alice", drawDeviceSecrets(random), undefined, random);

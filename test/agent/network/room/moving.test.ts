@@ -1,10 +1,10 @@
 /** Whoever stays in an account finds the others' room, whatever those do who have left. No network, and a virtual clock. */
 import { Repo } from "@automerge/automerge-repo";
 import { afterEach, expect, it, vi } from "vitest";
-import { AccountRoom } from "../../../agent/network/account-room.ts";
-import type { RoomSecret } from "../../../agent/network/place.ts";
-import { Board } from "../../../agent/network/board.ts";
-import { factEvent } from "../../../runtime/index.ts";
+import { AccountRoom } from "../../../../agent/network/room/account-room.ts";
+import type { RoomSecret } from "../../../../agent/network/place.ts";
+import { Board } from "../../../../agent/network/room/board.ts";
+import { factEvent } from "../../../../runtime/index.ts";
 import { accountOf, firstRoom } from "./departures.ts";
 
 /** Devices that share it are as if a relay had brought them all of each other's documents. */

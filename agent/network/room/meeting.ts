@@ -3,15 +3,15 @@
  * channel to each other one, which the relay carries.
  */
 import type { DocHandle, Repo } from "@automerge/automerge-repo/slim";
-import type { RandomBytes } from "../../dsl/action.ts";
-import { toHex, utf8ToBytes } from "../../runtime/crypto/hash.ts";
-import { encode, readCbor } from "../../runtime/event/cbor.ts";
-import { boolean, bytes, fits, optional, record } from "../../runtime/schema.ts";
-import type { Channel } from "../../runtime/sync/channel.ts";
-import { documentOf } from "../../runtime/sync/document.ts";
-import { MAX_FRAME_BYTES } from "../../runtime/sync/frames.ts";
-import { Inbox } from "../../runtime/sync/inbox.ts";
-import type { TimeSource } from "../../runtime/time/time-source.ts";
+import type { RandomBytes } from "../../../dsl/action.ts";
+import { toHex, utf8ToBytes } from "../../../runtime/crypto/hash.ts";
+import { encode, readCbor } from "../../../runtime/event/cbor.ts";
+import { boolean, bytes, fits, optional, record } from "../../../runtime/schema.ts";
+import type { Channel } from "../../../runtime/sync/channel.ts";
+import { documentOf } from "../../../runtime/sync/document.ts";
+import { MAX_FRAME_BYTES } from "../../../runtime/sync/frames.ts";
+import { Inbox } from "../../../runtime/sync/inbox.ts";
+import type { TimeSource } from "../../../runtime/time/time-source.ts";
 import type { Room } from "./room.ts";
 
 export interface MeetingOptions {
