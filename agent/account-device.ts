@@ -12,7 +12,6 @@ import {
   countersigning,
   genesisProtocol,
   groupKeyOf,
-  lockParams,
   planRecovery,
   protectedResharingProtocol,
   recoveryProtocol,
@@ -28,8 +27,7 @@ import type { DerivedKey, DkdRequest, KeyShare, PublicPackage } from "../protoco
 import { AccountKeeper, DeviceAgent } from "../runtime/index.ts";
 import type { Constitution, ConstitutionChange, Proposal } from "../runtime/index.ts";
 import { oneByOne } from "../runtime/event/one-by-one.ts";
-import { openedStep, readRecord } from "../runtime/event/record.ts";
-import { fits } from "../runtime/schema.ts";
+import { AbandonedLocks } from "./abandoned-locks.ts";
 import { AccountKeys } from "./account-keys.ts";
 import { AccountRoles } from "./account-roles.ts";
 import { askWhileWanted } from "./asking.ts";
@@ -85,7 +83,7 @@ export class AccountDevice {
     this.#roles.answer();
     if (ledger.state.member(device.id) !== undefined) this.agent.offerSealingKey().catch(onError);
     this.#keys.forgetPast(onError);
-    this.#unlockLeft();
+    new AbandonedLocks(keeper, device.id).watch(signal, onError);
     signal.addEventListener("abort", () => this.keeper.close());
     this.#deriver = new Deriver({
       signal,
@@ -173,7 +171,6 @@ export class AccountDevice {
         pace,
         ...(await this.#roles.resharing(key, remove)),
       });
-      this.#roles.unlockAfter(run);
       await run.result;
     });
   }
@@ -340,22 +337,6 @@ export class AccountDevice {
       if (!this.#closing.signal.aborted) this.keeper.release(operation, token);
     };
     return { token, until, release };
-  }
-
-  /** What this device was at when it went off comes to nothing: the others need not wait for its locks. */
-  #unlockLeft(): void {
-    const { ledger, device } = this.#options;
-    for (const { id: session, protocol, participants } of ledger.state.sessions()) {
-      if (protocol !== takeLockProtocol.name || participants["holder"] !== device.id) continue;
-      const [opened] = ledger.events({ session, step: openedStep }).map(readRecord);
-      // What has called for its lock goes on.
-      if (opened?.kind !== "opened" || opened.origin.kind !== "opened") continue;
-      const { params } = opened.session;
-      if (!fits(lockParams, params)) continue;
-      const lock = ledger.state.lock(params.operation);
-      if (lock?.session !== session || lock.isReleased) continue;
-      this.keeper.release(params.operation, lock.token);
-    }
   }
 
   async #approve(proposal: Proposal): Promise<boolean> {

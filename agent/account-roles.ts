@@ -6,7 +6,6 @@ import { present } from "../dsl/present.ts";
 import type { Protocol } from "../dsl/protocol.ts";
 import type { Participants } from "../dsl/role.ts";
 import {
-  beginResharing,
   genesisProtocol,
   protectedResharingProtocol,
   recoveryProtocol,
@@ -17,7 +16,6 @@ import {
 import type {
   AboutKey,
   Asking,
-  CompleteResharing,
   KeptShares,
   KeyShare,
   NonceVault,
@@ -34,7 +32,6 @@ import type {
 } from "../runtime/index.ts";
 import { abortedStep } from "../runtime/event/record.ts";
 import { show } from "../runtime/event/show.ts";
-import { fits } from "../runtime/schema.ts";
 import type { AccountKeys } from "./account-keys.ts";
 import { askWhileWanted } from "./asking.ts";
 import type { AccountDeviceOptions, KeySharing } from "./options.ts";
@@ -94,20 +91,6 @@ export class AccountRoles {
     return { inputs: { account, save, approve, adopt, keeper, ...present({ key, remove }) } };
   }
 
-  /** Gives the lock back where nothing came of the session: else nobody could share a key until its lease is over. */
-  unlockAfter({ session: { id: session }, result }: SessionRun<CompleteResharing>): void {
-    const { agent, keeper, onError, signal } = this.#options;
-    const { ledger, device } = agent;
-    const unlock = (): void => {
-      // The session goes on when the device is on again.
-      if (signal.aborted) return;
-      const [begun] = ledger.events({ session, step: "Begin", authors: [device.id] });
-      const { payload } = begun ?? {};
-      if (fits(beginResharing, payload)) keeper.release("resharing", payload.token);
-    };
-    result.catch(unlock).catch(onError);
-  }
-
   /** Whatever came of the session, nothing is signed with them any more. */
   forgetNonces({ session, result }: SessionRun<unknown>): void {
     const forget = (): void => this.#options.nonces.forget(session.id);
@@ -147,7 +130,7 @@ export class AccountRoles {
     this.#answer(protectedResharingProtocol, async (invitation) => {
       if (this.#isForeign(invitation, invitation.session.participants.proposer)) return;
       const joining = await this.resharing(invitation.session.params.key);
-      this.unlockAfter(agent.join(invitation, joining));
+      agent.join(invitation, joining);
     });
     this.#answer(resharingProtocol, async (invitation) => {
       if (this.#isForeign(invitation, invitation.session.participants.proposer)) return;

@@ -11,11 +11,12 @@ export interface RequestOperationLock {
   readonly from: number;
 }
 
-export const RequestOperationLock = event(
-  "RequestOperationLock",
-  record<RequestOperationLock>({ token, from: integer({ min: 0, max: 2 ** 48 - 1 }) }),
-  "device",
-);
+export const lockRequest = record<RequestOperationLock>({
+  token,
+  from: integer({ min: 0, max: 2 ** 48 - 1 }),
+});
+
+export const RequestOperationLock = event("RequestOperationLock", lockRequest, "device");
 
 /** A voter shows what it has voted for. */
 export const ShowGrant = event("ShowGrant", shownVote, "device");

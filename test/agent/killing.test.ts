@@ -140,6 +140,12 @@ class Life {
     device.tell({ order: "rest" });
   }
 
+  /** No lock is left behind, and no share is lost. */
+  async reshare(): Promise<void> {
+    this.devices[0]?.tell({ order: "reshare" });
+    await this.devices[0]?.hears("done", 120_000);
+  }
+
   async keys(): Promise<readonly string[]> {
     return Promise.all(
       this.devices.map(async (device) => {
@@ -177,6 +183,7 @@ test.each(lives)(
     for (const report of reports)
       expect(report).toMatchObject({ ...settled, events: reports[0]?.events });
     expect(new Set(await life.keys()).size).toBe(1);
+    await life.reshare();
     await life.end();
     for (const { beginning } of life.devices) {
       const { sessions, lost } = inspectLedger(`${beginning.folder}/ledger`);

@@ -2,7 +2,7 @@
 import { beforeAll, expect, it } from "vitest";
 import type { AccountDevice, Policy } from "../../agent/index.ts";
 import { accepted, rejected } from "../../dsl/index.ts";
-import { verifyStatement } from "../../protocols/index.ts";
+import { takeLockProtocol, verifyStatement } from "../../protocols/index.ts";
 import { found } from "../runtime/stage.ts";
 import { teamOf } from "./team.ts";
 
@@ -111,6 +111,31 @@ it("a device that restarts leaves no lock behind", async () => {
   await team.pass(2);
   expect(await team.until(alice.lock("backup"))).toMatchObject({ token: token + 1 });
 });
+
+it.each(["restarts", "cancels"])(
+  "a device that %s while it asks for a lock keeps no voter waiting",
+  async (does) => {
+    const asker = accountOf(1);
+    // Carol is not asked, and all three are needed: two votes are given, and decide nothing.
+    const asking = asker.agent.start(takeLockProtocol, {
+      params: { operation: does, lease: 600, quorum: 2, tries: 3 },
+      participants: { holder: "bob", voter: ["alice", "bob"] },
+      inputs: { keeper: asker.keeper },
+    });
+    const { ledger } = alice.agent;
+    const stop = ledger.subscribe(({ type }) => {
+      if (type !== "GrantOperationLock") return;
+      stop();
+      if (does === "cancels") asking.cancel();
+      else found(team.members[1]).kill();
+    });
+    await team.pass(5);
+    if (does === "restarts") await team.restart("bob");
+    const { until, release } = await team.until(alice.lock(does));
+    expect(ledger.state.lock(does)).toMatchObject({ holder: "alice", until });
+    release();
+  },
+);
 
 it("a device that is switched off in the midst of it goes on when it is on again", async () => {
   const sharing = alice.reshare("dkd", { threshold: 2 });

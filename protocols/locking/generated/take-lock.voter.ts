@@ -13,7 +13,7 @@ interface ScriptOfToday extends ScriptOf<typeof takeLock, "voter"> {}
 export const voter = {
   protocol: "take-lock",
   role: "voter",
-  digest: "826834cd238e42bb1579c16a0501c3919fa7dd96e6b3bf7b3e68ded86f02e8e2",
+  digest: "1cf126465e1e51e1b2cc25549f224051a1861289f562938c7e8a408235f8a396",
   abort: events.AbortLocking,
   steps: [
     // Try: repeat, up to tries turns.

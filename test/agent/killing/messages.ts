@@ -18,6 +18,7 @@ export type Order =
   | { readonly order: "invite" }
   /** Make the account's keys. */
   | { readonly order: "found" }
+  | { readonly order: "reshare" }
   | { readonly order: "derive" }
   | { readonly order: "report" };
 

@@ -26,8 +26,9 @@ export class Worker {
       await joined;
       await withdraw();
     }
-    if (order.order === "found") {
-      const end = await endOf(() => found(home), this.#chores.tell);
+    if (order.order === "found" || order.order === "reshare") {
+      const act = () => (order.order === "found" ? found(home) : home.account.reshare("dkd", {}));
+      const end = await endOf(act, this.#chores.tell);
       this.#chores.tell(end === "done" ? { kind: "done" } : { kind: "fault", what: end });
     }
     if (order.order === "derive") {

@@ -50,9 +50,9 @@ it("a device that comes back is heard at once, though nobody knows that it was g
 });
 
 it("a message that is too long is refused where it is sent", () => {
-  const { send } = networkOf(alice).connect("bob");
-  expect(() => send(new Uint8Array(500_000))).not.toThrow();
-  expect(() => send(new Uint8Array(500_001))).toThrow(/has 500001 bytes/);
+  const channel = networkOf(alice).connect("bob");
+  expect(() => channel.send(new Uint8Array(500_000))).not.toThrow();
+  expect(() => channel.send(new Uint8Array(500_001))).toThrow(/has 500001 bytes/);
 });
 
 it("a device that could not be reached directly is tried again", async () => {
