@@ -9,7 +9,7 @@ import type { Asking } from "../protocols/index.ts";
 import {
   accountRoster,
   changedByHand,
-  fingerprintOf,
+  keyFingerprint,
   makeMember,
   publicSide,
 } from "../runtime/index.ts";
@@ -51,7 +51,7 @@ export async function createAccount(home: HomeFolder, id: string, relay?: string
 }
 
 export interface JoiningFolder extends HomeFolder {
-  /** Shows the new device's `fingerprintOf`: its holder compares it on the device that invites. */
+  /** Shows the new device's `keyFingerprint`: its holder compares it on the device that invites. */
   readonly onFingerprint?: (digits: string) => void;
 }
 
@@ -68,7 +68,7 @@ export async function joinAccount(
   time: TimeSource,
 ): Promise<void> {
   await begin(home, id, async (device, { afterWriting }) => {
-    home.onFingerprint?.(fingerprintOf(publicSide(device)));
+    home.onFingerprint?.(keyFingerprint(publicSide(device)));
     const { join } = await import("./network/invitation.ts");
     return join(code, device, time, { afterWriting, relayAdapter: home.relayAdapter });
   });

@@ -26,7 +26,7 @@ export interface KeySharing extends Resharing {
 export interface Policy {
   /**
    * Whether the account is to change so. There is no question where a key that it has was shared anew under the lock, for
-   * no lower threshold, and this device has its share. Have the holder compare the `fingerprintOf` whoever is added.
+   * no lower threshold, and this device has its share. Have the holder compare the `keyFingerprint` of whoever is added.
    */
   readonly change: (proposal: Proposal, asking: Asking) => Awaitable<boolean>;
   readonly derive: (derivation: Derivation, asking: Asking) => Awaitable<Verdict>;

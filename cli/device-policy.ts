@@ -2,7 +2,7 @@
 import type { Policy } from "../agent/index.ts";
 import { accepted, rejected } from "../dsl/index.ts";
 import type { Asking } from "../protocols/index.ts";
-import { fingerprintOf } from "../runtime/index.ts";
+import { keyFingerprint } from "../runtime/index.ts";
 import type { Proposal } from "../runtime/index.ts";
 
 export type Ask = (question: string, asking: Asking) => Promise<boolean>;
@@ -46,7 +46,7 @@ export function askedPolicy(ask: Ask, own: () => string): Policy {
 function aboutChange({ from, added, removed, keys }: Proposal): string {
   const changes = [
     ...added.map(
-      (one) => `take ${one.id} in as a ${one.kind}, which must show ${fingerprintOf(one)}`,
+      (one) => `take ${one.id} in as a ${one.kind}, which must show ${keyFingerprint(one)}`,
     ),
     ...removed.map(({ id }) => `leave ${id} out`),
     ...keys.map(({ keyset }) => `have a new ${keyset} key`),

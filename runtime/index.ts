@@ -72,7 +72,7 @@ export {
   changedBack,
   changedByHand,
   codeOf,
-  fingerprintOf,
+  keyFingerprint,
   encodeRoster,
   readRoster,
 } from "./membership/by-hand.ts";

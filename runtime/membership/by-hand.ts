@@ -49,7 +49,7 @@ export function codeOf({ account, constitution }: AccountRoster): string {
 }
 
 /** Twenty digits of a member's key. A new device shows its own, and whoever is asked to take it in compares them. */
-export function fingerprintOf({ signingKey }: Pick<Member, "signingKey">): string {
+export function keyFingerprint({ signingKey }: Pick<Member, "signingKey">): string {
   return digitsOf(labelled("aura/member/fingerprint/v1", signingKey));
 }
 

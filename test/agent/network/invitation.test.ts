@@ -17,7 +17,7 @@ import { seededEntropy } from "../../../runtime/crypto/entropy.ts";
 import { toHex, utf8ToBytes } from "../../../runtime/crypto/hash.ts";
 import { sealingKeyOf } from "../../../runtime/crypto/hpke.ts";
 import { decode, encode } from "../../../runtime/event/cbor.ts";
-import { fingerprintOf, wallClock } from "../../../runtime/index.ts";
+import { keyFingerprint, wallClock } from "../../../runtime/index.ts";
 import { bytes, fits, integer, record, text } from "../../../runtime/schema.ts";
 import type { Channel } from "../../../runtime/sync/channel.ts";
 import { documentOf } from "../../../runtime/sync/document.ts";
@@ -103,7 +103,7 @@ it("whoever finds the code does not get in: the holder compares the new device's
   await createAccount({ folder: `${root}/alone` }, "alone", placeOf(other.code).url);
   let shown = "";
   const alone = await open("alone", ({ added }) =>
-    added.every((one) => fingerprintOf(one) === shown),
+    added.every((one) => keyFingerprint(one) === shown),
   );
   const { code } = await alone.invite();
   await expect(joinAccount({ folder: `${root}/finder` }, "second", code, time)).rejects.toThrow(
@@ -112,7 +112,7 @@ it("whoever finds the code does not get in: the holder compares the new device's
   expect(String(errors.splice(0))).toMatch(/says no/);
   const onFingerprint = (digits: string): void => void (shown = digits);
   await joinAccount({ folder: `${root}/second`, onFingerprint }, "second", code, time);
-  expect(alone.constitution.members.map(fingerprintOf)).toContain(shown);
+  expect(alone.constitution.members.map(keyFingerprint)).toContain(shown);
   await alone.close();
 });
 
