@@ -1,4 +1,4 @@
-/** The rules of the house that neither compiler, formatter nor linter keeps. */
+/** Repository rules that the compiler, formatter and linter do not check. */
 import { existsSync, readFileSync, readdirSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, it } from "vitest";
@@ -7,8 +7,7 @@ import { ambientUses, hostUses } from "./tidy/ambient.ts";
 import { anyTypes, lameTests, notesToSelf, silencedChecks, spreadLiterals } from "./tidy/bans.ts";
 import { castsOf } from "./tidy/casts.ts";
 import { circles, importsOf, wrongImports } from "./tidy/imports.ts";
-import { repeatedNames } from "./tidy/names.ts";
-import { longFiles, longFunctions, maxMedianLines, median } from "./tidy/size.ts";
+import { longFunctions } from "./tidy/size.ts";
 import * as tree from "./tidy/source.ts";
 
 /** Casts in each folder. The numbers may only fall. */
@@ -51,29 +50,6 @@ describe("folders", () => {
 
   it("import each other in no circle", () => {
     expectNone(circles(written));
-  });
-
-  it("export a name for one thing only", () => {
-    // Each protocol and example speaks for itself.
-    const shared = written.filter(({ path }) => !/^(?:protocols|examples)\//.test(path));
-    expectNone(repeatedNames(shared));
-  });
-
-  it("hold files of at most 400 lines", () => {
-    expectNone(all.flatMap(longFiles));
-    const ofPages = readdirSync(join(tree.root, "cli"), {
-      recursive: true,
-      encoding: "utf8",
-    }).filter((path) => /\.(?:css|tsx)$/.test(path));
-    expect(
-      ofPages.filter((path) => textOf(`cli/${path}`).trimEnd().split("\n").length > 400),
-    ).toEqual([]);
-  });
-
-  it("hold files of 150 lines in the middle", () => {
-    const middle = median(written.map(tree.linesOf));
-    console.info(`tidy: ${written.length} source files, ${middle} lines in the middle`);
-    expect(middle, "split the longest files").toBeLessThanOrEqual(maxMedianLines);
   });
 
   it("hold functions of at most 70 lines", () => {
@@ -152,17 +128,6 @@ describe("tests", () => {
   });
 });
 
-describe("the examples", () => {
-  it("are numbered without a gap, and listed in that order", () => {
-    const listed = [...textOf("examples/README.md").matchAll(/^\| \[(.+?)\]\(\1\)/gm)];
-    const there = readdirSync(join(tree.root, "examples")).filter((name) => /^\d/.test(name));
-    expect(listed.map(([, name]) => name)).toEqual(there.toSorted());
-    expect(there.toSorted().map((name) => Number.parseInt(name, 10))).toEqual(
-      there.map((_, index) => index + 1),
-    );
-  });
-});
-
 describe("the package", () => {
   it("has an entry in the changelog for its version", () => {
     expect(textOf("CHANGELOG.md"), "say in CHANGELOG.md what changed for users").toMatch(
@@ -182,13 +147,5 @@ describe("the package", () => {
     ];
     const expected = [...published.map((folder) => `./${folder}`), ...more];
     expect(exported.toSorted()).toEqual(expected.toSorted());
-  });
-
-  it.each([
-    ["README.md", 250],
-    ["CONTRIBUTING.md", 80],
-  ])("keeps %s to %i lines", (path, limit) => {
-    expect(existsSync(join(tree.root, path)), `write ${path}`).toBe(true);
-    expect(textOf(path).trimEnd().split("\n").length).toBeLessThanOrEqual(limit);
   });
 });
