@@ -15,10 +15,10 @@ export type {
   SignedStatement,
 } from "./options.ts";
 export { BurnFolder } from "./disk/burn-folder.ts";
-export { Home, createAccount, hasAccount, joinAccount } from "./home.ts";
-export type { DeviceRecovery, JoiningFolder } from "./home.ts";
-export type { HomeFolder } from "./home-folder.ts";
-export type { OpenHomeOptions } from "./home-parts.ts";
+export { Home, createAccount, hasAccount, joinAccount } from "./home/home.ts";
+export type { DeviceRecovery, JoiningFolder } from "./home/home.ts";
+export type { HomeFolder } from "./home/folder.ts";
+export type { OpenHomeOptions } from "./home/parts.ts";
 export type { DeviceInvitation } from "./network/invitation.ts";
 export { DeviceNetwork } from "./network/network.ts";
 export type { DeviceNetworkOptions, Way } from "./network/network.ts";

@@ -3,16 +3,16 @@
  * how it reaches the others. The first device creates the account, the others join it; after that, each is opened. What
  * speaks with relays is large, and is loaded where there is one.
  */
-import { ProtocolError } from "../dsl/errors.ts";
-import { recoveringRoster } from "../protocols/index.ts";
-import type { Asking } from "../protocols/index.ts";
+import { ProtocolError } from "../../dsl/errors.ts";
+import { recoveringRoster } from "../../protocols/index.ts";
+import type { Asking } from "../../protocols/index.ts";
 import {
   accountRoster,
   changedByHand,
   keyFingerprint,
   makeMember,
   publicSide,
-} from "../runtime/index.ts";
+} from "../../runtime/index.ts";
 import type {
   AccountRoster,
   Constitution,
@@ -20,20 +20,20 @@ import type {
   Member,
   TimeSource,
   VotingKey,
-} from "../runtime/index.ts";
-import { DEVICE_ID } from "../runtime/event/envelope.ts";
-import { oneByOne } from "../runtime/event/one-by-one.ts";
-import { openDisk } from "../runtime/store/disk.ts";
-import type { Disk } from "../runtime/store/files.ts";
-import type { AccountDevice } from "./account-device.ts";
-import { keptDevice } from "./disk/kept-device.ts";
-import { keepsAccount, requireEmpty, saveAccount, storeOf } from "./home-folder.ts";
-import type { Belonging, HomeFolder } from "./home-folder.ts";
-import { switchOff, switchOn } from "./home-parts.ts";
-import type { HomeParts, OpenHomeOptions } from "./home-parts.ts";
-import type { DeviceInvitation, Inviting } from "./network/invitation.ts";
-import type { DeviceNetwork } from "./network/network.ts";
-import { ROOM_KEY_BYTES, requireAddress } from "./network/place.ts";
+} from "../../runtime/index.ts";
+import { DEVICE_ID } from "../../runtime/event/envelope.ts";
+import { oneByOne } from "../../runtime/event/one-by-one.ts";
+import { openDisk } from "../../runtime/store/disk.ts";
+import type { Disk } from "../../runtime/store/files.ts";
+import type { AccountDevice } from "../account-device.ts";
+import { keptDevice } from "../disk/kept-device.ts";
+import { keepsAccount, requireEmpty, saveAccount, storeOf } from "./folder.ts";
+import type { Belonging, HomeFolder } from "./folder.ts";
+import { switchOff, switchOn } from "./parts.ts";
+import type { HomeParts, OpenHomeOptions } from "./parts.ts";
+import type { DeviceInvitation, Inviting } from "../network/invitation.ts";
+import type { DeviceNetwork } from "../network/network.ts";
+import { ROOM_KEY_BYTES, requireAddress } from "../network/place.ts";
 
 /**
  * Begins an account, of this device alone.
@@ -69,7 +69,7 @@ export async function joinAccount(
 ): Promise<void> {
   await begin(home, id, async (device, { afterWriting }) => {
     home.onFingerprint?.(keyFingerprint(publicSide(device)));
-    const { join } = await import("./network/invitation.ts");
+    const { join } = await import("../network/invitation.ts");
     return join(code, device, time, { afterWriting, relayAdapter: home.relayAdapter });
   });
 }
@@ -240,7 +240,7 @@ export class Home {
         where: { device: this.id },
       });
     }
-    const { invite } = await import("./network/invitation.ts");
+    const { invite } = await import("../network/invitation.ts");
     const { time, onError, relayAdapter } = this.#options;
     const invitation = await invite({
       device: this.account.agent.device,

@@ -1,15 +1,15 @@
 /** What the folder of a device says of its account. */
-import { ProtocolError } from "../dsl/errors.ts";
-import { present } from "../dsl/present.ts";
-import { systemEntropy } from "../runtime/crypto/system-entropy.ts";
-import { encodeRoster, readRoster } from "../runtime/index.ts";
-import type { AccountRoster } from "../runtime/index.ts";
-import type { Files } from "../runtime/store/files.ts";
-import { bytes, fits, optional, record, text } from "../runtime/schema.ts";
-import { KeyStore } from "./disk/key-store.ts";
-import { roomFields } from "./network/place.ts";
-import type { RelayAccess } from "./network/place.ts";
-import type { AccountPlace } from "./network/relay.ts";
+import { ProtocolError } from "../../dsl/errors.ts";
+import { present } from "../../dsl/present.ts";
+import { systemEntropy } from "../../runtime/crypto/system-entropy.ts";
+import { encodeRoster, readRoster } from "../../runtime/index.ts";
+import type { AccountRoster } from "../../runtime/index.ts";
+import type { Files } from "../../runtime/store/files.ts";
+import { bytes, fits, optional, record, text } from "../../runtime/schema.ts";
+import { KeyStore } from "../disk/key-store.ts";
+import { roomFields } from "../network/place.ts";
+import type { RelayAccess } from "../network/place.ts";
+import type { AccountPlace } from "../network/relay.ts";
 
 export interface HomeFolder extends Pick<RelayAccess, "relayAdapter"> {
   /** Of this device alone. In a browser, a name: the tab keeps the device under it, and must have come over https. */

@@ -1,18 +1,18 @@
 /** What a device consists of while it is on. */
-import type { AccountRoster, Channel, Observer, TimeSource } from "../runtime/index.ts";
-import { openDisk } from "../runtime/store/disk.ts";
-import type { AfterWriting } from "../runtime/store/files.ts";
-import { openFolder } from "../runtime/store/open.ts";
-import { AccountDevice } from "./account-device.ts";
-import { BurnFolder } from "./disk/burn-folder.ts";
-import { keptDevice } from "./disk/kept-device.ts";
-import { readAccount, saveAccount, storeOf } from "./home-folder.ts";
-import type { HomeFolder } from "./home-folder.ts";
-import { openDataChannel } from "./network/data-channel.ts";
-import { DeviceNetwork } from "./network/network.ts";
-import type { AccountPlace } from "./network/relay.ts";
-import { dialDevice, listenForDevices } from "./network/web-socket.ts";
-import type { Policy } from "./options.ts";
+import type { AccountRoster, Channel, Observer, TimeSource } from "../../runtime/index.ts";
+import { openDisk } from "../../runtime/store/disk.ts";
+import type { AfterWriting } from "../../runtime/store/files.ts";
+import { openFolder } from "../../runtime/store/open.ts";
+import { AccountDevice } from "../account-device.ts";
+import { BurnFolder } from "../disk/burn-folder.ts";
+import { keptDevice } from "../disk/kept-device.ts";
+import { readAccount, saveAccount, storeOf } from "./folder.ts";
+import type { HomeFolder } from "./folder.ts";
+import { openDataChannel } from "../network/data-channel.ts";
+import { DeviceNetwork } from "../network/network.ts";
+import type { AccountPlace } from "../network/relay.ts";
+import { dialDevice, listenForDevices } from "../network/web-socket.ts";
+import type { Policy } from "../options.ts";
 
 export interface OpenHomeOptions extends HomeFolder {
   readonly time: TimeSource;
@@ -74,7 +74,7 @@ export async function switchOn(
       () => listening?.close(),
     );
     if (place === undefined) return { account, network, closers, afterWriting };
-    const { connectRelay } = await import("./network/relay.ts");
+    const { connectRelay } = await import("../network/relay.ts");
     const relay = await connectRelay(place, {
       ...own,
       time,
