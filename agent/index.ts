@@ -1,5 +1,5 @@
 /** A device of an account, and what it keeps on its own disk beside its ledger. */
-export { AccountDevice } from "./account-device.ts";
+export { AccountDevice } from "./account/device.ts";
 export type {
   AccountDeviceOptions,
   KeySharing,
@@ -13,7 +13,7 @@ export type {
   RecoveryPolicy,
   Sharing,
   SignedStatement,
-} from "./options.ts";
+} from "./account/options.ts";
 export { BurnFolder } from "./disk/burn-folder.ts";
 export { Home, createAccount, hasAccount, joinAccount } from "./home/home.ts";
 export type { DeviceRecovery, JoiningFolder } from "./home/home.ts";

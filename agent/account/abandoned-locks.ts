@@ -2,15 +2,15 @@
  * Gives back the lock tokens that a device has asked for and has no use for. A voter that has voted for a token votes for
  * no other until it is given back: else one kill or cancellation would lock everybody out for a whole lease.
  */
-import { lockParams, takeLockProtocol } from "../protocols/index.ts";
-import { RequestOperationLock, lockRequest } from "../protocols/locking/events.ts";
-import { isOver } from "../runtime/account/sessions.ts";
-import type { SessionState } from "../runtime/account/sessions.ts";
-import { openedStep, readRecord, recordStep } from "../runtime/event/record.ts";
-import { callerOf, rolesPlayedBy } from "../runtime/event/session.ts";
-import type { AccountKeeper } from "../runtime/index.ts";
-import { fits } from "../runtime/schema.ts";
-import { hasEnded } from "../runtime/session/secret.ts";
+import { lockParams, takeLockProtocol } from "../../protocols/index.ts";
+import { RequestOperationLock, lockRequest } from "../../protocols/locking/events.ts";
+import { isOver } from "../../runtime/account/sessions.ts";
+import type { SessionState } from "../../runtime/account/sessions.ts";
+import { openedStep, readRecord, recordStep } from "../../runtime/event/record.ts";
+import { callerOf, rolesPlayedBy } from "../../runtime/event/session.ts";
+import type { AccountKeeper } from "../../runtime/index.ts";
+import { fits } from "../../runtime/schema.ts";
+import { hasEnded } from "../../runtime/session/secret.ts";
 
 export class AbandonedLocks {
   readonly #keeper: AccountKeeper;

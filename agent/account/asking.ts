@@ -1,7 +1,7 @@
 /** Questions to a device's holder that no step of a session asks. */
-import type { Awaitable } from "../dsl/action.ts";
-import type { Asking } from "../protocols/index.ts";
-import type { Ledger } from "../runtime/index.ts";
+import type { Awaitable } from "../../dsl/action.ts";
+import type { Asking } from "../../protocols/index.ts";
+import type { Ledger } from "../../runtime/index.ts";
 
 interface Wanted {
   readonly ledger: Ledger;

@@ -1,6 +1,6 @@
 /** What an account's device is given: by its application, and by its holder. */
-import type { Awaitable } from "../dsl/action.ts";
-import type { Verdict } from "../dsl/index.ts";
+import type { Awaitable } from "../../dsl/action.ts";
+import type { Verdict } from "../../dsl/index.ts";
 import type {
   Asking,
   BurnMarks,
@@ -10,8 +10,8 @@ import type {
   Resharing,
   Statement,
   StatementAsked,
-} from "../protocols/index.ts";
-import type { AccountRoster, AgentOptions, Proposal } from "../runtime/index.ts";
+} from "../../protocols/index.ts";
+import type { AccountRoster, AgentOptions, Proposal } from "../../runtime/index.ts";
 
 /** Who is to have a key, as the holder is asked. */
 export interface KeySharing extends Resharing {
@@ -52,6 +52,8 @@ export interface AccountDeviceOptions extends Omit<AgentOptions, "group"> {
   /** What was used up in signing: a `BurnFolder`, for a device that is there tomorrow. */
   readonly marks: BurnMarks;
   readonly policy: Policy;
+  /** Ids of the members that this device is connected to. Without it, operations assume that all are online. */
+  readonly connected?: () => readonly string[];
   /** Hears of what keeps the device from taking part: a disk that is full, a policy that throws. */
   readonly onError: (error: unknown) => void;
   /** In a recovery, the account goes on from elsewhere: open the device's ledger again, with this roster. */

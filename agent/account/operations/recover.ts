@@ -2,33 +2,33 @@
  * How a device takes part in the recovery of its account: as a guardian, as a new device, or as one that can object. Its
  * holder is asked once.
  */
-import type { Protocol } from "../dsl/protocol.ts";
-import { accepted } from "../dsl/index.ts";
+import type { Protocol } from "../../../dsl/protocol.ts";
+import { accepted } from "../../../dsl/index.ts";
 import {
   isRecovering,
+  planRecovery,
   recoveredRoster,
   recoveringRoster,
   recoveryProtocol,
   recoveryRequest,
-} from "../protocols/index.ts";
-import type { AccountRecovery, KeptShares, KeyShare, RecoveryDevice } from "../protocols/index.ts";
-import { recoveryParams } from "../protocols/recovery/context.ts";
-import type { SessionState } from "../runtime/account/sessions.ts";
-import { abortedStep, completedStep, openedStep, readRecord } from "../runtime/event/record.ts";
-import { rolesPlayedBy } from "../runtime/event/session.ts";
-import { changedBack, votingKeyMade } from "../runtime/index.ts";
-import type { DeviceAgent, Invitation, SessionRun } from "../runtime/index.ts";
-import { fits } from "../runtime/schema.ts";
-import type { AccountKeys } from "./account-keys.ts";
-import { askWhileWanted } from "./asking.ts";
-import type { AccountDeviceOptions } from "./options.ts";
-
-interface RecoveriesOptions extends Pick<AccountDeviceOptions, "policy" | "onError" | "onRoster"> {
-  readonly agent: DeviceAgent;
-  readonly shares: KeptShares;
-  readonly keys: AccountKeys;
-  readonly signal: AbortSignal;
-}
+} from "../../../protocols/index.ts";
+import type { AccountRecovery, KeyShare, RecoveryDevice } from "../../../protocols/index.ts";
+import { recoveryParams } from "../../../protocols/recovery/context.ts";
+import type { SessionState } from "../../../runtime/account/sessions.ts";
+import {
+  abortedStep,
+  completedStep,
+  openedStep,
+  readRecord,
+} from "../../../runtime/event/record.ts";
+import { rolesPlayedBy } from "../../../runtime/event/session.ts";
+import { changedBack, votingKeyMade } from "../../../runtime/index.ts";
+import type { Invitation, SessionRun } from "../../../runtime/index.ts";
+import { fits } from "../../../runtime/schema.ts";
+import { respondTo } from "../context.ts";
+import type { AccountContext } from "../context.ts";
+import { askWhileWanted } from "../asking.ts";
+import type { NewRecovery } from "../options.ts";
 
 type RecoveryInvitation =
   typeof recoveryProtocol extends Protocol<infer Params, infer Who, infer Brought, infer Result>
@@ -46,15 +46,30 @@ function nameOf(mark: Mark, session: string): string {
 }
 
 export class Recoveries {
-  readonly #options: RecoveriesOptions;
+  readonly #context: AccountContext;
 
-  constructor(options: RecoveriesOptions) {
-    this.#options = options;
+  constructor(context: AccountContext) {
+    this.#context = context;
+  }
+
+  respond(): void {
+    this.resume().catch(this.#context.onError);
+    respondTo(this.#context, recoveryProtocol, (invitation) => this.answer(invitation));
+  }
+
+  async recover(recovery: NewRecovery): Promise<void> {
+    const { ledger } = this.#context;
+    const guardians = (await this.#context.keys.need("dkd")).publicPackage;
+    const joining = await this.joining();
+    const { cooldown } = joining.inputs;
+    const { id } = this.#context.agent.device;
+    const plan = planRecovery(id, { ...recovery, ledger, shared: guardians, cooldown });
+    await this.follow(this.#context.agent.start(recoveryProtocol, { ...plan, ...joining }));
   }
 
   /** What the device brings: to a session, by its id, or to one that it is about to open. */
   async joining(session?: string) {
-    const { agent, shares, keys, policy } = this.#options;
+    const { agent, shares, keys, policy } = this.#context;
     const { device, ledger } = agent;
     const key = await shares.latest("dkd");
     const publicVotingKey = await votingKeyMade(device);
@@ -74,7 +89,7 @@ export class Recoveries {
 
   /** Goes on with the account that comes of it, or goes back to the one before. */
   async follow({ session, result }: SessionRun<AccountRecovery>): Promise<void> {
-    const { agent, onRoster, signal } = this.#options;
+    const { agent, onRoster, signal } = this.#context;
     if (session.participants["sponsor"] === agent.device.id)
       await this.#mark("admitted", session.id);
     const recovery = await result.catch(async (error: unknown) => {
@@ -87,7 +102,7 @@ export class Recoveries {
 
   /** When the device starts: does what `follow` would have, where the power went right after a recovery's end. */
   async resume(): Promise<void> {
-    const { agent, onRoster, signal } = this.#options;
+    const { agent, onRoster, signal } = this.#context;
     const { ledger, device } = agent;
     for (const state of ledger.state.sessions()) {
       if (state.protocol !== recoveryProtocol.name) continue;
@@ -104,7 +119,7 @@ export class Recoveries {
 
   /** What a session is to make of the account, as long as its new devices are in it without a vote. */
   #pending(session: string): AccountRecovery | undefined {
-    const { ledger } = this.#options.agent;
+    const { ledger } = this.#context.agent;
     const [opened] = ledger.events({ session, step: openedStep }).map(readRecord);
     const params = opened?.kind === "opened" ? opened.session.params : undefined;
     if (!fits(recoveryParams, params) || !isRecovering(ledger, params)) return undefined;
@@ -114,7 +129,7 @@ export class Recoveries {
 
   /** How it ended for a guardian or a new device. That it is completed, a device believes nobody but itself. */
   #endingOf({ id: session, status, participants }: SessionState) {
-    const { ledger, device } = this.#options.agent;
+    const { ledger, device } = this.#context.agent;
     const roles = rolesPlayedBy(participants, device.id);
     if (roles.length === 0 || roles.includes("owner")) return undefined;
     const hasSaid = (step: string): boolean =>
@@ -125,7 +140,7 @@ export class Recoveries {
 
   /** Any member can open a session that fails: that takes back nothing that was done for another. */
   async #goBack(session: string): Promise<void> {
-    const { agent, onRoster, signal } = this.#options;
+    const { agent, onRoster, signal } = this.#context;
     if (!(await this.#has("admitted", session)) || signal.aborted) return;
     const before = changedBack(agent.ledger.state.roster);
     const [admitted] = this.#pending(session)?.add ?? [];
@@ -135,7 +150,7 @@ export class Recoveries {
   }
 
   async answer(invitation: RecoveryInvitation): Promise<void> {
-    const { agent, onError } = this.#options;
+    const { agent, onError } = this.#context;
     const { session, roles } = invitation;
     const fault = this.#faultOf(invitation);
     if (fault !== undefined) return agent.decline(invitation, fault);
@@ -156,7 +171,7 @@ export class Recoveries {
 
   /** Why the session is no recovery. Whoever opened it has chosen the roles, and its result changes the account without a vote. */
   #faultOf({ session: { id, params, participants }, roles }: RecoveryInvitation) {
-    const { state } = this.#options.agent.ledger;
+    const { state } = this.#context.agent.ledger;
     const { sponsor, guardian, seeker } = participants;
     const isGuardian = (one: string): boolean => state.member(one)?.kind === "guardian";
     const isOld = (one: string): boolean =>
@@ -169,21 +184,21 @@ export class Recoveries {
   }
 
   #hasOpened(session: string): boolean {
-    const { ledger, device } = this.#options.agent;
+    const { ledger, device } = this.#context.agent;
     return ledger.events({ session, step: openedStep, authors: [device.id] }).length > 0;
   }
 
   async #has(mark: Mark, session: string): Promise<boolean> {
-    return (await this.#options.agent.device.erasable.load(nameOf(mark, session))) !== undefined;
+    return (await this.#context.agent.device.erasable.load(nameOf(mark, session))) !== undefined;
   }
 
   async #mark(mark: Mark, session: string): Promise<void> {
-    await this.#options.agent.device.erasable.save(nameOf(mark, session), Uint8Array.of(1));
+    await this.#context.agent.device.erasable.save(nameOf(mark, session), Uint8Array.of(1));
   }
 
   /** Has the guardian's device take the new ones in, once its holder has compared the code. Then it is invited again. */
   async #begin(invitation: RecoveryInvitation): Promise<void> {
-    const { agent, onRoster, signal } = this.#options;
+    const { agent, onRoster, signal } = this.#context;
     const { id: session, params } = invitation.session;
     const request = recoveryRequest(invitation.session, agent.ledger);
     const { ledger } = agent;
@@ -203,7 +218,7 @@ export class Recoveries {
     run: SessionRun<AccountRecovery>,
     { session, roles }: RecoveryInvitation,
   ): Promise<void> {
-    const { agent, policy } = this.#options;
+    const { agent, policy } = this.#context;
     const over = new AbortController();
     const end = (): void => over.abort();
     run.result.then(end, end);
@@ -217,7 +232,7 @@ export class Recoveries {
     session: string | undefined,
     ...asked: Parameters<RecoveryDevice["confirm"]>
   ): Promise<boolean> {
-    const { policy } = this.#options;
+    const { policy } = this.#context;
     if (session !== undefined && (await this.#has("compared", session))) return true;
     const isWanted = (await policy.recovery?.isWanted(...asked)) ?? false;
     if (isWanted && session !== undefined) await this.#mark("compared", session);

@@ -1,11 +1,11 @@
 /** Which keys an account has, and which share of them one of its devices has. */
-import { ProtocolError } from "../dsl/index.ts";
-import { groupKeyOf, packageHash } from "../protocols/index.ts";
-import type { AboutKey, KeptShares, KeyShare, PublicPackage } from "../protocols/index.ts";
-import { equalBytes } from "../runtime/crypto/hash.ts";
-import { show } from "../runtime/event/show.ts";
-import { accountSays } from "../runtime/index.ts";
-import type { GroupKey, Ledger, TimeSource } from "../runtime/index.ts";
+import { ProtocolError } from "../../dsl/index.ts";
+import { groupKeyOf, packageHash } from "../../protocols/index.ts";
+import type { AboutKey, KeptShares, KeyShare, PublicPackage } from "../../protocols/index.ts";
+import { equalBytes } from "../../runtime/crypto/hash.ts";
+import { show } from "../../runtime/event/show.ts";
+import { accountSays } from "../../runtime/index.ts";
+import type { GroupKey, Ledger, TimeSource } from "../../runtime/index.ts";
 import type { NewSharing } from "./options.ts";
 
 /** Epochs in which a message comes that was written already. */
