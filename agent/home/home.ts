@@ -25,7 +25,7 @@ import { DEVICE_ID } from "../../runtime/event/envelope.ts";
 import { oneByOne } from "../../runtime/event/one-by-one.ts";
 import { openDisk } from "../../runtime/store/disk.ts";
 import type { Disk } from "../../runtime/store/files.ts";
-import type { AccountDevice } from "../account-device.ts";
+import type { AccountDevice } from "../account/device.ts";
 import { keptDevice } from "../disk/kept-device.ts";
 import { keepsAccount, requireEmpty, saveAccount, storeOf } from "./folder.ts";
 import type { Belonging, HomeFolder } from "./folder.ts";

@@ -3,7 +3,7 @@ import type { AccountRoster, Channel, Observer, TimeSource } from "../../runtime
 import { openDisk } from "../../runtime/store/disk.ts";
 import type { AfterWriting } from "../../runtime/store/files.ts";
 import { openFolder } from "../../runtime/store/open.ts";
-import { AccountDevice } from "../account-device.ts";
+import { AccountDevice } from "../account/device.ts";
 import { BurnFolder } from "../disk/burn-folder.ts";
 import { keptDevice } from "../disk/kept-device.ts";
 import { readAccount, saveAccount, storeOf } from "./folder.ts";
@@ -12,7 +12,7 @@ import { openDataChannel } from "../network/data-channel.ts";
 import { DeviceNetwork } from "../network/network.ts";
 import type { AccountPlace } from "../network/relay.ts";
 import { dialDevice, listenForDevices } from "../network/web-socket.ts";
-import type { Policy } from "../options.ts";
+import type { Policy } from "../account/options.ts";
 
 export interface OpenHomeOptions extends HomeFolder {
   readonly time: TimeSource;
