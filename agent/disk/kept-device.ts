@@ -1,4 +1,5 @@
 /** The device that runs here: its secrets are drawn once, and kept. */
+import type { RandomBytes } from "../../dsl/action.ts";
 import { ProtocolError } from "../../dsl/errors.ts";
 import { systemEntropy } from "../../runtime/crypto/system-entropy.ts";
 import { deviceOf, drawDeviceSecrets } from "../../runtime/event/device.ts";
@@ -20,9 +21,14 @@ const storedDevice = record<StoredDevice>({
  *
  * @throws ProtocolError `Storage` where they are damaged, of another version, or those of another device
  */
-export function keptDevice(store: KeyStore, id: string): Device {
-  const stored = store.loadOrMake("device", () => ({ id, ...drawDeviceSecrets(systemEntropy) }));
-  if (fits(storedDevice, stored) && stored.id === id) return deviceOf(id, stored, store.erasable);
+export function keptDevice(
+  store: KeyStore,
+  id: string,
+  random: RandomBytes = systemEntropy,
+): Device {
+  const stored = store.loadOrMake("device", () => ({ id, ...drawDeviceSecrets(random) }));
+  if (fits(storedDevice, stored) && stored.id === id)
+    return deviceOf(id, stored, store.erasable, random);
   throw new ProtocolError({
     code: "Storage",
     what: `what is stored are not the secrets of ${id}`,

@@ -1,17 +1,17 @@
 /** What the folder of a device says of its account. */
 import { ProtocolError } from "../../dsl/errors.ts";
 import { present } from "../../dsl/present.ts";
-import { systemEntropy } from "../../runtime/crypto/system-entropy.ts";
 import { encodeRoster, readRoster } from "../../runtime/index.ts";
 import type { AccountRoster } from "../../runtime/index.ts";
 import type { Files } from "../../runtime/store/files.ts";
 import { bytes, fits, optional, record, text } from "../../runtime/schema.ts";
 import { KeyStore } from "../disk/key-store.ts";
 import { roomFields } from "../network/place.ts";
-import type { RelayAccess } from "../network/place.ts";
 import type { AccountPlace } from "../network/relay.ts";
+import { platformOf } from "./platform.ts";
+import type { PlatformOptions } from "./platform.ts";
 
-export interface HomeFolder extends Pick<RelayAccess, "relayAdapter"> {
+export interface HomeFolder extends PlatformOptions {
   /** Of this device alone. In a browser, a name: the tab keeps the device under it, and must have come over https. */
   readonly folder: string;
   /** As `KeyStoreOptions.passphrase`. */
@@ -63,9 +63,13 @@ export function readAccount(store: KeyStore, folder: string): Belonging & { read
   });
 }
 
-export function storeOf({ folder, passphrase }: HomeFolder, files: Files): KeyStore {
+export function storeOf(home: HomeFolder, files: Files): KeyStore {
+  const { folder, passphrase } = home;
   const protection = passphrase === undefined ? {} : { passphrase };
-  return new KeyStore({ folder: `${folder}/keys`, random: systemEntropy, ...protection }, files);
+  return new KeyStore(
+    { folder: `${folder}/keys`, random: platformOf(home).random, ...protection },
+    files,
+  );
 }
 
 export function keepsAccount(store: KeyStore): boolean {

@@ -23,7 +23,6 @@ import type {
 } from "../../runtime/index.ts";
 import { DEVICE_ID } from "../../runtime/event/envelope.ts";
 import { oneByOne } from "../../runtime/event/one-by-one.ts";
-import { openDisk } from "../../runtime/store/disk.ts";
 import type { Disk } from "../../runtime/store/files.ts";
 import type { AccountDevice } from "../account/device.ts";
 import { keptDevice } from "../disk/kept-device.ts";
@@ -31,6 +30,8 @@ import { keepsAccount, requireEmpty, saveAccount, storeOf } from "./folder.ts";
 import type { Belonging, HomeFolder } from "./folder.ts";
 import { switchOff, switchOn } from "./parts.ts";
 import type { HomeParts, OpenHomeOptions } from "./parts.ts";
+import { platformOf, relayAccess } from "./platform.ts";
+import { invite, join } from "../network/invitation.ts";
 import type { DeviceInvitation, Inviting } from "../network/invitation.ts";
 import type { DeviceNetwork } from "../network/network.ts";
 import { ROOM_KEY_BYTES, requireAddress } from "../network/place.ts";
@@ -69,14 +70,13 @@ export async function joinAccount(
 ): Promise<void> {
   await begin(home, id, async (device, { afterWriting }) => {
     home.onFingerprint?.(keyFingerprint(publicSide(device)));
-    const { join } = await import("../network/invitation.ts");
-    return join(code, device, time, { afterWriting, relayAdapter: home.relayAdapter });
+    return join(code, device, time, relayAccess(home, { afterWriting }));
   });
 }
 
 /** Whether there is a device to open: if not, create an account or join one. Ask before it is opened. */
 export async function hasAccount(home: HomeFolder): Promise<boolean> {
-  const disk = await openDisk(home.folder, () => undefined);
+  const disk = await platformOf(home).openDisk(home.folder, () => undefined);
   try {
     return keepsAccount(storeOf(home, disk.files));
   } finally {
@@ -92,11 +92,11 @@ async function begin(
 ): Promise<void> {
   requireName(id);
   // What cannot be written, the disk says when it settles.
-  const disk = await openDisk(home.folder, () => undefined);
+  const disk = await platformOf(home).openDisk(home.folder, () => undefined);
   try {
     const store = storeOf(home, disk.files);
     requireEmpty(store, home);
-    const device = keptDevice(store, id);
+    const device = keptDevice(store, id, platformOf(home).random);
     // A device that forgets its keys is none that the account should have.
     await disk.settle();
     saveAccount(store, id, await belong(device, disk));
@@ -240,12 +240,11 @@ export class Home {
         where: { device: this.id },
       });
     }
-    const { invite } = await import("../network/invitation.ts");
-    const { time, onError, relayAdapter } = this.#options;
+    const { time, onError } = this.#options;
     const invitation = await invite({
       device: this.account.agent.device,
       time,
-      access: { afterWriting, relayAdapter },
+      access: relayAccess(this.#options, { afterWriting }),
       place,
       roster: () => this.account.agent.ledger.state.roster,
       admit,

@@ -1,6 +1,5 @@
 /** What a device consists of while it is on. */
 import type { AccountRoster, Channel, Observer, TimeSource } from "../../runtime/index.ts";
-import { openDisk } from "../../runtime/store/disk.ts";
 import type { AfterWriting } from "../../runtime/store/files.ts";
 import { openFolder } from "../../runtime/store/open.ts";
 import { AccountDevice } from "../account/device.ts";
@@ -10,6 +9,8 @@ import { readAccount, saveAccount, storeOf } from "./folder.ts";
 import type { HomeFolder } from "./folder.ts";
 import { openDataChannel } from "../network/data-channel.ts";
 import { DeviceNetwork } from "../network/network.ts";
+import { platformOf, relayAccess } from "./platform.ts";
+import { connectRelay } from "../network/relay.ts";
 import type { AccountPlace } from "../network/relay.ts";
 import { dialDevice, listenForDevices } from "../network/web-socket.ts";
 import type { Policy } from "../account/options.ts";
@@ -49,6 +50,7 @@ export async function switchOn(
   moved?: AccountRoster,
 ): Promise<HomeParts> {
   const { folder, time, listen, onError } = options;
+  const { openDisk, random } = platformOf(options);
   const { files, afterWriting, close: closeDisk } = await openDisk(folder, onError);
   const closers: (() => unknown)[] = [closeDisk];
   try {
@@ -56,7 +58,7 @@ export async function switchOn(
     const { id, place, roster: before } = readAccount(store, folder);
     const roster = moved ?? before;
     if (moved !== undefined) saveAccount(store, id, { roster, place });
-    const device = keptDevice(store, id);
+    const device = keptDevice(store, id, random);
     const { ledger, close } = openFolder(files, `${folder}/ledger`, { roster, device: id });
     closers.unshift(close);
     const marks = new BurnFolder(`${folder}/burnt`, files);
@@ -74,12 +76,11 @@ export async function switchOn(
       () => listening?.close(),
     );
     if (place === undefined) return { account, network, closers, afterWriting };
-    const { connectRelay } = await import("../network/relay.ts");
     const relay = await connectRelay(place, {
       ...own,
       time,
       onError,
-      relayAdapter: options.relayAdapter,
+      ...relayAccess(options, own),
       found: (channel) => network.add(channel, "relayed"),
       keep: (next) => saveAccount(store, id, { roster, place: next }),
     });

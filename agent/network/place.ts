@@ -3,6 +3,7 @@ import type { NetworkAdapterInterface } from "@automerge/automerge-repo/slim";
 import { ProtocolError } from "../../dsl/errors.ts";
 import { bytes, integer, optional, record, text } from "../../runtime/schema.ts";
 import type { AfterWriting } from "../../runtime/store/files.ts";
+import type { RelayClient } from "./relay-client.ts";
 
 /** How a device connects to a relay. */
 export interface RelayAccess {
@@ -13,6 +14,8 @@ export interface RelayAccess {
   readonly relayAdapter?: ((address: string) => NetworkAdapterInterface) | undefined;
   /** `atOnce` where not given. */
   readonly afterWriting?: AfterWriting;
+  /** Replaces the Automerge client. */
+  readonly connect?: ((url: string) => RelayClient) | undefined;
 }
 
 export interface RelayPlace {

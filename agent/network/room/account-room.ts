@@ -2,7 +2,6 @@
  * The room in which an account meets at a relay. Whoever leaves the account knows its secret: so those who stay move to
  * another one. A device that was off finds the notice of that on the account's board, and follows.
  */
-import type { Repo } from "@automerge/automerge-repo/slim";
 import type { Device } from "../../../runtime/event/device.ts";
 import { oneByOne } from "../../../runtime/event/one-by-one.ts";
 import type { MemoryLedger } from "../../../runtime/ledger/memory.ts";
@@ -13,10 +12,11 @@ import { Board } from "./board.ts";
 import { Mailbox } from "./mailbox.ts";
 import { Meeting } from "./meeting.ts";
 import type { RoomSecret } from "../place.ts";
+import type { RelayClient } from "../relay-client.ts";
 import { Room } from "./room.ts";
 
 export interface AccountRoomOptions {
-  readonly repo: Repo;
+  readonly relay: RelayClient;
   readonly device: Device;
   readonly ledger: MemoryLedger;
   readonly time: TimeSource;
@@ -106,7 +106,7 @@ export class AccountRoom {
 
   /** Writes a notice later, where there is none by then. */
   #wait(): void {
-    const { time, repo, ledger, device } = this.#options;
+    const { time, relay, ledger, device } = this.#options;
     // Whoever can be told nothing itself leaves it to the others.
     const place = ledger.state.constitution.members
       .filter(({ id }) => offeredBy(ledger, id).length > 0)
@@ -116,7 +116,7 @@ export class AccountRoom {
     this.#cancelTimer ??= time.at(epoch, () => {
       this.#cancelTimer = undefined;
       // Without the relay, nobody would find it; and there may be one that this device has not heard of.
-      if (repo.peers.length === 0) this.#wait();
+      if (!relay.isConnected()) this.#wait();
       else this.#inTurn(() => this.#write()).catch(this.#options.onError);
     });
   }

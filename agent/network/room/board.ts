@@ -2,7 +2,6 @@
  * The notices of an account: they say in which room it meets. The board never moves, so a member finds it however long it
  * was off. Those who have left can read and write there, too: so beside the notices are the votes that say who they are.
  */
-import type { Repo } from "@automerge/automerge-repo/slim";
 import { labelled } from "../../../runtime/crypto/hash.ts";
 import type { Device } from "../../../runtime/event/device.ts";
 import { eventHash } from "../../../runtime/event/envelope.ts";
@@ -10,8 +9,7 @@ import type { SignedEvent } from "../../../runtime/event/envelope.ts";
 import { getOrMake } from "../../../runtime/event/get-or-make.ts";
 import type { MemoryLedger } from "../../../runtime/ledger/memory.ts";
 import { offeredBy } from "../../../runtime/session/offers.ts";
-import { leaveLetter, lettersIn, readLetters } from "./letters.ts";
-import type { Letters } from "./letters.ts";
+import type { RelayClient, RelayLog } from "../relay-client.ts";
 import { commitmentTo, isSignedWith, makeNotice, openNotice, readNotice } from "./notice.ts";
 import type { NoticeReader, RoomNotice } from "./notice.ts";
 import { ROOM_KEY_BYTES } from "../place.ts";
@@ -19,7 +17,7 @@ import type { RoomSecret } from "../place.ts";
 import { Room } from "./room.ts";
 
 export interface BoardOptions {
-  readonly repo: Repo;
+  readonly relay: RelayClient;
   readonly device: Device;
   readonly ledger: MemoryLedger;
 }
@@ -28,7 +26,7 @@ export class Board {
   readonly #reader: NoticeReader & Pick<BoardOptions, "ledger">;
   readonly #key: Uint8Array;
   readonly #room: Room;
-  readonly #letters: Letters;
+  readonly #log: RelayLog;
   readonly #notices: RoomNotice[] = [];
   readonly #isSigned = new Map<RoomNotice, boolean>();
   /** Hashes of the events that are here. */
@@ -38,12 +36,12 @@ export class Board {
   /** Hears no more notices. */
   readonly close: () => void;
 
-  constructor({ repo, device, ledger }: BoardOptions, secret: RoomSecret, onNotice: () => void) {
+  constructor({ relay, device, ledger }: BoardOptions, secret: RoomSecret, onNotice: () => void) {
     this.#key = secret.boardKey ?? labelled("aura/board/v1", secret.roomKey);
     this.#room = new Room(this.#key, device.random);
     this.#reader = { device, ledger, room: this.#room.document("notices") };
-    this.#letters = lettersIn(repo, this.#room, "notices");
-    this.close = readLetters(this.#letters, (letters) => {
+    this.#log = relay.log(this.#reader.room);
+    this.close = this.#log.read((letters) => {
       const events: Uint8Array[] = [];
       for (const opened of letters.flatMap((sealed) => this.#room.open(sealed) ?? [])) {
         const notice = readNotice(opened);
@@ -90,12 +88,12 @@ export class Board {
     if (!voters.some(({ id }) => id === device.id)) return;
     const roomKey = room.left === former.length ? room.roomKey : device.random(ROOM_KEY_BYTES);
     const notice = await makeNotice(this.#reader, this.#notices.length, roomKey);
-    leaveLetter(this.#letters, this.#room.seal(notice));
+    this.#log.append(this.#room.seal(notice));
   }
 
   #post(events: readonly SignedEvent[]): void {
     for (const { hash, bytes } of events)
-      if (!this.#posted.has(hash)) leaveLetter(this.#letters, this.#room.seal(bytes));
+      if (!this.#posted.has(hash)) this.#log.append(this.#room.seal(bytes));
   }
 
   #lastOffer(id: string): readonly SignedEvent[] {

@@ -4,7 +4,6 @@
  * taken away from those who have read them, and the ledger admits what is in them like anything else: the mailbox
  * decides nothing.
  */
-import type { Repo } from "@automerge/automerge-repo/slim";
 import { ProtocolError } from "../../../dsl/errors.ts";
 import { encode, readCbor } from "../../../runtime/event/cbor.ts";
 import { EVENT_LIMITS, eventHash } from "../../../runtime/event/envelope.ts";
@@ -12,12 +11,11 @@ import type { SignedEvent } from "../../../runtime/event/envelope.ts";
 import type { MemoryLedger } from "../../../runtime/ledger/memory.ts";
 import { bytes, fits, list } from "../../../runtime/schema.ts";
 import type { TimeSource } from "../../../runtime/time/time-source.ts";
-import { leaveLetter, lettersIn, readLetters, sendLetter } from "./letters.ts";
-import type { Letters } from "./letters.ts";
+import type { RelayClient, RelayLog } from "../relay-client.ts";
 import type { Room } from "./room.ts";
 
 export interface MailboxOptions {
-  readonly repo: Repo;
+  readonly relay: RelayClient;
   readonly room: Room;
   readonly ledger: MemoryLedger;
   /** Device id. */
@@ -39,7 +37,7 @@ const LIMITS = { maxBytes: 2 * MOST_BYTES, maxDepth: 1 };
 
 export class Mailbox {
   readonly #options: MailboxOptions;
-  readonly #documents: Letters[] = [];
+  readonly #documents: RelayLog[] = [];
   /** Hashes of all events in the letters. */
   readonly #posted = new Set<string>();
   /** What is to be posted, and from which epoch on. */
@@ -105,11 +103,11 @@ export class Mailbox {
 
   /** Opens the next document, and reads what is in it, now and whenever more comes. */
   #begin(): void {
-    const { repo, room } = this.#options;
-    const document = lettersIn(repo, room, `letters ${this.#documents.length}`);
+    const { relay, room } = this.#options;
+    const document = relay.log(room.document(`letters ${this.#documents.length}`));
     this.#documents.push(document);
     let count = 0;
-    readLetters(document, (letters) => {
+    document.read((letters) => {
       if (this.#isClosed) return;
       count += letters.length;
       for (const each of letters) this.#read(each);
@@ -149,9 +147,8 @@ export class Mailbox {
 
   /** What is not fresh may stand in the next letter that comes: it waits until the relay has sent all. */
   *#dueNow(): Iterable<string> {
-    const { networkSubsystem, peers } = this.#options.repo;
     const now = this.#in(0);
-    if (networkSubsystem.adapters.length > 0 && peers.length === 0) this.#readAt = now;
+    if (!this.#options.relay.isConnected()) this.#readAt = now;
     yield* this.#fresh;
     if (now - this.#readAt < OTHERS_AFTER) return;
     for (const [hash, epoch] of this.#due) if (epoch <= now) yield hash;
@@ -159,7 +156,7 @@ export class Mailbox {
 
   /** Posts as many of these events as fit one letter; false where there are none. */
   #post(hashes: Iterable<string>): boolean {
-    const { ledger, room, repo } = this.#options;
+    const { ledger, room } = this.#options;
     const events: Uint8Array[] = [];
     let size = 0;
     for (const hash of hashes) {
@@ -172,8 +169,8 @@ export class Mailbox {
     const current = this.#documents.at(-1);
     if (events.length === 0 || current === undefined) return false;
     const sealed = room.seal(encode(events));
-    leaveLetter(current, sealed);
-    this.#sendLast = () => sendLetter(repo, current, sealed);
+    current.append(sealed);
+    this.#sendLast = () => current.flush(sealed);
     return true;
   }
 }

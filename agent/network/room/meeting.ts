@@ -2,20 +2,19 @@
  * Where devices that are there at the same time find each other: each says now and then that it is there, and has a
  * channel to each other one, which the relay carries.
  */
-import type { DocHandle, Repo } from "@automerge/automerge-repo/slim";
 import type { RandomBytes } from "../../../dsl/action.ts";
-import { toHex, utf8ToBytes } from "../../../runtime/crypto/hash.ts";
+import { toHex } from "../../../runtime/crypto/hash.ts";
 import { encode, readCbor } from "../../../runtime/event/cbor.ts";
 import { boolean, bytes, fits, optional, record } from "../../../runtime/schema.ts";
 import type { Channel } from "../../../runtime/sync/channel.ts";
-import { documentOf } from "../../../runtime/sync/document.ts";
 import { MAX_FRAME_BYTES } from "../../../runtime/sync/frames.ts";
 import { Inbox } from "../../../runtime/sync/inbox.ts";
 import type { TimeSource } from "../../../runtime/time/time-source.ts";
+import type { RelayClient, RelayTopic } from "../relay-client.ts";
 import type { Room } from "./room.ts";
 
 export interface MeetingOptions {
-  readonly repo: Repo;
+  readonly relay: RelayClient;
   readonly room: Room;
   readonly time: TimeSource;
   readonly random: RandomBytes;
@@ -47,7 +46,6 @@ const call = record<Call>({
   isOver: optional(boolean()),
 });
 const LIMITS = { maxBytes: 3 * MAX_FRAME_BYTES, maxDepth: 1 };
-const EMPTY = documentOf([{ bytes: utf8ToBytes("aura/meeting/v1") }]);
 
 interface Other {
   readonly inbox: Inbox;
@@ -60,25 +58,24 @@ interface Other {
 export class Meeting {
   readonly #options: MeetingOptions;
   readonly #own: Uint8Array;
-  readonly #handle: DocHandle<unknown>;
+  readonly #topic: RelayTopic;
   readonly #others = new Map<string, Other>();
   #cancelTimer: () => void = () => undefined;
 
   constructor(options: MeetingOptions) {
     this.#options = options;
     this.#own = options.random(NAME_BYTES);
-    const docId = options.room.document("meeting");
-    this.#handle = options.repo.import<unknown>(EMPTY, { docId });
-    this.#handle.on("ephemeral-message", this.#hear);
-    options.repo.networkSubsystem.on("peer", this.#arrive);
+    this.#topic = options.relay.topic(options.room.document("meeting"), {
+      onMessage: this.#hear,
+      onConnect: this.#arrive,
+    });
     this.#sayHello();
   }
 
   close(): void {
     this.#cancelTimer();
-    this.#options.repo.networkSubsystem.off("peer", this.#arrive);
-    this.#handle.off("ephemeral-message", this.#hear);
     for (const { close } of this.#others.values()) close();
+    this.#topic.close();
   }
 
   /** What was said before there was a relay to carry it, nobody has heard. */
@@ -94,11 +91,11 @@ export class Meeting {
   }
 
   #say(said: Omit<Call, "from">): void {
-    this.#handle.broadcast(this.#options.room.seal(encode({ from: this.#own, ...said })));
+    this.#topic.publish(this.#options.room.seal(encode({ from: this.#own, ...said })));
   }
 
-  readonly #hear = ({ message: sealed }: { readonly message: unknown }): void => {
-    const opened = sealed instanceof Uint8Array ? this.#options.room.open(sealed) : undefined;
+  readonly #hear = (sealed: Uint8Array): void => {
+    const opened = this.#options.room.open(sealed);
     const reading = opened && readCbor(opened, LIMITS);
     if (reading?.ok !== true || !fits(call, reading.value)) return;
     const { from, to, message, isOver } = reading.value;

@@ -3,8 +3,6 @@
  * relay sees how much is said, and when; it can read and forge nothing.
  */
 import { xchacha20poly1305 } from "@noble/ciphers/chacha.js";
-import { isValidDocumentId } from "@automerge/automerge-repo/slim";
-import type { DocumentId } from "@automerge/automerge-repo/slim";
 import bs58check from "bs58check";
 import { ProtocolError } from "../../../dsl/errors.ts";
 import { concatBytes, hkdf } from "../../../runtime/crypto/hash.ts";
@@ -15,6 +13,7 @@ const NONCE_BYTES = 24;
 
 export class Room {
   readonly #key: Uint8Array;
+  readonly #messageKey: Uint8Array;
   readonly #random: RandomBytes;
 
   /** @throws ProtocolError `InvalidInput` for a secret of another length */
@@ -27,14 +26,13 @@ export class Room {
       });
     }
     this.#key = key;
+    this.#messageKey = hkdf(key, "", "aura/room/messages/v1", 32);
     this.#random = random;
   }
 
   /** The document of this name. Whoever does not have the secret finds none. */
-  document(name: string): DocumentId {
-    const id = bs58check.encode(hkdf(this.#key, name, "aura/room/document/v1", 16));
-    if (!isValidDocumentId(id)) throw new TypeError("the library names documents in another way");
-    return id;
+  document(name: string): string {
+    return bs58check.encode(hkdf(this.#key, name, "aura/room/document/v1", 16));
   }
 
   seal(message: Uint8Array): Uint8Array {
@@ -53,6 +51,6 @@ export class Room {
   }
 
   #cipher(nonce: Uint8Array) {
-    return xchacha20poly1305(hkdf(this.#key, "", "aura/room/messages/v1", 32), nonce);
+    return xchacha20poly1305(this.#messageKey, nonce);
   }
 }

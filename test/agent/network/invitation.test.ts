@@ -5,6 +5,7 @@ import { join as pathOf } from "node:path";
 import { Repo } from "@automerge/automerge-repo";
 import { WebSocketClientAdapter } from "@automerge/automerge-repo-network-websocket";
 import { afterAll, beforeAll, expect, it, vi } from "vitest";
+import { documentId } from "../../../agent/network/automerge-client.ts";
 import { Home, KeyStore, createAccount, joinAccount, keptDevice } from "../../../agent/index.ts";
 import type { Policy } from "../../../agent/index.ts";
 import { join } from "../../../agent/network/invitation.ts";
@@ -83,7 +84,7 @@ it("whoever sees the code and records all that is said does not learn the accoun
   const heard: string[] = [];
   const empty = documentOf([{ bytes: utf8ToBytes("aura/meeting/v1") }]);
   repo
-    .import<unknown>(empty, { docId: room.document("meeting") })
+    .import<unknown>(empty, { docId: documentId(room.document("meeting")) })
     .on("ephemeral-message", ({ message }) => {
       const opened = message instanceof Uint8Array ? room.open(message) : undefined;
       if (opened !== undefined) heard.push(toHex(opened));

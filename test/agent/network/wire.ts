@@ -4,7 +4,7 @@ import * as Automerge from "@automerge/automerge";
 import { Repo, cbor } from "@automerge/automerge-repo";
 import { expect, onTestFinished } from "vitest";
 import { WebSocket } from "ws";
-import { leaveLetter, lettersIn, readLetters } from "../../../agent/network/room/letters.ts";
+import { automergeClient, documentId } from "../../../agent/network/automerge-client.ts";
 import { RelaySocket } from "../../../agent/network/relay-socket.ts";
 import { Room } from "../../../agent/network/room/room.ts";
 import { seededEntropy } from "../../../runtime/crypto/entropy.ts";
@@ -12,8 +12,12 @@ import { utf8ToBytes } from "../../../runtime/crypto/hash.ts";
 import { documentOf } from "../../../runtime/sync/document.ts";
 
 export const room = new Room(new Uint8Array(32), seededEntropy("wire"));
-export const about = { senderId: "mallory", targetId: "relay", documentId: room.document("one") };
-export const OTHER_DOCUMENT = room.document("other");
+export const about = {
+  senderId: "mallory",
+  targetId: "relay",
+  documentId: documentId(room.document("one")),
+};
+export const OTHER_DOCUMENT = documentId(room.document("other"));
 
 /** Deep arrays, arrays that claim to be long, and a big number, which takes quadratic time to decode. */
 export const CBOR_BOMBS = [
@@ -53,10 +57,10 @@ export function visit(relay: string | RelaySocket) {
   const socket = typeof relay === "string" ? new RelaySocket(relay, console.error) : relay;
   const repo = new Repo({ network: [socket] });
   onTestFinished(() => repo.shutdown());
-  const letters = lettersIn(repo, room, "one");
+  const letters = automergeClient(repo).log(about.documentId);
   const heard: string[] = [];
-  readLetters(letters, (some) => heard.push(...some.map((each) => Buffer.from(each).toString())));
-  const leave = (text: string) => leaveLetter(letters, utf8ToBytes(text));
+  letters.read((some) => heard.push(...some.map((each) => Buffer.from(each).toString())));
+  const leave = (text: string) => letters.append(utf8ToBytes(text));
   const hears = (text: string) => until(() => heard.includes(text));
   return { repo, socket, letters, heard, leave, hears };
 }

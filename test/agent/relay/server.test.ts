@@ -9,7 +9,6 @@ import { Repo, cbor } from "@automerge/automerge-repo";
 import { WebSocketServerAdapter } from "@automerge/automerge-repo-network-websocket";
 import WebSocket from "isomorphic-ws";
 import { beforeEach, expect, it, onTestFinished } from "vitest";
-import { leaveLetter } from "../../../agent/network/room/letters.ts";
 import { RelayDoor } from "../../../agent/relay/door.ts";
 import { readRelayMessage } from "../../../agent/network/relay-messages.ts";
 import { startRelay } from "../../../agent/relay/server.ts";
@@ -104,7 +103,7 @@ it.each(["ours", "stock"] as const)(
     mallory.send(syncOf({ changes: [bomb, changeOf("with it")] }));
     await bob.hears("with it");
     await carries(url, "after");
-    expect(bob.letters.doc()).not.toHaveProperty("bomb");
+    expect((await bob.repo.find(about.documentId)).doc()).not.toHaveProperty("bomb");
   },
 );
 
@@ -132,7 +131,7 @@ it("waits for no document: the library would end the process after a minute", as
 it("takes more letters at once than fit a frame", async () => {
   const { url } = await start();
   const alice = visit(url);
-  for (let at = 0; at < 9; at += 1) leaveLetter(alice.letters, randomBytes(250_000));
+  for (let at = 0; at < 9; at += 1) alice.letters.append(randomBytes(250_000));
   const bob = visit(url);
   await until(() => bob.heard.length === alice.heard.length);
 });

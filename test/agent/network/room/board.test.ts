@@ -2,7 +2,7 @@
 import { Repo } from "@automerge/automerge-repo";
 import { expect, it } from "vitest";
 import { Board } from "../../../../agent/network/room/board.ts";
-import { leaveLetter, lettersIn } from "../../../../agent/network/room/letters.ts";
+import { automergeClient } from "../../../../agent/network/automerge-client.ts";
 import { makeNotice, openNotice, readNotice } from "../../../../agent/network/room/notice.ts";
 import { Room } from "../../../../agent/network/room/room.ts";
 import { MemoryLedger } from "../../../../runtime/index.ts";
@@ -14,15 +14,15 @@ const room = { ...firstRoom, boardKey: new Uint8Array(32).fill(6) };
 /** Carol leaves the account. */
 async function departure() {
   const { ledger, device, offers, copy, remove } = await accountOf();
-  const [repo, unaware] = [new Repo(), copy()];
+  const [relay, unaware] = [automergeClient(new Repo()), copy()];
   const boardOf = (id: string, of = ledger): Board =>
-    new Board({ repo, device: device(id), ledger: of }, room, () => undefined);
+    new Board({ relay, device: device(id), ledger: of }, room, () => undefined);
   const board = new Room(room.boardKey, device("carol").random);
   const as = (id: string) => ({ device: device(id), ledger, room: board.document("notices") });
   /** A notice, whether the device is to write one or not. */
   const forces = async (id: string, serial = 0) => {
     const notice = await makeNotice(as(id), serial, device(id).random(32));
-    leaveLetter(lettersIn(repo, board, "notices"), board.seal(notice));
+    relay.log(board.document("notices")).append(board.seal(notice));
     return found(readNotice(notice));
   };
   remove("carol");

@@ -2,6 +2,7 @@
 import * as Automerge from "@automerge/automerge";
 import { Repo } from "@automerge/automerge-repo";
 import { expect, it } from "vitest";
+import { automergeClient } from "../../../../agent/network/automerge-client.ts";
 import { Mailbox } from "../../../../agent/network/room/mailbox.ts";
 import { Room } from "../../../../agent/network/room/room.ts";
 import { seededEntropy } from "../../../../runtime/crypto/entropy.ts";
@@ -23,10 +24,13 @@ const roster = accountRoster([publicSide(alice)]);
 const time = virtualClock();
 const room = new Room(random(32), random);
 
+/** Mailboxes that share a Repo behave as if a relay connected them. */
+const connected = (repo: Repo) => ({ ...automergeClient(repo), isConnected: () => true });
+
 it("goes on in the next document where one is full, and in the dark whoever has another secret finds none", () => {
   const repo = new Repo();
   const ledger = new MemoryLedger(roster);
-  const mailbox = new Mailbox({ repo, room, ledger, device: "alice", time });
+  const mailbox = new Mailbox({ relay: connected(repo), room, ledger, device: "alice", time });
   for (let serial = 0; serial < 300; serial += 1) {
     const offer = { serial, key: random(1216) };
     ledger.append(factEvent(ledger, alice, "OfferSealingKey", offer, serial).bytes);
@@ -36,19 +40,25 @@ it("goes on in the next document where one is full, and in the dark whoever has 
   expect(Object.keys(repo.handles)).toHaveLength(3);
 
   const later = new MemoryLedger(roster);
-  new Mailbox({ repo, room, ledger: later, device: "bob", time }).close();
+  new Mailbox({ relay: connected(repo), room, ledger: later, device: "bob", time }).close();
   expect(later.shared().below("")).toEqual(ledger.shared().below(""));
 
   const elsewhere = new MemoryLedger(roster);
   const other = new Room(random(32), random);
-  new Mailbox({ repo, room: other, ledger: elsewhere, device: "eve", time }).close();
+  new Mailbox({
+    relay: connected(repo),
+    room: other,
+    ledger: elsewhere,
+    device: "eve",
+    time,
+  }).close();
   expect(elsewhere.size).toBe(0);
 });
 
 it("whatever is done to a document, its letters are read, and more are left in it", () => {
   const repo = new Repo();
   const ledger = new MemoryLedger(roster);
-  const mailbox = new Mailbox({ repo, room, ledger, device: "alice", time });
+  const mailbox = new Mailbox({ relay: connected(repo), room, ledger, device: "alice", time });
   const write = (serial: number): void => {
     const offer = { serial, key: random(1216) };
     ledger.append(factEvent(ledger, alice, "OfferSealingKey", offer, serial).bytes);
@@ -74,7 +84,7 @@ it("whatever is done to a document, its letters are read, and more are left in i
   write(2);
   mailbox.close();
   const later = new MemoryLedger(roster);
-  new Mailbox({ repo, room, ledger: later, device: "bob", time }).close();
+  new Mailbox({ relay: connected(repo), room, ledger: later, device: "bob", time }).close();
   expect(later.size).toBe(3);
   expect(later.quarantined()).toEqual([]);
 });
@@ -88,7 +98,7 @@ function withOneEvent(): MemoryLedger {
 }
 
 it("a letter that comes while the disk is full is stored when there is room", () => {
-  const common = { repo: new Repo(), room, time };
+  const common = { relay: connected(new Repo()), room, time };
   let isFull = true;
   const ledger = new MemoryLedger(roster, () => {
     if (isFull) throw new Error("ENOSPC");
@@ -106,7 +116,13 @@ it("a device that starts without its relay does not post all that it has once mo
   const absent = new RelaySocket("ws://nowhere.invalid", console.error);
   absent.disconnect();
   const repo = new Repo({ network: [absent] });
-  const mailbox = new Mailbox({ repo, room, ledger: withOneEvent(), device: "alice", time });
+  const mailbox = new Mailbox({
+    relay: automergeClient(repo),
+    room,
+    ledger: withOneEvent(),
+    device: "alice",
+    time,
+  });
   time.advance(100);
   mailbox.close();
   expect(Object.keys(found(Object.values(repo.handles)[0]).doc())).toHaveLength(1);

@@ -1,6 +1,7 @@
 /** Whoever stays in an account finds the others' room, whatever those do who have left. No network, and a virtual clock. */
 import { Repo } from "@automerge/automerge-repo";
 import { afterEach, expect, it, vi } from "vitest";
+import { automergeClient } from "../../../../agent/network/automerge-client.ts";
 import { AccountRoom } from "../../../../agent/network/room/account-room.ts";
 import type { RoomSecret } from "../../../../agent/network/place.ts";
 import { Board } from "../../../../agent/network/room/board.ts";
@@ -27,7 +28,14 @@ async function scene() {
   const enter = (id: string, ledger = copy(), kept: RoomSecret = firstRoom, repo = relay) => {
     const onError = (error: unknown): void => void errors.push(error);
     const ears = { keep: () => undefined, found: () => undefined, onError };
-    const room = new AccountRoom({ repo, device: device(id), ledger, time, kept, ...ears });
+    const room = new AccountRoom({
+      relay: automergeClient(repo),
+      device: device(id),
+      ledger,
+      time,
+      kept,
+      ...ears,
+    });
     rooms.push(room);
     return room;
   };
@@ -61,7 +69,7 @@ it("a device that has left leads nobody away who was off at the time", async () 
   const alice = enter("alice", ledger);
   remove("carol");
   await meet(1, alice);
-  const stolen = { repo: relay, device: device("erin"), ledger: copy() };
+  const stolen = { relay: automergeClient(relay), device: device("erin"), ledger: copy() };
   remove("erin");
   await meet(2, alice);
   const board = new Board(stolen, firstRoom, () => undefined);

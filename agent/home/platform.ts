@@ -1,0 +1,29 @@
+/** A device's disk, randomness and relay connection. The simulator replaces them. */
+import type { RandomBytes } from "../../dsl/action.ts";
+import { systemEntropy } from "../../runtime/crypto/system-entropy.ts";
+import { openDisk } from "../../runtime/store/disk.ts";
+import type { Disk } from "../../runtime/store/files.ts";
+import type { RelayAccess } from "../network/place.ts";
+
+export interface Platform extends Pick<RelayAccess, "connect"> {
+  readonly openDisk: typeof openDisk;
+  readonly random: RandomBytes;
+}
+
+/** The option that replaces the platform. The package does not export it. */
+export const PLATFORM: unique symbol = Symbol("platform");
+
+export interface PlatformOptions extends Pick<RelayAccess, "relayAdapter"> {
+  readonly [PLATFORM]?: Platform;
+}
+
+export function platformOf(options: PlatformOptions): Platform {
+  return options[PLATFORM] ?? { openDisk, random: systemEntropy };
+}
+
+export function relayAccess(
+  options: PlatformOptions,
+  { afterWriting }: Pick<Disk, "afterWriting">,
+): RelayAccess {
+  return { afterWriting, relayAdapter: options.relayAdapter, connect: platformOf(options).connect };
+}

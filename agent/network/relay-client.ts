@@ -1,0 +1,30 @@
+/** What a device needs from a relay. Every message is encrypted before it gets here. */
+
+export interface RelayClient {
+  readonly isConnected: () => boolean;
+  /** Opens a stored, grow-only set of messages. */
+  readonly log: (id: string) => RelayLog;
+  /** Subscribes to messages that the relay forwards to the online subscribers and does not store. */
+  readonly topic: (id: string, listener: TopicListener) => RelayTopic;
+  readonly close: () => Promise<void>;
+}
+
+export interface RelayLog {
+  /** Delivers the known messages at once and later ones as they arrive, including this client's. Returns how to stop. */
+  readonly read: (onMessages: (messages: readonly Uint8Array[]) => void) => () => void;
+  /** Adds a message. It reaches the relay when there is a connection. */
+  readonly append: (message: Uint8Array) => void;
+  /** Sends an appended message without delay, for a client that is about to close. */
+  readonly flush: (message: Uint8Array) => void;
+}
+
+export interface TopicListener {
+  readonly onMessage: (message: Uint8Array) => void;
+  /** Called after each (re)connection. Messages published while disconnected are lost. */
+  readonly onConnect: () => void;
+}
+
+export interface RelayTopic {
+  readonly publish: (message: Uint8Array) => void;
+  readonly close: () => void;
+}

@@ -1,0 +1,63 @@
+/** The disk of one simulated device: a `SimulatedDisk` for each folder. */
+import { posix } from "node:path";
+import { getOrMake } from "../../../runtime/event/get-or-make.ts";
+import { PowerLoss, SimulatedDisk } from "../../../runtime/simulator/world/disk.ts";
+import type { Files } from "../../../runtime/store/files.ts";
+
+/** Folder → path → contents. */
+export type Backup = ReadonlyMap<string, ReadonlyMap<string, Uint8Array>>;
+
+export class DeviceDisk {
+  readonly #folders = new Map<string, SimulatedDisk>();
+  readonly #draw: () => number;
+
+  constructor(draw: () => number) {
+    this.#draw = draw;
+  }
+
+  /** The disk as one process sees it. `beforeWrite` may kill the process. */
+  mount(isAlive: () => boolean, beforeWrite: () => void): Files {
+    const folder = (path: string): SimulatedDisk => {
+      if (!isAlive()) throw new PowerLoss("the process has crashed");
+      return this.#folder(posix.normalize(path));
+    };
+    const writable = (path: string): SimulatedDisk => {
+      if (isAlive()) beforeWrite();
+      return folder(posix.dirname(path));
+    };
+    return {
+      makeFolder: (path) => folder(path).makeFolder(),
+      list: (path) => folder(path).list(path),
+      read: (path) => folder(posix.dirname(path)).read(path),
+      create: (path, bytes) => writable(path).create(path, bytes),
+      append: (path, bytes) => writable(path).append(path, bytes),
+      sync: (path) => writable(path).sync(path),
+      syncFolder: (path) => writable(`${path}/.`).syncFolder(),
+      rename: (from, to) => writable(from).rename(from, to),
+      link: (from, to) => writable(from).link(from, to),
+      remove: (path) => writable(path).remove(path),
+      lock: (path) => {
+        const unlock = folder(path).lock();
+        return () => isAlive() && unlock();
+      },
+    };
+  }
+
+  /** Loses or tears the writes that were not synced. */
+  losePower(): void {
+    for (const folder of this.#folders.values()) folder.reboot();
+  }
+
+  backup(): Backup {
+    return new Map([...this.#folders].map(([path, folder]) => [path, folder.snapshot()]));
+  }
+
+  restore(backup: Backup): void {
+    this.#folders.clear();
+    for (const [path, files] of backup) this.#folder(path).restore(files);
+  }
+
+  #folder(path: string): SimulatedDisk {
+    return getOrMake(this.#folders, path, () => new SimulatedDisk(this.#draw));
+  }
+}
