@@ -98,7 +98,7 @@ describe("the built package", () => {
           "examples",
           "package.json",
         ],
-        ...[...publishedFolders, "cli"].map((folder) => `dist/${folder}`),
+        ...[...publishedFolders, "cli", "index.js", "index.d.ts"].map((folder) => `dist/${folder}`),
       ]),
     );
   });

@@ -1,0 +1,47 @@
+/** Installs the committed package with real package managers. Needs the registry: `npm run test:install`. */
+import { spawnSync } from "node:child_process";
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { pathToFileURL } from "node:url";
+import { afterAll, beforeAll, expect, it } from "vitest";
+import manifest from "../../package.json" with { type: "json" };
+
+const scratch = mkdtempSync(join(tmpdir(), "aura-install-"));
+const sources = {
+  git: `git+${pathToFileURL(process.cwd()).href}`,
+  tarball: join(scratch, `${manifest.name}-${manifest.version}.tgz`),
+};
+
+function run(cwd: string, program: string, ...args: readonly string[]) {
+  const { status, stdout, stderr } = spawnSync(program, args, { cwd, encoding: "utf8" });
+  expect(status, `${program} ${args.join(" ")}\n${stdout}${stderr}`).toBe(0);
+  return stdout;
+}
+
+beforeAll(() => void run(".", "npm", "pack", "--pack-destination", scratch), 600_000);
+afterAll(() => rmSync(scratch, { recursive: true }));
+
+it.each([
+  ["npm", "git", "commonjs"],
+  ["npm", "tarball", "module"],
+  ["pnpm", "git", "module"],
+  ["pnpm", "tarball", "commonjs"],
+] as const)(
+  "%s installs from %s into an empty %s project",
+  { timeout: 900_000 },
+  (manager, source, type) => {
+    const project = mkdtempSync(join(scratch, "project-"));
+    writeFileSync(join(project, "package.json"), JSON.stringify({ name: "app", type }));
+    const allow = manager === "pnpm" && source === "git" ? [`--allow-build=${manifest.name}`] : [];
+    const compiler = `typescript@${manifest.devDependencies.typescript}`;
+    run(project, manager, "add", "--prefer-offline", ...allow, sources[source], compiler);
+    const aura = join(project, "node_modules/.bin/aura");
+    expect(run(project, aura, "--version")).toBe(`${manifest.version}\n`);
+    run(project, aura, "new", "ask");
+    run(project, manager, "run", "build");
+    expect(run(project, "node", "ask/main.js")).toBe("phone: 1 said yes\nlaptop: 1 said yes\n");
+    const required = `typeof require("${manifest.name}").Home.open`;
+    expect(run(project, "node", "--print", required)).toBe("function\n");
+  },
+);
