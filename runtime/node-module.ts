@@ -3,14 +3,16 @@ import type * as child from "node:child_process";
 import type * as crypto from "node:crypto";
 import type * as fs from "node:fs";
 import type * as http from "node:http";
+import type * as module from "node:module";
 import type * as os from "node:os";
 import type * as path from "node:path";
 
-interface Modules {
+export interface NodeModules {
   readonly "node:child_process": typeof child;
   readonly "node:crypto": typeof crypto;
   readonly "node:fs": typeof fs;
   readonly "node:http": typeof http;
+  readonly "node:module": Pick<typeof module, "createRequire">;
   readonly "node:os": typeof os;
   readonly "node:path": typeof path;
 }
@@ -18,12 +20,14 @@ interface Modules {
 /** What is used of Node's `process`. */
 interface Host {
   readonly process?: {
-    getBuiltinModule?<Name extends keyof Modules>(name: Name): Modules[Name];
+    getBuiltinModule?<Name extends keyof NodeModules>(name: Name): NodeModules[Name];
   };
 }
 
 /** `undefined` in browsers and in runtimes older than Node 20.16. */
-export function nodeModule<Name extends keyof Modules>(name: Name): Modules[Name] | undefined {
+export function nodeModule<Name extends keyof NodeModules>(
+  name: Name,
+): NodeModules[Name] | undefined {
   const host: Host = globalThis;
   return host.process?.getBuiltinModule?.(name);
 }

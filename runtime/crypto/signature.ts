@@ -100,6 +100,11 @@ export function nativeSignatures(): SignatureScheme | undefined {
     verify: (publicKey: Uint8Array, message: Uint8Array, signature: Uint8Array) => {
       if (!wellFormed(publicKey, signature)) return false;
       try {
+        // Node 20 applies the equation to an R of small order; Node 26 refuses it. Stored ledgers
+        // may hold such a signature, so the equation decides on every runtime.
+        if (hasSmallOrder(signature.subarray(0, POINT_BYTES))) {
+          return holds(publicKey, message, signature);
+        }
         return crypto.verify(null, message, publicKeyOf(publicKey), signature);
       } catch {
         return false; // The key is not a point of the curve.
@@ -170,7 +175,7 @@ export function wellFormed(publicKey: Uint8Array, signature: Uint8Array): boolea
     publicKey.length === POINT_BYTES &&
     signature.length === SIGNATURE_BYTES &&
     isBelow(withoutSign(publicKey), FIELD_ORDER) &&
-    !SMALL_ORDER.has(toHex(withoutSign(publicKey))) &&
+    !hasSmallOrder(publicKey) &&
     isBelow(signature.subarray(POINT_BYTES), GROUP_ORDER)
   );
 }
@@ -183,6 +188,10 @@ function requireSeed(seed: Uint8Array): void {
     what: `an Ed25519 secret key has ${seed.length} bytes`,
     todo: `pass the ${SEED_BYTES}-byte seed`,
   });
+}
+
+function hasSmallOrder(point: Uint8Array): boolean {
+  return SMALL_ORDER.has(toHex(withoutSign(point)));
 }
 
 function withoutSign(point: Uint8Array): Uint8Array {

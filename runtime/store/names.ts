@@ -11,7 +11,11 @@ export function kindOf(file: string): FileKind {
   if (file === STATE_FILE) return "state";
   if (/^events-\d{1,15}-\d{1,15}$/.test(file)) return "events";
   if (sessionOf(file) !== undefined) return "document";
-  const known = file === "lock" || file.endsWith(TEMPORARY) || /\.corrupt-\d+$/.test(file);
+  const known =
+    file === "lock" ||
+    file === "lock.db" ||
+    file.endsWith(TEMPORARY) ||
+    /\.corrupt-\d+$/.test(file);
   return known ? "passed over" : "stray";
 }
 

@@ -156,6 +156,18 @@ describe("native and portable signatures", () => {
     expect(verdicts.size).toBe(2);
   });
 
+  it("agree on a nonce of small order, also where the host refuses it, as Node 26 does", () => {
+    const [key, nonce] = [Point.BASE.multiply(7n).toBytes(), Point.ZERO.toBytes()];
+    const k = bytesToNumberLE(sha512(concatBytes(nonce, key, message)));
+    const signature = concatBytes(nonce, numberToBytesLE(Point.Fn.create(k * 7n), 32));
+    const host = vi.spyOn(crypto, "verify").mockImplementation(() => false);
+    onTestFinished(() => host.mockRestore());
+    for (const scheme of [native, portableSignatures]) {
+      expect(scheme.verify(key, message, signature)).toBe(true);
+      expect(scheme.verify(key, message, flipped(signature, 32, 1))).toBe(false);
+    }
+  });
+
   it("agree on keys that are not in lowest terms or of small order, whatever the sign", () => {
     const field = Point.Fp.ORDER;
     const small = ED25519_TORSION_SUBGROUP.map((hex) => fromHex(hex));

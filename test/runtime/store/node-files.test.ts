@@ -2,17 +2,20 @@
 
 import { type ChildProcess, spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import fs, { cpSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { buildSync } from "esbuild";
-import { afterAll, afterEach, beforeAll, describe, expect, test } from "vitest";
+import { afterAll, afterEach, beforeAll, describe, expect, onTestFinished, test, vi } from "vitest";
+import { nodeFiles } from "../../../runtime/store/node-files.ts";
+import { findProgram } from "../../tools.ts";
 
 const scratch = mkdtempSync(join(tmpdir(), "aura-lock-"));
 const program = join(scratch, "locker.mjs");
 const processes: ChildProcess[] = [];
 
 beforeAll(() => {
+  symlinkSync(join(process.cwd(), "node_modules"), join(scratch, "node_modules"));
   buildSync({
     stdin: {
       contents: `import { nodeFiles } from "./runtime/store/node-files.ts";
@@ -41,7 +44,7 @@ function newFolder(): string {
 }
 
 /** A process that locks the folders that it is sent. */
-function locker(command = process.execPath, args = [program], env = process.env): ChildProcess {
+function start(command: string, args: readonly string[], env: NodeJS.ProcessEnv): ChildProcess {
   const child = spawn(command, args, { env, stdio: ["ignore", "inherit", "inherit", "ipc"] });
   processes.push(child);
   return child;
@@ -55,7 +58,14 @@ async function lock(child: ChildProcess, folder: string, at = 0): Promise<string
   return String(answer);
 }
 
-describe("the lock of a folder", () => {
+const noPrograms = { PATH: "/nowhere" };
+
+describe.each([
+  ["with", process.env],
+  ["without", noPrograms],
+])("the lock of a folder, %s the flock program", (_, env) => {
+  const locker = (command = process.execPath, args = [program]) => start(command, args, env);
+
   test("goes with a process that is killed, also for one with the same process id", async () => {
     const folder = newFolder();
     const first = locker();
@@ -76,7 +86,7 @@ describe("the lock of a folder", () => {
     // Where there are no containers, this is what one would find: the id of no process that it sees.
     if (!contained) writeFileSync(join(folder, "lock"), "999999999");
     const other = contained
-      ? locker("unshare", [...isolated, process.execPath, program])
+      ? locker(findProgram("unshare"), [...isolated, process.execPath, program])
       : locker();
     expect(await lock(other, folder)).toContain(`has the ledger in ${folder} open`);
   });
@@ -92,9 +102,40 @@ describe("the lock of a folder", () => {
     }
   });
 
-  test("is refused, not left out, where the system has none", async () => {
-    const bare = locker(process.execPath, [program], { PATH: "/nowhere" });
-    const answer = await lock(bare, newFolder());
-    expect(answer).toContain(process.platform === "linux" ? "nstall the command flock" : "in");
+  test("holds after the holder has copied its own folder", async () => {
+    const folder = newFolder();
+    onTestFinished(nodeFiles.lock(folder));
+    cpSync(folder, newFolder(), { recursive: true });
+    expect(await lock(locker(), folder)).toContain(`has the ledger in ${folder} open`);
   });
+});
+
+test("a bundled program without SQLite locks with flock, and refuses to go on without either", async () => {
+  const alone = mkdtempSync(join(tmpdir(), "aura-bundled-"));
+  onTestFinished(() => rmSync(alone, { recursive: true }));
+  const args = [join(alone, "locker.mjs")];
+  cpSync(program, join(alone, "locker.mjs"));
+  const folder = newFolder();
+  expect(await lock(start(process.execPath, args, { PATH: process.env["PATH"] }), folder)).toBe(
+    "in",
+  );
+  expect(await lock(start(process.execPath, [program], noPrograms), folder)).toContain(
+    "has the ledger",
+  );
+  const answer = await lock(start(process.execPath, args, noPrograms), newFolder());
+  expect(answer).toContain(process.platform === "linux" ? "Install the libsql package" : "in");
+});
+
+test("a system that cannot sync folders works, and an I/O error is still reported", () => {
+  let code = "EPERM";
+  const refusing = vi.spyOn(fs, "fsyncSync").mockImplementation(() => {
+    throw Object.assign(new Error(code), { code });
+  });
+  onTestFinished(() => refusing.mockRestore());
+  const folder = join(newFolder(), "a", "b");
+  nodeFiles.makeFolder(folder);
+  nodeFiles.syncFolder(folder);
+  expect(refusing).toHaveBeenCalledTimes(3);
+  code = "EIO";
+  expect(() => nodeFiles.syncFolder(folder)).toThrow("EIO");
 });

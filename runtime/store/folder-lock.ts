@@ -1,0 +1,131 @@
+/**
+ * Keeps a second process out of a folder. These are operating system locks: they end with their process, however
+ * it ends, and hold between containers.
+ */
+import type Database from "libsql";
+import { ProtocolError } from "../../dsl/errors.ts";
+import { OWNER_ONLY, errorCode, fs, needed } from "./node-host.ts";
+
+type Unlock = () => void;
+/** An `Error` says why this way of locking is not available. */
+type Attempt = Unlock | "busy" | Error;
+
+/**
+ * Systems that lock a file as they open it, by flags that Node passes on but does not name: `O_EXLOCK`
+ * with `O_NONBLOCK` of macOS, and `UV_FS_O_EXLOCK` of libuv.
+ */
+const LOCKED_OPEN: Partial<Record<NodeJS.Platform, number>> = { darwin: 0x24, win32: 0x1000_0000 };
+
+/** The file `lock` stays, and names the last process that held it. */
+export function lockFolder(folder: string): Unlock {
+  const flag = LOCKED_OPEN[process.platform];
+  const file = openLockFile(folder, flag ?? 0);
+  const held: Unlock[] = [() => fs().closeSync(file)];
+  const unlock = (): void => held.splice(0).forEach((release) => release());
+  try {
+    if (flag === undefined) held.unshift(lockOpened(folder, file));
+    fs().ftruncateSync(file);
+    fs().writeSync(file, `process ${process.pid} on ${needed("node:os").hostname()}`);
+    return unlock;
+  } catch (error) {
+    unlock();
+    throw error;
+  }
+}
+
+function openLockFile(folder: string, flag: number): number {
+  const { O_RDWR, O_CREAT } = fs().constants;
+  try {
+    return fs().openSync(`${folder}/lock`, O_RDWR | O_CREAT | flag, OWNER_ONLY);
+  } catch (error) {
+    throw ["EAGAIN", "EBUSY"].includes(errorCode(error)) ? inUse(folder) : error;
+  }
+}
+
+/**
+ * Node has no call that locks an open file. SQLite and the `flock` program do, and either is enough: a minimal
+ * image lacks the program, and a bundled application lacks the addon. Both are taken where both exist, since
+ * the other process may have only one.
+ */
+function lockOpened(folder: string, file: number): Unlock {
+  const program = lockWithProgram(file);
+  if (program === "busy" || (program instanceof Error && holderHasItOpen(folder, file))) {
+    throw inUse(folder);
+  }
+  const sqlite = lockWithSqlite(`${folder}/lock.db`);
+  if (sqlite === "busy") throw inUse(folder);
+  if (!(sqlite instanceof Error)) return sqlite;
+  if (!(program instanceof Error)) return program;
+  throw new ProtocolError({
+    code: "Storage",
+    what: `${folder} cannot be locked: ${sqlite.message.split("\n", 1).join()}; ${program.message}`,
+    todo: "Install the libsql package beside your program or the flock command, and use a file system that supports locks",
+  });
+}
+
+/** The lock belongs to the open file, so it outlives the program and ends when the file is closed. */
+function lockWithProgram(file: number): Attempt {
+  const { status, error, stderr } = needed("node:child_process").spawnSync(
+    "flock",
+    ["-n", "-x", "3"],
+    {
+      stdio: ["ignore", "ignore", "pipe", file],
+      encoding: "utf8",
+    },
+  );
+  if (status === 0) return () => undefined;
+  return status === 1 && stderr === "" ? "busy" : (error ?? new Error(stderr.trim()));
+}
+
+function lockWithSqlite(path: string): Attempt {
+  let database: Database.Database | undefined;
+  try {
+    const load: (name: "libsql") => typeof Database = needed("node:module").createRequire(
+      import.meta.url,
+    );
+    database = new (load("libsql"))(needed("node:path").resolve(path), { timeout: 20 });
+    fs().chmodSync(path, OWNER_ONLY);
+    // The transaction never commits, so the file stays empty.
+    database.exec("PRAGMA journal_mode = OFF; BEGIN IMMEDIATE");
+    return () => void database?.close();
+  } catch (error) {
+    database?.close();
+    if (errorCode(error) === "SQLITE_BUSY") return "busy";
+    return error instanceof Error ? error : new Error(String(error));
+  }
+}
+
+/**
+ * Finds a holder that SQLite's lock misses: one that took only the program's lock, or one that copied its own
+ * folder, since closing any descriptor of a file drops a process's POSIX locks on it.
+ */
+function holderHasItOpen(folder: string, file: number): boolean {
+  const pid = /^process (\d+) /.exec(holderOf(folder))?.[1];
+  if (pid === undefined) return false;
+  const { dev, ino } = fs().fstatSync(file);
+  try {
+    return fs()
+      .readdirSync(`/proc/${pid}/fd`)
+      .some((descriptor) => {
+        if (Number(pid) === process.pid && Number(descriptor) === file) return false;
+        const open = fs().statSync(`/proc/${pid}/fd/${descriptor}`, { throwIfNoEntry: false });
+        return open?.dev === dev && open.ino === ino;
+      });
+  } catch {
+    return false; // The process has ended, or is not visible from here.
+  }
+}
+
+function inUse(folder: string): ProtocolError {
+  return new ProtocolError({
+    code: "Storage",
+    what: `${holderOf(folder)} has the ledger in ${folder} open`,
+    todo: "end that process, or open another folder; deleting files does not help",
+  });
+}
+
+/** Windows lets nobody else read the file. */
+function holderOf(folder: string): string {
+  const name = process.platform === "win32" ? "" : fs().readFileSync(`${folder}/lock`, "utf8");
+  return name === "" ? "another process" : name;
+}

@@ -1,0 +1,22 @@
+/** Node's modules for code that browsers load but never call. */
+import { ProtocolError } from "../../dsl/errors.ts";
+import { nodeModule } from "../node-module.ts";
+import type { NodeModules } from "../node-module.ts";
+
+export const OWNER_ONLY = 0o600;
+
+export const fs = (): NodeModules["node:fs"] => needed("node:fs");
+
+export function needed<Name extends keyof NodeModules>(name: Name): NodeModules[Name] {
+  const module = nodeModule(name);
+  if (module !== undefined) return module;
+  throw new ProtocolError({
+    code: "Storage",
+    what: "there are no folders where this program runs",
+    todo: "In a browser, open a device with `Home`: the tab keeps it",
+  });
+}
+
+export function errorCode(error: unknown): string {
+  return error instanceof Error && "code" in error ? String(error.code) : "";
+}
