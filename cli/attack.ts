@@ -15,19 +15,14 @@ interface AttackFlags extends AttackOptions {
 export const addAttack: AddCommand = (program, host, exit) => {
   program
     .command("attack")
-    .description("let one device of a simulated session cheat, in every way that there is")
     .argument(
       "<protocol>",
-      "a folder with a trial or with generated scripts, or a file with a trial",
+      "a protocol's folder, or a file that exports a simulation fixture (trial)",
     )
-    .option("--devices <count>", "how many devices there are", deviceCount, 3)
-    .option(
-      "--threshold <count>",
-      "how many can act for all (default: more than half)",
-      deviceCount,
-    )
-    .option("--seed <seed>", "decides all that is left to chance", "1")
-    .option("--only <name>", "one attack, or all with this in their name")
+    .option("--devices <count>", "number of devices", deviceCount, 3)
+    .option("--threshold <count>", "signing threshold (default: a majority)", deviceCount)
+    .option("--seed <seed>", "random seed", "1")
+    .option("--only <name>", "run only the attacks whose name contains this text")
     .option("--json", "print a JSON list")
     .action(async (protocol: string, { json, ...options }: AttackFlags) => {
       expectCurrent(protocol, host.cwd);

@@ -1,13 +1,20 @@
 /** The command `aura check`: choreographies in TypeScript, and global protocols in Scribble. */
-import { readFileSync, statSync } from "node:fs";
-import { extname, relative, resolve } from "node:path";
+import { statSync } from "node:fs";
+import { relative, resolve } from "node:path";
 import { Option } from "commander";
 import type { Project } from "ts-morph";
 import type { AddCommand } from "../codegen/command.ts";
 import { compile, compileScribble, openProject } from "../codegen/compile.ts";
-import { findChoreographies, noChoreography, noneFound } from "../codegen/generate.ts";
+import {
+  extensionProblem,
+  findChoreographies,
+  isScribble,
+  noChoreography,
+  noneFound,
+} from "../codegen/generate.ts";
 import { withFiles } from "../codegen/problem.ts";
 import type { SourceProblem } from "../codegen/problem.ts";
+import { readText } from "../codegen/text-file.ts";
 import { lengthOf } from "../dsl/length.ts";
 import { followSources } from "./follow.ts";
 
@@ -22,9 +29,11 @@ interface CheckOptions {
 export const addCheck: AddCommand = (program, host, exit) => {
   program
     .command("check")
-    .description("check choreographies and Scribble protocols against every rule; write nothing")
-    .argument("[files...]", "files, or folders with choreography.ts below (default: here)")
-    .addOption(new Option("--format <format>", "how to print").choices(formats).default("text"))
+    .argument(
+      "[files...]",
+      "files, or folders to search for choreography.ts (default: this folder)",
+    )
+    .addOption(new Option("--format <format>", "output format").choices(formats).default("text"))
     .option("--json", "print one JSON array: short for --format json")
     .option("--watch", "check again after each change, until you press Ctrl+C")
     .action(async (files: readonly string[], { format, json, watch }: CheckOptions) => {
@@ -71,7 +80,8 @@ export function checkFiles(files: readonly string[], cwd: string): readonly File
   const named = namesOf(files, cwd);
   const project = openProject();
   // All at once, for every file that is added later makes the compiler begin anew.
-  for (const path of named.keys()) if (!isScribble(path)) project.addSourceFileAtPathIfExists(path);
+  for (const path of named.keys())
+    if (extensionProblem(path) === undefined) project.addSourceFileAtPathIfExists(path);
   // A file that was found and not named may be of the language without holding a choreography.
   const given = new Set(files.map((file) => resolve(cwd, file)));
   const taken = new Set<string>();
@@ -99,10 +109,6 @@ function namesOf(files: readonly string[], cwd: string): ReadonlyMap<string, str
   return named;
 }
 
-function isScribble(path: string): boolean {
-  return extname(path) === ".scr";
-}
-
 /** The rules that a file can be read, and that it holds a choreography. */
 const [noText, noneInside] = ["AURA1804", "AURA1805"] as const;
 
@@ -113,6 +119,8 @@ function reportOn(path: string, project: Project, taken: Set<string>): Omit<File
   if (typeof text !== "string") return wrong([{ code: noText, ...text, places }]);
   // Scribble has no time.
   if (isScribble(path)) return wrong(compileScribble(text, path).problems);
+  const misnamed = extensionProblem(path);
+  if (misnamed !== undefined) return wrong([{ code: noText, ...misnamed, places }]);
   const { choreographies, problems } = compile(project.addSourceFileAtPath(path), taken);
   if (problems.length > 0) return wrong(problems);
   if (choreographies.length > 0) {
@@ -124,20 +132,6 @@ function reportOn(path: string, project: Project, taken: Set<string>): Omit<File
   }
   const { todo } = noChoreography(path);
   return wrong([{ code: noneInside, what: "the file holds no choreography", todo, places }]);
-}
-
-/** The text of a file, or why there is none: two sentences without their full stops. */
-export function readText(path: string): string | Pick<SourceProblem, "what" | "todo"> {
-  const todo = "Name a text file that can be read";
-  const notText = { what: "the file is not text", todo };
-  try {
-    const text = new TextDecoder("utf-8", { fatal: true }).decode(readFileSync(path));
-    return text.includes("\0") ? notText : text;
-  } catch (error) {
-    if (error instanceof TypeError) return notText;
-    const missing = statSync(path, { throwIfNoEntry: false }) === undefined;
-    return { what: missing ? "there is no such file" : "the file cannot be read", todo };
-  }
 }
 
 /** The lines that say what was found: for people, for programs, or as the compiler prints its own. */

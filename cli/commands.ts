@@ -1,33 +1,80 @@
-/** The commands of `aura`, in the order of its help. */
+/** The commands of `aura`, in the order of its help. Only the one that is called is loaded. */
 import { addGenerate } from "../codegen/command.ts";
 import type { AddCommand } from "../codegen/command.ts";
-import { addAttack } from "./attack.ts";
-import { addCheck } from "./check.ts";
-import { addDevice } from "./device.ts";
-import { addDraw } from "./draw.ts";
-import { addExplain } from "./explain.ts";
-import { addExplore } from "./explore.ts";
-import { addImport } from "./import.ts";
-import { addLedger } from "./ledger.ts";
-import { addNew } from "./new.ts";
-import { addReceipt } from "./receipt.ts";
-import { addRelay } from "./relay.ts";
-import { addVerify } from "./verify.ts";
-import { addSimulate } from "./simulate.ts";
 
 export const commands: readonly AddCommand[] = [
-  addNew,
+  onDemand(
+    "new",
+    "create a starter protocol with a test and a program that runs it",
+    async () => (await import("./new.ts")).addNew,
+  ),
   addGenerate,
-  addCheck,
-  addVerify,
-  addExplain,
-  addExplore,
-  addImport,
-  addDraw,
-  addSimulate,
-  addLedger,
-  addReceipt,
-  addAttack,
-  addRelay,
-  addDevice,
+  onDemand(
+    "check",
+    "check choreographies and Scribble protocols against the AURA rules",
+    async () => (await import("./check.ts")).addCheck,
+  ),
+  onDemand(
+    "verify",
+    "model-check choreographies under message reordering, crashes and timeouts",
+    async () => (await import("./verify.ts")).addVerify,
+  ),
+  onDemand(
+    "explain",
+    "explain an AURA rule and how to fix a violation",
+    async () => (await import("./explain.ts")).addExplain,
+  ),
+  onDemand(
+    "explore",
+    "step through a choreography and its runs in a browser",
+    async () => (await import("./explore.ts")).addExplore,
+  ),
+  onDemand(
+    "import",
+    "convert a Scribble protocol to a choreography",
+    async () => (await import("./import.ts")).addImport,
+  ),
+  onDemand(
+    "draw",
+    "write Mermaid sequence and state diagrams",
+    async () => (await import("./draw.ts")).addDraw,
+  ),
+  onDemand(
+    "simulate",
+    "run a protocol with fault injection",
+    async () => (await import("./simulate.ts")).addSimulate,
+  ),
+  onDemand(
+    "ledger",
+    "inspect a device's ledger, read-only",
+    async () => (await import("./ledger.ts")).addLedger,
+  ),
+  onDemand(
+    "receipt",
+    "export or verify the signed record of a session",
+    async () => (await import("./receipt.ts")).addReceipt,
+  ),
+  onDemand(
+    "attack",
+    "run the built-in attacks with one simulated Byzantine device",
+    async () => (await import("./attack.ts")).addAttack,
+  ),
+  onDemand(
+    "relay",
+    "forward encrypted messages and store them for offline devices",
+    async () => (await import("./relay.ts")).addRelay,
+  ),
+  onDemand(
+    "device",
+    "run an interactive device: manage members, derive keys, sign",
+    async () => (await import("./device.ts")).addDevice,
+  ),
 ];
+
+function onDemand(name: string, description: string, load: () => Promise<AddCommand>): AddCommand {
+  return async (program, host, exit, called) => {
+    if (called === name) await (await load())(program, host, exit, called);
+    else program.command(name);
+    program.commands.at(-1)?.description(description);
+  };
+}

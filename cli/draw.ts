@@ -6,7 +6,8 @@ import { compile, openProject } from "../codegen/compile.ts";
 import type { Compilation } from "../codegen/compile.ts";
 import { drawSequence } from "../codegen/draw/sequence.ts";
 import { drawStates } from "../codegen/draw/states.ts";
-import { existing, noChoreography, onDisk } from "../codegen/generate.ts";
+import { existing, noChoreography } from "../codegen/generate.ts";
+import { onDisk } from "../codegen/text-file.ts";
 import { errorOf, withFiles } from "../codegen/problem.ts";
 import { ProtocolError } from "../dsl/index.ts";
 
@@ -18,7 +19,6 @@ interface DrawOptions {
 export const addDraw: AddCommand = (program, host, exit) => {
   program
     .command("draw")
-    .description("draw choreographies as Mermaid diagrams: who tells whom, and each role's states")
     .argument("<file>", "a file with choreographies")
     .option("--role <name>", "draw this role's states only")
     .option("-o, --output <folder>", "folder for the diagrams (default: diagrams beside the file)")

@@ -1,6 +1,7 @@
 /** The command `aura explain`: what a rule of the language says, and why. */
-import { readFileSync } from "node:fs";
+import { fileURLToPath } from "node:url";
 import type { AddCommand } from "../codegen/command.ts";
+import { readSource } from "../codegen/text-file.ts";
 import { diagnostics, isDiagnosticCode } from "../dsl/check/diagnostics.ts";
 import type { Diagnostic, DiagnosticCode } from "../dsl/check/diagnostics.ts";
 import { ProtocolError } from "../dsl/index.ts";
@@ -11,13 +12,12 @@ const width = 80;
 export const addExplain: AddCommand = (program, host) => {
   program
     .command("explain")
-    .description("say what a rule means, and what to do where it is broken")
     .argument("<code>", "the rule's code, as aura check prints it: AURA1001")
     .action((code: string) => explained(code).forEach((line) => host.out(line)));
 };
 
 function explained(code: string): readonly string[] {
-  const name = code.toUpperCase();
+  const name = code.trim().toUpperCase();
   if (!isDiagnosticCode(name)) {
     throw new ProtocolError({
       code: "InvalidInput",
@@ -37,7 +37,7 @@ function explained(code: string): readonly string[] {
 function remedyOf(name: DiagnosticCode): readonly string[] {
   const root = import.meta.url.endsWith(".js") ? "../.." : "..";
   const remedy = new URL(`${root}/docs/rules/${name}.diff`, import.meta.url);
-  return readFileSync(remedy, "utf8").trimEnd().split("\n");
+  return readSource(fileURLToPath(remedy)).trimEnd().split("\n");
 }
 
 /** The code whose number is closest to the digits of `name`. */

@@ -1,17 +1,18 @@
 /** The command `aura explore`: a page that shows a choreography, what each role sees of it, and a run. */
-import { statSync, writeFileSync } from "node:fs";
+import { statSync } from "node:fs";
 import { dirname, resolve } from "node:path";
 import { Option } from "commander";
 import type { AddCommand, CommandHost } from "../codegen/command.ts";
-import { onDisk } from "../codegen/generate.ts";
 import { systemEntropy } from "../runtime/index.ts";
 import type { WantedRuns } from "./explorer/page.ts";
-import { naturalNumber } from "./flags.ts";
+import { portNumber } from "./flags.ts";
 import { followSources } from "./follow.ts";
 import { untilInterrupted } from "./interrupt.ts";
+import { forceFlag, writeOutput } from "./output.ts";
 
 interface ExploreFlags extends WantedRuns {
   readonly out?: string;
+  readonly force?: boolean;
   readonly watch?: boolean;
   readonly port: number;
   readonly open: boolean;
@@ -20,28 +21,29 @@ interface ExploreFlags extends WantedRuns {
 export const addExplore: AddCommand = (program, host, exit) => {
   program
     .command("explore")
-    .description("show a choreography and a run of it on a page, to step through")
     .argument("<protocol>", "a folder with a protocol, or a file with a choreography")
-    .option("--out <file>", "write the page to a file, which needs no network, and end")
-    .option("--watch", "show the page again after each change of the protocol")
-    .option("--replay <run...>", "show this run, as aura simulate or aura verify named it")
+    .option("--out <file>", "write a self-contained HTML file and exit")
+    .option("--watch", "reload the page when the protocol changes")
     .option(
-      "--run <from...>",
-      "show what devices signed: a receipt, or the folder of a device, which is followed live",
+      "--replay <run...>",
+      "show a run by the replay code that aura simulate or aura verify printed",
     )
-    .addOption(new Option("--port <number>").argParser(naturalNumber).default(0, "any"))
-    .option("--no-open", "leave the browser alone")
+    .option("--run <from...>", "show a real run from a receipt, or follow a device's folder live")
+    .addOption(
+      new Option("--port <number>", "port to listen on").argParser(portNumber).default(0, "any"),
+    )
+    .option("--no-open", "do not open a browser")
+    .option(...forceFlag)
     .action(async (protocol: string, flags: ExploreFlags) => {
       if (flags.out === undefined) exit(await show(protocol, flags, host));
       else await write(protocol, flags, flags.out, host);
     });
 };
 
-async function write(protocol: string, flags: WantedRuns, out: string, host: CommandHost) {
-  // Other commands do not wait until all this is loaded.
+async function write(protocol: string, flags: ExploreFlags, out: string, host: CommandHost) {
   const { explorerPage } = await import("./explorer/page.ts");
   const { page, doubts } = await explorerPage(protocol, flags, host.cwd);
-  onDisk(out, () => writeFileSync(resolve(host.cwd, out), page));
+  writeOutput(out, page, { cwd: host.cwd, force: flags.force, replaces: /^<!doctype html>/i });
   for (const doubt of doubts) host.error(`The page does not show all: ${doubt}`);
   host.out(`written: ${out}`);
 }

@@ -6,11 +6,18 @@ export function naturalNumber(text: string): number {
   throw new InvalidArgumentError("Give a whole number.");
 }
 
-const MOST_DEVICES = 64;
+export const MAX_DEVICES = 64;
+export const MAX_RUNS = 1_000_000;
 
-/** How many devices there are in a simulated world, or how many of them. */
-export function deviceCount(text: string): number {
-  const count = naturalNumber(text);
-  if (count >= 1 && count <= MOST_DEVICES) return count;
-  throw new InvalidArgumentError(`Give a whole number from 1 to ${MOST_DEVICES}.`);
+type NumberParser = (text: string) => number;
+
+export function between(min: number, max: number): NumberParser {
+  return (text) => {
+    const value = /^\d+$/.test(text.trim()) ? Number(text) : Number.NaN;
+    if (value >= min && value <= max) return value;
+    throw new InvalidArgumentError(`Give a whole number from ${min} to ${max}.`);
+  };
 }
+
+export const deviceCount: NumberParser = between(1, MAX_DEVICES);
+export const portNumber: NumberParser = between(0, 65_535);

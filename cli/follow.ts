@@ -1,7 +1,7 @@
 /** Follows a folder while somebody edits it, or a device writes to it. */
 import { readdirSync, statSync, watch } from "node:fs";
 import { join } from "node:path";
-import { wallClock } from "../runtime/index.ts";
+import { wallClock } from "../runtime/time/wall-clock.ts";
 import { oneByOne } from "../runtime/event/one-by-one.ts";
 import { untilInterrupted } from "./interrupt.ts";
 
@@ -15,7 +15,7 @@ const skipped = /(?:^|[\\/])(?:node_modules|dist|\.git)(?:[\\/]|$)/;
 export async function followSources(
   folder: string,
   act: () => void | Promise<void>,
-  names = /\.(?:ts|js|scr)$/,
+  names = /\.(?:[cm]?[jt]sx?|(?:nu)?scr)$/i,
 ): Promise<void> {
   let before = stateOf(folder, names);
   let fail: (error: unknown) => void = () => undefined;

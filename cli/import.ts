@@ -1,31 +1,30 @@
 /** The command `aura import`: a Scribble protocol as a choreography for its author to fill in. */
-import { writeFileSync } from "node:fs";
-import { resolve } from "node:path";
 import type { AddCommand } from "../codegen/command.ts";
 import { compileScribble } from "../codegen/compile.ts";
-import { onDisk } from "../codegen/generate.ts";
+import { requireText } from "../codegen/text-file.ts";
 import type { ImportedChoreography } from "../codegen/scribble/read-scribble.ts";
 import { writeChoreography } from "../codegen/scribble/write-choreography.ts";
 import { ProtocolError } from "../dsl/index.ts";
-import { problemLines, readText } from "./check.ts";
+import { problemLines } from "./check.ts";
+import { forceFlag, writeOutput } from "./output.ts";
 
 interface ImportOptions {
   readonly output?: string;
   readonly protocol?: string;
+  readonly force?: boolean;
   readonly check: boolean;
 }
 
 export const addImport: AddCommand = (program, host, exit) => {
   program
     .command("import")
-    .description("write a Scribble protocol as a choreography to fill in")
     .argument("<file>", "the Scribble file")
     .option("-o, --output <file>", "the file to write (default: print it)")
-    .option("--protocol <name>", "the global protocol, where the file has several")
-    .option("--no-check", "write it whatever rule it breaks")
-    .action((file: string, { output, protocol, check }: ImportOptions) => {
-      const source = readText(resolve(host.cwd, file));
-      if (typeof source !== "string") throw badFile(`${file}: ${source.what}`, source.todo);
+    .option("--protocol <name>", "the global protocol to convert, if the file has several")
+    .option("--no-check", "convert it even if it breaks a rule")
+    .option(...forceFlag)
+    .action((file: string, { output, protocol, check, force }: ImportOptions) => {
+      const source = requireText(file, host.cwd);
       const { choreographies, problems } = compileScribble(source, file, protocol);
       const isRead = choreographies.length > 0;
       const chosen = isRead ? onlyOne(choreographies, file) : undefined;
@@ -35,7 +34,7 @@ export const addImport: AddCommand = (program, host, exit) => {
       }
       const text = writeChoreography(chosen);
       if (output === undefined) return host.out(text.trimEnd());
-      onDisk(output, () => writeFileSync(resolve(host.cwd, output), text));
+      writeOutput(output, text, { cwd: host.cwd, force });
       host.out(`written ${output}`);
     });
 };

@@ -9,10 +9,9 @@ import type { LedgerInspection, SessionInspection } from "../runtime/node.ts";
 export const addLedger: AddCommand = (program, host, exit) => {
   program
     .command("ledger")
-    .description("look at the ledger of a device; changes nothing")
     .command("inspect")
     .description("list sessions, events, refused input, evidence against devices, and damage")
-    .argument("<folder>", "the folder that the ledger is kept in")
+    .argument("<folder>", "the ledger folder: .aura/<name>/ledger")
     .option("--json", "print one JSON object")
     .action((folder: string, { json = false }: { json?: boolean }) => {
       const inspection = inspectLedger(resolve(host.cwd, folder));

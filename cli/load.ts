@@ -1,6 +1,6 @@
 /** Finds what to run of a user's protocol: its trial, or its generated scripts alone. */
 import { existsSync, readdirSync, statSync } from "node:fs";
-import { register } from "node:module";
+import loader from "node:module";
 import { dirname, join, relative, resolve } from "node:path";
 import { pathToFileURL } from "node:url";
 import * as v from "valibot";
@@ -9,6 +9,7 @@ import { ProtocolError } from "../dsl/index.ts";
 import type { Trial } from "../runtime/simulator/trial.ts";
 import { byRole, scriptsIn, trialIn } from "./exported.ts";
 import type { Exports } from "./exported.ts";
+import * as hooks from "./typescript-hooks.ts";
 
 /** A trial, and the modules that it is in. */
 export interface FoundTrial {
@@ -93,12 +94,19 @@ async function generatedScripts(folder: string, cwd: string): Promise<FoundTrial
   return { trial: { scripts: byRole(scripts) }, modules };
 }
 
+/** Newer versions of Node deprecate `register` in favour of this. */
+interface SyncHooks {
+  readonly registerHooks?: (given: typeof hooks) => void;
+}
+
 let readsTypeScript = false;
 
 async function importFile(path: string, cwd: string): Promise<Exports> {
   // Whoever runs this file from its source reads TypeScript already.
   if (!readsTypeScript && import.meta.url.endsWith(".js")) {
-    register("./typescript-hooks.js", import.meta.url);
+    const { registerHooks }: typeof loader & SyncHooks = loader;
+    if (registerHooks === undefined) loader.register("./typescript-hooks.js", import.meta.url);
+    else registerHooks(hooks);
     process.setSourceMapsEnabled(true);
   }
   readsTypeScript = true;

@@ -1,30 +1,33 @@
 /** The command `aura new`: a folder with a protocol, its test and a runner, to begin one's own from. */
-import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import { existsSync, mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import * as v from "valibot";
 import type { AddCommand } from "../codegen/command.ts";
-import { generate, onDisk } from "../codegen/generate.ts";
+import { generate } from "../codegen/generate.ts";
+import { onDisk } from "../codegen/text-file.ts";
+import { languageNames, schemaNames } from "../codegen/scribble/names.ts";
+import { reservedWords } from "../codegen/write/imports.ts";
+import { commonJsNames } from "../codegen/write/script-names.ts";
 import { ProtocolError } from "../dsl/index.ts";
+import { readManifest, setUpProject } from "./project-setup.ts";
 
 export const addNew: AddCommand = (program, host) => {
   program
     .command("new")
-    .description(
-      "write a folder with a protocol of two roles, its test, and a program that runs it",
-    )
     .argument("<name>", "the protocol's name: escrow, or two-buyer")
     .action((name: string) => {
-      if (!/^[a-z][a-z0-9]*(?:-[a-z][a-z0-9]*)*$/.test(name)) {
+      if (!/^[a-z][a-z0-9]*(?:-[a-z0-9]+)*$/.test(name)) {
         throw refused(
-          `'${name}' is no name of a protocol`,
-          "Use small letters, digits and hyphens",
+          `'${name}' is not a valid protocol name`,
+          "Use lower-case letters, digits and hyphens, starting with a letter",
         );
       }
       if (existsSync(join(host.cwd, name))) {
         throw refused(`there is a file or folder ${name}`, "Choose another name, or remove it");
       }
-      const constant = name.replaceAll(/-(.)/g, (_, letter: string) => letter.toUpperCase());
-      const files = { [`${name}.ts`]: protocol, "test.ts": test, "main.ts": main };
+      const manifest = readManifest(host.cwd);
+      const constant = constantOf(name);
+      const source = name === "test" || name === "main" ? "choreography.ts" : `${name}.ts`;
+      const files = { [source]: protocol, "test.ts": test, "main.ts": main };
       onDisk(name, () => {
         mkdirSync(join(host.cwd, name));
         for (const [file, text] of Object.entries(files)) {
@@ -33,36 +36,25 @@ export const addNew: AddCommand = (program, host) => {
           host.out(`written ${name}/${file}`);
         }
       });
-      const { outcomes } = generate({ files: [`${name}/${name}.ts`], cwd: host.cwd });
+      // Before generating: the configuration decides how scripts import each other.
+      const next = setUpProject(name, manifest, host);
+      const { outcomes } = generate({ files: [`${name}/${source}`], cwd: host.cwd });
       for (const { path, status } of outcomes) host.out(`${status} ${path}`);
-      const build = buildScript(host.cwd);
-      if (build.isNew) host.out(`written package.json: npm run build is ${generateAndCompile}`);
-      else if (!build.script.includes("aura generate")) host.out(advice);
-      const compile = build.script.includes("aura generate") ? "npm run build" : "npx tsc";
-      host.out(`Next: ${compile}, then node ${name}/test.js and node ${name}/main.js`);
+      for (const line of next) host.out(line);
     });
 };
 
-const generateAndCompile = "aura generate && tsc";
-const advice = `Let your build begin with "aura generate": the compiler does not see all that has changed in a protocol`;
-
-const manifestShape = v.looseObject({
-  scripts: v.optional(v.record(v.string(), v.string())),
-});
-
-/** The project's build, which is written where it has none: it generates before it compiles. */
-function buildScript(cwd: string): { readonly script: string; readonly isNew: boolean } {
-  const path = join(cwd, "package.json");
-  if (!existsSync(path)) return { script: "", isNew: false };
-  return onDisk("package.json", () => {
-    const manifest = v.parse(manifestShape, JSON.parse(readFileSync(path, "utf8")));
-    const script = manifest.scripts?.["build"];
-    if (script !== undefined) return { script, isNew: false };
-    const scripts = { ...manifest.scripts, build: generateAndCompile };
-    writeFileSync(path, `${JSON.stringify({ ...manifest, scripts }, undefined, 2)}\n`);
-    return { script: generateAndCompile, isNew: true };
-  });
+/** The protocol's constant, which must differ from every other name in the templates. */
+function constantOf(name: string): string {
+  const constant = name.replaceAll(/-(.)/g, (_, letter: string) => letter.toUpperCase());
+  const used = [...languageNames, ...schemaNames, ...commonJsNames, ...templateNames];
+  return reservedWords.has(constant) || used.includes(constant) ? `${constant}Protocol` : constant;
 }
+
+const templateNames: readonly string[] =
+  "answered asked console everyone fleet guest host laptop localAgents main many phone result".split(
+    " ",
+  );
 
 function refused(what: string, todo: string): ProtocolError {
   return new ProtocolError({ code: "InvalidInput", what, todo });
@@ -107,25 +99,34 @@ const test = `/** Plays NAME between simulated devices: no network, no waiting. 
 import { fleet } from "aura-choreography/testing";
 import { CONSTANT } from "./generated/NAME.protocol.js";
 
-const { result } = await fleet("alice", "bob", "carol").play(CONSTANT, {
-  params: { question: "Tea?" },
-  participants: { host: "alice", guest: ["bob", "carol"] },
-  inputs: (device) => ({ yes: device === "bob" }),
-});
-if (result !== 1) throw new Error(\`one guest said yes, and \${result} were counted\`);
-console.log("NAME: all devices count 1");
+async function main(): Promise<void> {
+  const { result } = await fleet("alice", "bob", "carol").play(CONSTANT, {
+    params: { question: "Tea?" },
+    participants: { host: "alice", guest: ["bob", "carol"] },
+    inputs: (device) => ({ yes: device === "bob" }),
+  });
+  if (result !== 1) throw new Error(\`one guest said yes, and \${result} were counted\`);
+  console.log("NAME: all devices count 1");
+}
+
+void main();
 `;
 
 const main = `/** Runs NAME between two devices of this process. */
-import { localAgents } from "aura-choreography/runtime";
+import { localAgents } from "aura-choreography";
 import { CONSTANT } from "./generated/NAME.protocol.js";
 
-const [phone, laptop] = localAgents("phone", "laptop");
-const { result } = phone.start(CONSTANT, {
-  params: { question: "Tea?" },
-  participants: { host: "phone", guest: ["laptop"] },
-  inputs: { yes: true },
-});
-laptop.join(await laptop.invitations(CONSTANT).next(), { inputs: { yes: true } });
-console.log(\`\${await result} said yes\`);
+async function main(): Promise<void> {
+  const [phone, laptop] = localAgents("phone", "laptop");
+  const asked = phone.start(CONSTANT, {
+    params: { question: "Tea?" },
+    participants: { host: "phone", guest: ["laptop"] },
+    inputs: { yes: true },
+  });
+  const answered = laptop.join(await laptop.invitations(CONSTANT).next(), { inputs: { yes: true } });
+  console.log(\`phone: \${await asked.result} said yes\`);
+  console.log(\`laptop: \${await answered.result} said yes\`);
+}
+
+void main();
 `;

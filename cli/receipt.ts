@@ -1,8 +1,7 @@
 /** The command `aura receipt`: writes down what devices said in a session, and checks what somebody wrote down. */
-import { readFileSync, writeFileSync } from "node:fs";
 import { resolve } from "node:path";
 import type { AddCommand, CommandHost } from "../codegen/command.ts";
-import { onDisk } from "../codegen/generate.ts";
+import { requireText } from "../codegen/text-file.ts";
 import { ProtocolError } from "../dsl/index.ts";
 import { openedStep, readRecord } from "../runtime/event/record.ts";
 import { callerOf } from "../runtime/event/session.ts";
@@ -10,11 +9,13 @@ import { counted, printable } from "../runtime/event/show.ts";
 import { checkReceipt, makeReceipt } from "../runtime/index.ts";
 import type { Ledger, Receipt } from "../runtime/index.ts";
 import { readLedger } from "../runtime/node.ts";
+import { forceFlag, writeOutput } from "./output.ts";
 import { pageOf } from "./page.ts";
 
 interface ReceiptFlags {
   readonly check?: string;
   readonly out?: string;
+  readonly force?: boolean;
   readonly page?: string;
 }
 
@@ -22,26 +23,23 @@ interface ReceiptFlags {
 export const addReceipt: AddCommand = (program, host, exit) => {
   program
     .command("receipt")
-    .description("write a receipt of a session: who said what, and who cheated; or check one")
-    .argument("[folder]", "the folder that the ledger is kept in: .aura/<name>/ledger")
-    .argument("[session]", "as `aura ledger inspect` lists it, or how its id begins")
-    .option("--out <file>", "where to (default: receipt-<session>.json)")
-    .option("--check <file>", "say whether a receipt holds; needs no ledger")
-    .option(
-      "--page <file>",
-      "write the page that checks receipts in any browser, without a network",
-    )
+    .argument("[folder]", "the ledger folder: .aura/<name>/ledger")
+    .argument("[session]", "a session id from `aura ledger inspect`, or a prefix of one")
+    .option("--out <file>", "output file (default: receipt-<session>.json)")
+    .option("--check <file>", "verify a receipt; needs no ledger")
+    .option("--page <file>", "write an HTML page that verifies receipts offline")
+    .option(...forceFlag)
     .action((folder: string | undefined, session: string | undefined, flags: ReceiptFlags) => {
-      if (flags.page !== undefined) save(flags.page, pageOf("pages/receipt"), host);
+      if (flags.page !== undefined) save(flags.page, pageOf("pages/receipt"), flags, host);
       else if (flags.check !== undefined) {
         if (!check(flags.check, host)) exit(1);
       } else if (folder === undefined || session === undefined) {
         throw refused("a receipt is of a session", "Name the folder of a ledger, and a session");
-      } else write(resolve(host.cwd, folder), session, flags.out, host);
+      } else write(resolve(host.cwd, folder), session.trim().toLowerCase(), flags, host);
     });
 };
 
-function write(folder: string, begins: string, out: string | undefined, host: CommandHost): void {
+function write(folder: string, begins: string, flags: ReceiptFlags, host: CommandHost): void {
   const { ledger } = readLedger(folder);
   const ids = ledger.state.sessions().map(({ id }) => id);
   const [id, other] = ids.filter((each) => each.startsWith(begins));
@@ -50,11 +48,11 @@ function write(folder: string, begins: string, out: string | undefined, host: Co
     throw refused(`${what} here begins with ${begins}`, "`aura ledger inspect` lists them");
   }
   const receipt = makeReceipt(ledger, id);
-  const file = out ?? `receipt-${id.slice(0, 12)}.json`;
+  const file = flags.out ?? `receipt-${id.slice(0, 12)}.json`;
   for (const line of summary(receipt)) host.out(line);
   for (const called of ids.filter((each) => callerIn(ledger, each) === id))
     host.out(`it called session ${called}, which has a receipt of its own`);
-  save(file, `${JSON.stringify(receipt, undefined, 2)}\n`, host);
+  save(file, `${JSON.stringify(receipt, undefined, 2)}\n`, flags, host);
 }
 
 function callerIn(ledger: Ledger, session: string): string | undefined {
@@ -63,13 +61,17 @@ function callerIn(ledger: Ledger, session: string): string | undefined {
   return caller;
 }
 
-function save(file: string, text: string, host: CommandHost): void {
-  onDisk(file, () => writeFileSync(resolve(host.cwd, file), text));
+function save(file: string, text: string, { force }: ReceiptFlags, host: CommandHost): void {
+  writeOutput(file, text, {
+    cwd: host.cwd,
+    force,
+    replaces: /^<!doctype html>|^ {2}"proof": \{$/im,
+  });
   host.out(`written: ${file}`);
 }
 
 function check(file: string, host: CommandHost): boolean {
-  const text = onDisk(file, () => readFileSync(resolve(host.cwd, file), "utf8"));
+  const text = requireText(file, host.cwd);
   try {
     const receipt = checkReceipt(text);
     for (const line of summary(receipt)) host.out(line);

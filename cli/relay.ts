@@ -2,7 +2,7 @@
 import { resolve } from "node:path";
 import { Option } from "commander";
 import type { AddCommand } from "../codegen/command.ts";
-import { naturalNumber } from "./flags.ts";
+import { portNumber } from "./flags.ts";
 import { untilInterrupted } from "./interrupt.ts";
 
 interface RelayFlags {
@@ -14,10 +14,15 @@ interface RelayFlags {
 export const addRelay: AddCommand = (program, host) => {
   program
     .command("relay")
-    .description("carry messages between devices, sealed, and keep them for those that are away")
-    .option("--host <address>", "where it listens; put TLS in front of any other", "127.0.0.1")
-    .addOption(new Option("--port <number>").argParser(naturalNumber).default(4711))
-    .option("--folder <path>", "what it keeps", ".aura/relay")
+    .option(
+      "--host <address>",
+      "address to listen on; use a TLS proxy for a public one",
+      "127.0.0.1",
+    )
+    .addOption(
+      new Option("--port <number>", "port to listen on").argParser(portNumber).default(4711),
+    )
+    .option("--folder <path>", "data folder", ".aura/relay")
     .action(async (flags: RelayFlags) => {
       // Other commands do not wait until all this is loaded.
       const { startRelay } = await import("../agent/relay/server.ts");

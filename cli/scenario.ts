@@ -1,19 +1,34 @@
 /** Scenarios as text: files in TOML for people, and one word for a command line. */
-import { existsSync, readFileSync } from "node:fs";
-import { dirname, join, resolve } from "node:path";
+import { existsSync } from "node:fs";
+import { dirname, isAbsolute, join, resolve } from "node:path";
 import { deflateRawSync, inflateRawSync } from "node:zlib";
 import { TomlError, parse } from "smol-toml";
 import * as v from "valibot";
-import { onDisk } from "../codegen/generate.ts";
+import { requireText } from "../codegen/text-file.ts";
 import { ProtocolError } from "../dsl/index.ts";
 import { allNodes } from "../dsl/projection/script.ts";
+import { DEVICE_ID } from "../runtime/event/envelope.ts";
 import { faultKinds, healthyIn, strategyNames } from "../runtime/simulator/index.ts";
 import type { RunScenario, Scenario, Trial } from "../runtime/simulator/index.ts";
+import { MAX_DEVICES, MAX_RUNS } from "./flags.ts";
+
+const MAX_EPOCH = 100_000_000;
+const MAX_REPLAY_BYTES = 2 ** 24;
 
 const count = v.pipe(v.number(), v.safeInteger(), v.minValue(1));
-const epoch = v.pipe(v.number(), v.safeInteger(), v.minValue(0));
+const epoch = v.pipe(v.number(), v.safeInteger(), v.minValue(0), v.maxValue(MAX_EPOCH));
 const chance = v.pipe(v.number(), v.minValue(0), v.maxValue(1));
-const devices = v.pipe(v.array(v.string()), v.minLength(1));
+const devices = v.pipe(
+  v.array(
+    v.pipe(
+      v.string(),
+      v.regex(DEVICE_ID, "a name has up to 32 lower-case letters, digits and hyphens"),
+    ),
+  ),
+  v.minLength(1),
+  v.maxLength(MAX_DEVICES),
+  v.check((names) => new Set(names).size === names.length, "a device is listed twice"),
+);
 
 /** Epochs from the first to the last, both possible. */
 const range = v.pipe(
@@ -34,7 +49,9 @@ const fault = v.pipe(
     devices,
     at: v.optional(epoch, 0),
     until: v.exactOptional(epoch),
-    by: v.exactOptional(v.pipe(v.number(), v.safeInteger())),
+    by: v.exactOptional(
+      v.pipe(v.number(), v.safeInteger(), v.minValue(-MAX_EPOCH), v.maxValue(MAX_EPOCH)),
+    ),
     step: v.exactOptional(v.string()),
   }),
   v.check(
@@ -63,7 +80,7 @@ const file = v.strictObject({
   /** A path as `loadTrial` takes it, from the folder of the file. */
   protocol: v.string(),
   /** How many runs, each with a seed of its own. */
-  runs: v.optional(count, 1),
+  runs: v.optional(v.pipe(count, v.maxValue(MAX_RUNS)), 1),
   expect: v.strictObject({
     /** All devices that are well return, or all of them give up. */
     end: v.picklist(["result", "abort"]),
@@ -91,11 +108,12 @@ function misfitIn(scenario: Scenario, blamed: readonly string[] = []): string {
  */
 export function readScenario(path: string, cwd: string): ScenarioFile {
   if (!existsSync(resolve(cwd, path))) throw malformed(`there is no ${path}`, "Name a scenario");
-  const text = onDisk(path, () => readFileSync(resolve(cwd, path), "utf8"));
+  const text = requireText(path, cwd);
   const read = parsed(file, parseToml(text, path), path);
   const misfit = misfitIn(read, read.expect.blamed);
   if (misfit !== "") throw malformed(`${path}: ${misfit}`);
-  return { ...read, protocol: join(dirname(path), read.protocol) };
+  const protocol = read.protocol.replaceAll("\\", "/");
+  return { ...read, protocol: isAbsolute(protocol) ? protocol : join(dirname(path), protocol) };
 }
 
 /**
@@ -173,7 +191,12 @@ export function scenarioOfWord(word: string): Scenario {
 
 function jsonIn(word: string): unknown {
   try {
-    return JSON.parse(inflateRawSync(Buffer.from(word, "base64url"), { dictionary }).toString());
+    return JSON.parse(
+      inflateRawSync(Buffer.from(word, "base64url"), {
+        dictionary,
+        maxOutputLength: MAX_REPLAY_BYTES,
+      }).toString(),
+    );
   } catch {
     throw malformed("--replay: this is no run, or not all of it");
   }

@@ -7,7 +7,7 @@ import type { BrokenRuns, FaultKind, Report, RunScenario } from "../runtime/simu
 import type { Scenario, Series, SwarmLimits, Trial } from "../runtime/simulator/index.ts";
 import { choreographyFile } from "./explorer/file.ts";
 import { expectCurrent } from "./current.ts";
-import { deviceCount, naturalNumber } from "./flags.ts";
+import { MAX_RUNS, between, deviceCount, naturalNumber } from "./flags.ts";
 import { loadTrial } from "./load.ts";
 import {
   expectSteps,
@@ -31,16 +31,20 @@ export const addSimulate: AddCommand = (program, host, exit) => {
   const { faultKinds, strategyNames } = simulator;
   program
     .command("simulate")
-    .description("run a protocol in worlds that go wrong; exit with 1 where a property breaks")
-    .argument("<protocol>", "a folder with a protocol, a file with a trial, or a scenario in TOML")
-    .option("--runs <count>", "how many worlds, each another", naturalNumber, 100)
-    .option("--seed <number>", "the seed of the first", naturalNumber, 1)
-    .option("--devices <count>", "in each world (default: 2 to 5)", deviceCount)
-    .option("--threshold <count>", "how many devices can act for all", deviceCount)
+    .argument("<protocol>", "a protocol's folder, a simulation fixture (trial), or a TOML scenario")
+    .option(
+      "--runs <count>",
+      `number of random scenarios, up to ${MAX_RUNS}`,
+      between(1, MAX_RUNS),
+      100,
+    )
+    .option("--seed <number>", "seed of the first scenario", naturalNumber, 1)
+    .option("--devices <count>", "number of devices (default: 2 to 5)", deviceCount)
+    .option("--threshold <count>", "signing threshold", deviceCount)
     .option("--faults <kinds>", `none, or some of ${faultKinds.join(",")}`, faultsNamed)
-    .addOption(new Option("--strategy <name>", "who goes on first").choices(strategyNames))
-    .option("--replay <run>", "run this one again, as a report named it, and show its steps")
-    .option("--check", "run each world twice, and say where the second run differs")
+    .addOption(new Option("--strategy <name>", "scheduling strategy").choices(strategyNames))
+    .option("--replay <run>", "repeat a run by its replay code and print its steps")
+    .option("--check", "run each scenario twice and report nondeterminism")
     .option("--json", "print one JSON object")
     .action(async (protocol: string, options: SimulateOptions) => {
       const plan = await planOf(protocol, options, host.cwd);
@@ -82,7 +86,8 @@ interface Plan {
 
 async function planOf(protocol: string, options: SimulateOptions, cwd: string): Promise<Plan> {
   const { runs, seed, replay, check = false, ...limits } = options;
-  const file = extname(protocol) === ".toml" ? readScenario(protocol, cwd) : undefined;
+  const file =
+    extname(protocol).toLowerCase() === ".toml" ? readScenario(protocol, cwd) : undefined;
   const place = file?.protocol ?? protocol;
   expectCurrent(place, cwd);
   const trial = await loadTrial(place, cwd);
@@ -186,7 +191,7 @@ function progress(all: number): (done: number) => void {
 
 function faultsNamed(text: string): readonly FaultKind[] {
   const { faultKinds } = simulator;
-  const names = text === "none" ? [] : text.split(",");
+  const names = text === "none" ? [] : text.split(",").map((name) => name.trim());
   const strange = names.find((name) => !faultKinds.some((kind) => kind === name));
   if (strange === undefined) return faultKinds.filter((kind) => names.includes(kind));
   throw new InvalidArgumentError(

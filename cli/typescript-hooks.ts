@@ -1,66 +1,68 @@
 /**
- * How Node reads a user's TypeScript, which Node 20 cannot: hooks for its module loader, in whose own
- * thread this file runs. Types are taken out and not checked: that is the compiler's work.
+ * Module loader hooks that run a user's TypeScript without checking its types. They await nothing, so they
+ * serve both `module.registerHooks` and, on Node 20, `module.register`.
  */
-import { readFile } from "node:fs/promises";
-import type { LoadHook, ResolveFnOutput, ResolveHook } from "node:module";
+import { statSync } from "node:fs";
+import { createRequire } from "node:module";
+import type { LoadFnOutput, LoadHookContext, ResolveHookContext } from "node:module";
 import { fileURLToPath } from "node:url";
+import type * as morph from "ts-morph";
+import { readSource } from "../codegen/text-file.ts";
 
 /** The folder of the package, with its slash. */
 const home = new URL("../../", import.meta.url).href;
 
 /**
  * Finds modules as the compiler does: `./x.js` and `./x` can be `x.ts`. The language and the runtime are
- * always those of the running command: of two copies, neither knew the errors of the other.
+ * always those of the running command, since two copies would not recognise each other's errors.
  */
-export const resolve: ResolveHook = async (specifier, context, nextResolve) => {
-  if (specifier.startsWith("aura-choreography/")) {
-    return nextResolve(specifier, { ...context, parentURL: import.meta.url });
+export function resolve<Found>(
+  specifier: string,
+  context: ResolveHookContext,
+  next: (specifier: string, context: ResolveHookContext) => Found,
+): Found {
+  if (/^aura-choreography(?:\/|$)/.test(specifier)) {
+    return next(specifier, { ...context, parentURL: import.meta.url });
   }
-  const found = await firstOf(spellings(specifier), (each) => nextResolve(each, context));
-  const [, own] = /^((?:dsl|runtime)\/.*)\.ts$/.exec(withoutHome(found.url)) ?? [];
-  return own === undefined ? found : nextResolve(`${home}dist/${own}.js`, context);
-};
+  const source = sourceOf(specifier, context.parentURL ?? home);
+  if (source === undefined) return next(specifier, context);
+  const inPackage = source.startsWith(home) ? source.slice(home.length) : "";
+  const [, own] = /^((?:dsl|runtime)\/.*)\.ts$/.exec(inPackage) ?? [];
+  return next(own === undefined ? source : `${home}dist/${own}.js`, context);
+}
 
-export const load: LoadHook = async (url, context, nextLoad) => {
-  if (!/\.m?ts$/.test(url)) return nextLoad(url, context);
+export function load<Loaded>(
+  url: string,
+  context: LoadHookContext,
+  next: (url: string, context: LoadHookContext) => Loaded,
+): Loaded | LoadFnOutput {
+  if (!isSource(url)) return next(url, context);
   const path = fileURLToPath(url);
-  return {
-    format: "module",
-    shortCircuit: true,
-    source: await transpile(path, await readFile(path, "utf8")),
-  };
-};
-
-function withoutHome(url: string): string {
-  return url.startsWith(home) ? url.slice(home.length) : "";
+  return { format: "module", shortCircuit: true, source: transpile(path, readSource(path)) };
 }
 
-/** What a file that is imported as `specifier` can be called, likeliest first. */
-function spellings(specifier: string): readonly string[] {
-  if (!/^(?:\.|file:)/.test(specifier)) return [specifier];
-  const asTypeScript = specifier.endsWith(".js") ? specifier.slice(0, -3) : specifier;
-  return [specifier, `${asTypeScript}.ts`];
+function isSource(url: string): boolean {
+  return /\.m?ts$/.test(url);
 }
 
-/** The first that is found; where none is, the error of the first. */
-async function firstOf(
-  [first = "", ...others]: readonly string[],
-  find: (specifier: string) => ResolveFnOutput | Promise<ResolveFnOutput>,
-): Promise<ResolveFnOutput> {
-  try {
-    return await find(first);
-  } catch (error) {
-    if (others.length === 0) throw error;
-    return firstOf(others, find).catch(() => {
-      throw error;
-    });
-  }
+/** The URL of the TypeScript file that is meant. A source prefers it to compiled output, which can be stale. */
+function sourceOf(specifier: string, parent: string): string | undefined {
+  if (!/^(?:\.|file:)/.test(specifier) || !parent.startsWith("file:")) return undefined;
+  const { href } = new URL(specifier, parent);
+  const isFile = (url: string): boolean =>
+    statSync(new URL(url), { throwIfNoEntry: false })?.isFile() === true;
+  if (!isSource(parent) && !isSource(href) && (isFile(href) || parent.includes("/node_modules/")))
+    return undefined;
+  const spellings = /\.m?[jt]s$/.test(href)
+    ? [href.replace(/js$/, "ts")]
+    : [`${href}.ts`, ...(isFile(href) ? [] : [`${href}/index.ts`])];
+  return spellings.find(isFile);
 }
 
-async function transpile(path: string, text: string): Promise<string> {
-  // Only here, for it takes a second: a protocol in JavaScript does without.
-  const { ts } = await import("ts-morph");
+function transpile(path: string, text: string): string {
+  // Loaded here, so that a protocol in JavaScript does without the compiler.
+  const require: (name: "ts-morph") => typeof morph = createRequire(import.meta.url);
+  const { ts } = require("ts-morph");
   const { outputText, diagnostics = [] } = ts.transpileModule(text, {
     fileName: path,
     reportDiagnostics: true,

@@ -1,10 +1,10 @@
 /** The command `aura verify`: every run of a choreography in small worlds. */
-import { writeFileSync } from "node:fs";
-import { relative, resolve } from "node:path";
+import { relative } from "node:path";
 import { Option } from "commander";
 import type { AddCommand } from "../codegen/command.ts";
 import { compile, openProject } from "../codegen/compile.ts";
-import { existing, noChoreography, onDisk } from "../codegen/generate.ts";
+import { existing, noChoreography } from "../codegen/generate.ts";
+import { onDisk } from "../codegen/text-file.ts";
 import { errorOf, withFiles } from "../codegen/problem.ts";
 import { promelaOf } from "../runtime/verify/promela.ts";
 import { verify } from "../runtime/verify/verify.ts";
@@ -12,6 +12,8 @@ import type { Verification, VerifyOptions } from "../runtime/verify/verify.ts";
 import { WorldSetting, badWorld } from "../runtime/verify/world.ts";
 import type { Timeouts } from "../runtime/verify/world.ts";
 import { wordOfTold } from "./explorer/told-run.ts";
+import { between } from "./flags.ts";
+import { forceFlag, writeOutput } from "./output.ts";
 import { SymbolicScripts } from "./symbolic.ts";
 import type { SymbolicProtocol } from "./symbolic.ts";
 import { aligned } from "./table.ts";
@@ -24,6 +26,7 @@ interface VerifyCommandOptions {
   readonly limit: number;
   readonly param: Readonly<Record<string, number>>;
   readonly promela?: string;
+  readonly force?: boolean;
   readonly json?: boolean;
 }
 
@@ -38,20 +41,30 @@ interface CheckedWorld extends Verification {
 export const addVerify: AddCommand = (program, host, exit) => {
   program
     .command("verify")
-    .description("check every run of choreographies in small worlds: all orders, crashes, timeouts")
     .argument("<file>", "a file with choreographies")
-    .option("--devices <counts>", "how many play each family", numbers, [3, 4])
-    .option("--faults <counts>", "how many devices may crash", numbers, [0, 1, 2])
+    .option("--devices <counts>", "members per role family, comma-separated", numbers, [3, 4])
+    .option("--faults <counts>", "numbers of crashes, comma-separated", numbers, [0, 1, 2])
     .addOption(
-      new Option("--timeouts <when>", "when a wait may reach its deadline: late is last of all")
+      new Option("--timeouts <when>", "when timeouts fire; late: only if nothing else can happen")
         .choices(["none", "any", "late"])
         .default("any"),
     )
-    .option("--turns <count>", "most turns of a loop", count, 2)
-    .option("--param <name=number>", "a parameter; a quorum is else more than half", param, {})
-    .option("--limit <count>", "most states to look at in one world", count, 200_000)
-    .option("--promela <file>", "write the first world for SPIN, and check nothing")
+    .option("--turns <count>", "maximum iterations of a loop", between(0, 1_000_000), 2)
+    .option(
+      "--param <name=number>",
+      "set a numeric parameter; quorums default to a majority",
+      param,
+      {},
+    )
+    .option(
+      "--limit <count>",
+      "maximum states per model; reaching it exits with 3",
+      between(1, 999_999_999),
+      200_000,
+    )
+    .option("--promela <file>", "write the first model for SPIN instead of checking")
     .option("--json", "print one JSON array")
+    .option(...forceFlag)
     .action((file: string, options: VerifyCommandOptions) => {
       const [path = ""] = existing([file], host.cwd);
       const project = openProject();
@@ -73,7 +86,11 @@ export const addVerify: AddCommand = (program, host, exit) => {
         const text = worlds(first).map((world) =>
           promelaOf(new WorldSetting(first.scripts, world), world.faults),
         );
-        onDisk(target, () => writeFileSync(resolve(host.cwd, target), text[0] ?? ""));
+        writeOutput(target, text[0] ?? "", {
+          cwd: host.cwd,
+          force: options.force,
+          replaces: /^active proctype world/m,
+        });
         host.out(`written ${target}`);
         return;
       }
@@ -81,6 +98,12 @@ export const addVerify: AddCommand = (program, host, exit) => {
       for (const line of options.json === true ? [jsonOf(results)] : tableOf(results, file))
         host.out(line);
       if (results.some(({ holds }) => !holds)) exit(1);
+      else if (results.some(({ isExhaustive }) => !isExhaustive)) {
+        host.error(
+          `Not verified: the search stopped at ${options.limit} states. Raise --limit, or lower --devices, --faults or --turns.`,
+        );
+        exit(3);
+      }
     });
 };
 
@@ -159,8 +182,11 @@ function numbers(text: string): readonly number[] {
 }
 
 function count(text: string): number {
-  if (/^\d{1,9}$/.test(text)) return Number(text);
-  throw badWorld(`'${text}' is no number`, "Give whole numbers, with commas between them");
+  if (/^\d{1,9}$/.test(text.trim())) return Number(text);
+  throw badWorld(
+    `'${text}' is not a number from 0 to 999999999`,
+    "Give whole numbers, with commas between them",
+  );
 }
 
 function param(text: string, before: Readonly<Record<string, number>>) {

@@ -2,9 +2,9 @@
  * The command line that `aura` is made of, and its command `generate`, which works before anything
  * else is compiled. Exit code 0: all well; 1: refused, outdated or damaged; 2: bad input.
  */
+import { createRequire } from "node:module";
 import { Command, CommanderError } from "commander";
-import { ProtocolError } from "../dsl/index.ts";
-import { generate, noneFound } from "./generate.ts";
+import { ProtocolError } from "../dsl/errors.ts";
 
 /** Where the command line runs and prints; injected, so that tests can watch it. */
 export interface CommandHost {
@@ -13,12 +13,13 @@ export interface CommandHost {
   error(line: string): void;
 }
 
-/** Adds a command to `program`; `exit` sets the exit code. */
+/** Adds a command to `program`; `exit` sets the exit code, and `called` is the command that the user named. */
 export type AddCommand = (
   program: Command,
   host: CommandHost,
   exit: (code: number) => void,
-) => void;
+  called: string | undefined,
+) => void | Promise<void>;
 
 /**
  * Runs the one of `commands` that `args` names.
@@ -32,17 +33,16 @@ export async function runCommand(
 ): Promise<number> {
   let exitCode = 0;
   const program = new Command("aura")
-    .description("Checks choreographies, and projects them into one local script per role.")
+    .description("Check, generate, test and run multi-party protocols written as choreographies.")
+    .version(packageVersion())
     .exitOverride()
     .configureOutput({
       writeOut: (text) => host.out(text.trimEnd()),
       writeErr: (text) => host.error(text.trimEnd()),
     });
-  for (const add of commands) {
-    add(program, host, (code) => {
-      exitCode = code;
-    });
-  }
+  const called = args.find((word) => word !== "help" && !word.startsWith("-"));
+  const exit = (code: number): void => void (exitCode = code);
+  for (const add of commands) await add(program, host, exit, called);
   try {
     await program.parseAsync(args, { from: "user" });
     return exitCode;
@@ -54,6 +54,11 @@ export async function runCommand(
   }
 }
 
+function packageVersion(): string {
+  const load: (name: string) => { readonly version: string } = createRequire(import.meta.url);
+  return load("aura-choreography/package.json").version;
+}
+
 const terminal: CommandHost = {
   cwd: process.cwd(),
   out: (line) => void process.stdout.write(`${line}\n`),
@@ -63,13 +68,14 @@ const terminal: CommandHost = {
 export const addGenerate: AddCommand = (program, host, exit) => {
   program
     .command("generate")
-    .description("write the local scripts of choreographies")
+    .description("generate one script per role from choreographies")
     .argument(
       "[files...]",
-      "files with choreographies (default: every choreography.ts below here, and what has scripts already)",
+      "files with choreographies (default: every choreography.ts under this folder, and every file that has generated scripts)",
     )
     .option("--check", "write nothing; exit with 1 if a generated file is not current")
-    .action((files: readonly string[], { check = false }: { check?: boolean }) => {
+    .action(async (files: readonly string[], { check = false }: { check?: boolean }) => {
+      const { generate, noneFound } = await import("./generate.ts");
       const { outcomes, refused } = generate({ files, check, cwd: host.cwd });
       if (outcomes.length === 0 && refused.length === 0) throw noneFound("generate");
       for (const { path, status } of outcomes) {

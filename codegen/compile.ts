@@ -17,6 +17,7 @@ import { attempt } from "./read/steps.ts";
 import { choiceWithBeginnings } from "./scribble/beginnings.ts";
 import { parseScribble } from "./scribble/parse.ts";
 import { readScribble } from "./scribble/read-scribble.ts";
+import { readSource } from "./text-file.ts";
 import { refuseClashes } from "./write/imports.ts";
 
 /** What a file of choreographies compiles to. */
@@ -30,7 +31,7 @@ export interface Compilation {
 
 /** A project without any files: nothing is resolved, for source is only read. */
 export function openProject(): Project {
-  return new Project({
+  const project = new Project({
     compilerOptions: {
       noLib: true,
       noResolve: true,
@@ -40,6 +41,11 @@ export function openProject(): Project {
     skipAddingFilesFromTsConfig: true,
     skipFileDependencyResolution: true,
   });
+  const disk = project.getFileSystem();
+  const readUtf8 = disk.readFileSync.bind(disk);
+  // ts-morph recognises a missing file by the error of its own reader.
+  disk.readFileSync = (path) => (disk.fileExistsSync(path) ? readSource(path) : readUtf8(path));
+  return project;
 }
 
 /**
@@ -116,13 +122,14 @@ function sameNames(
   taken: Set<string>,
 ): readonly ProtocolError[] {
   return choreographies.flatMap(({ file, global: { name }, headPlace }) => {
-    const scripts = posix.join(posix.dirname(file), name);
+    const scripts = posix.join(posix.dirname(file), name.toLowerCase());
     if (!taken.has(scripts)) {
       taken.add(scripts);
       return [];
     }
     const what = `two choreographies of this folder are named '${name}'`;
-    const todo = "Name them differently: their scripts are files of these names";
+    const todo =
+      "Name them differently: their scripts are files of these names, and some file systems ignore case";
     const where = { protocol: name, source: headPlace };
     return [new ProtocolError({ code: "NotProjectable", what, todo, where })];
   });

@@ -1,24 +1,19 @@
 /** Choreographies in, local scripts out: one file a role, in a folder beside the choreography. */
-import {
-  existsSync,
-  mkdirSync,
-  readFileSync,
-  readdirSync,
-  rmSync,
-  statSync,
-  writeFileSync,
-} from "node:fs";
-import { dirname, join, posix, relative, resolve } from "node:path";
+import { existsSync, mkdirSync, readdirSync, rmSync, statSync, writeFileSync } from "node:fs";
+import { dirname, extname, join, relative, resolve } from "node:path";
 import { ProtocolError } from "../dsl/index.ts";
 import { compile, openProject } from "./compile.ts";
 import type { Compilation } from "./compile.ts";
-import { generatedIn, sourcesIn } from "./generated.ts";
+import { generatedIn, orphansIn, sourcesIn } from "./generated.ts";
 import { errorOf, withFiles } from "./problem.ts";
+import type { SourceProblem } from "./problem.ts";
 import { ownModules } from "./read/reach.ts";
 import { generatedFolder } from "./read/source.ts";
 import type { SourceChoreography } from "./read/choreography.ts";
+import { onDisk, readSource } from "./text-file.ts";
 import { printEvents } from "./write/events.ts";
 import { printProtocol } from "./write/protocol.ts";
+import { scriptFile } from "./write/script-names.ts";
 import { printScript } from "./write/script.ts";
 
 export interface GenerateOptions {
@@ -51,7 +46,7 @@ export interface GenerateReport {
  *   cannot be read or written
  */
 export function generate({ files = [], cwd, check = false }: GenerateOptions): GenerateReport {
-  const paths = files.length === 0 ? findChoreographies(cwd) : existing(files, cwd);
+  const paths = existing(files.length === 0 ? findChoreographies(resolve(cwd)) : files, cwd);
   const project = openProject();
   // All at once, for every file that is added later makes the compiler begin anew.
   const sources = paths.map((path) =>
@@ -68,8 +63,25 @@ export function generate({ files = [], cwd, check = false }: GenerateOptions): G
     return { path, locals, problems };
   });
   const named = (path: string) => relative(cwd, path);
+  const accepted = compiled.filter(({ problems }) => problems.length === 0);
+  const wanted = new Map(accepted.flatMap(({ path, locals }) => filesOf(path, locals)));
+  const failed = compiled.flatMap(({ path, problems }) =>
+    problems.length > 0 ? resolve(path, "..") : [],
+  );
+  const folders = files.length === 0 ? foldersUnder(resolve(cwd)) : paths.map(dirname);
+  const stale = new Set([
+    ...accepted.flatMap(({ path }) => generatedFrom(resolve(path))),
+    ...folders.filter((folder) => !failed.includes(folder)).flatMap(orphansIn),
+  ]);
+  // First: where case is ignored, a stale file can be the very file that is written next.
+  const removed = [...stale]
+    .filter((path) => !wanted.has(path))
+    .map((path) => removeStray(path, cwd, check));
   return {
-    outcomes: compiled.flatMap(({ path, locals }) => updateFiles(path, locals, cwd, check)),
+    outcomes: [
+      ...[...wanted].map(([path, text]) => updateFile(path, text, cwd, check)),
+      ...removed,
+    ],
     refused: compiled.flatMap(({ problems }) =>
       problems.map((problem) => errorOf(withFiles(problem, named))),
     ),
@@ -98,13 +110,36 @@ export function noneFound(command: string): ProtocolError {
 export function existing(files: readonly string[], cwd: string): readonly string[] {
   return files.map((file) => {
     const path = resolve(cwd, file);
-    if (existsSync(path) && statSync(path).isFile()) return path;
+    if (existsSync(path) && statSync(path).isFile()) {
+      const problem = extensionProblem(path);
+      if (problem === undefined) return path;
+      throw new ProtocolError({
+        code: "InvalidInput",
+        what: `${file}: ${problem.what}`,
+        todo: problem.todo,
+      });
+    }
     throw new ProtocolError({
       code: "InvalidInput",
       what: existsSync(path) ? `${file} is a folder` : `there is no file ${file}`,
       todo: "Name a TypeScript file that holds a choreography",
     });
   });
+}
+
+export function isScribble(path: string): boolean {
+  return /\.(?:nu)?scr$/i.test(path);
+}
+
+/** Why the compiler would not read a file of this name. */
+export function extensionProblem(path: string): Pick<SourceProblem, "what" | "todo"> | undefined {
+  if (/\.[cm]?[jt]sx?$/.test(path)) return undefined;
+  if (isScribble(path))
+    return { what: "this is a Scribble file", todo: "Convert it with aura import first" };
+  return {
+    what: `TypeScript does not read files with the extension '${extname(path)}'`,
+    todo: "Rename the file to end in .ts, in lower case (or in .scr, for Scribble)",
+  };
 }
 
 const skippedFolders = new Set(["node_modules", "dist", ".git", generatedFolder]);
@@ -118,54 +153,44 @@ export function findChoreographies(folder: string): readonly string[] {
   return entries.flatMap((entry) => {
     const path = join(folder, entry.name);
     if (entry.isDirectory()) return skippedFolders.has(entry.name) ? [] : findChoreographies(path);
-    return entry.name === "choreography.ts" || known.has(path) ? [path] : [];
+    return entry.name.toLowerCase() === "choreography.ts" || known.has(path) ? [path] : [];
   });
 }
 
-/** Does what `act` does to the file `path`; a failure names the file. */
-export function onDisk<T>(path: string, act: () => T): T {
-  try {
-    return act();
-  } catch (cause) {
-    throw new ProtocolError({
-      code: "InvalidInput",
-      what: `${path} cannot be read or written`,
-      todo: "Make it a file that you may write",
-      cause,
-    });
-  }
+function foldersUnder(folder: string): readonly string[] {
+  const inner = readdirSync(folder, { withFileTypes: true }).filter(
+    (entry) => entry.isDirectory() && !skippedFolders.has(entry.name),
+  );
+  return [folder, ...inner.flatMap(({ name }) => foldersUnder(join(folder, name)))];
 }
 
-/** Writes the scripts of `locals` and their protocols beside `source`, and removes those that are no more. */
-function updateFiles(
+/** The scripts of `locals` and their protocols, beside `source`. */
+function filesOf(
   source: string,
   locals: Compilation["locals"],
-  cwd: string,
-  check: boolean,
-): readonly GenerateOutcome[] {
-  if (locals.length === 0) return [];
-  const folder = posix.join(posix.dirname(source), generatedFolder);
+): readonly (readonly [path: string, text: string])[] {
+  const folder = resolve(source, "..", generatedFolder);
   const named = ({ global }: SourceChoreography, part: string): string =>
-    posix.join(folder, `${global.name}.${part}.ts`);
+    join(folder, `${global.name}.${part}.ts`);
   const choreographies = new Set(locals.map(({ choreography }) => choreography));
-  const files = new Map([
-    ...locals.map((local) => [named(local.choreography, local.role), printScript(local)] as const),
+  return [
+    ...locals.map((local) => {
+      const { name, roles } = local.choreography.global;
+      const file = `${scriptFile(name, local.role, Object.keys(roles))}.ts`;
+      return [join(folder, file), printScript(local)] as const;
+    }),
     ...[...choreographies].flatMap((one) => {
       const events = printEvents(one);
       const beside = events === undefined ? [] : [[named(one, "events"), events] as const];
       return [[named(one, "protocol"), printProtocol(one)] as const, ...beside];
     }),
-  ]);
-  return [
-    ...[...files].map(([path, text]) => updateFile(path, text, cwd, check)),
-    ...strayFiles(source, files).map((path) => removeStray(path, cwd, check)),
   ];
 }
 
 function updateFile(file: string, text: string, cwd: string, check: boolean): GenerateOutcome {
   const path = relative(cwd, file);
   return onDisk(path, () => {
-    const isCurrent = existsSync(file) && readFileSync(file, "utf8") === text;
+    const isCurrent = existsSync(file) && readSource(file) === text;
     if (isCurrent) return { path, status: "current" };
     if (check) return { path, status: "outdated" };
     mkdirSync(dirname(file), { recursive: true });
@@ -174,11 +199,8 @@ function updateFile(file: string, text: string, cwd: string, check: boolean): Ge
   });
 }
 
-/** Files that were generated from `source`, and are none of its `files` now. */
-function strayFiles(source: string, files: ReadonlyMap<string, string>): readonly string[] {
-  return generatedIn(posix.dirname(source))
-    .filter((each) => each.source === source && !files.has(each.path))
-    .map(({ path }) => path);
+function generatedFrom(source: string): readonly string[] {
+  return generatedIn(dirname(source)).flatMap((each) => (each.source === source ? each.path : []));
 }
 
 function removeStray(file: string, cwd: string, check: boolean): GenerateOutcome {

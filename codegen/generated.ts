@@ -1,7 +1,8 @@
 /** The files that were generated in a project before: each says in its first line what it is from. */
-import { existsSync, readFileSync, readdirSync } from "node:fs";
+import { existsSync, readdirSync, statSync } from "node:fs";
 import { basename, join } from "node:path";
 import { generatedFolder } from "./read/source.ts";
+import { readSource } from "./text-file.ts";
 import { generatedMark } from "./write/script.ts";
 
 /** A generated file, and the source that it names. */
@@ -13,20 +14,48 @@ interface Generated {
 /** The generated files beside the sources in `folder`. What they were compiled to is none of them. */
 export function generatedIn(folder: string): readonly Generated[] {
   const scripts = join(folder, generatedFolder);
-  const names = existsSync(scripts) ? readdirSync(scripts) : [];
-  return names.filter(isTypeScript).flatMap((name) => {
-    const path = join(scripts, name);
-    const [head = ""] = readFileSync(path, "utf8").split("\n", 1);
-    if (!head.startsWith(generatedMark)) return [];
-    const source = /^ from \.\.\/(.+): do not edit/.exec(head.slice(generatedMark.length))?.[1];
-    return source === undefined ? [] : [{ path, source: join(folder, basename(source)) }];
-  });
+  return filesIn(scripts)
+    .filter((name) => isTypeScript(name) || isScriptOfRoleD(name))
+    .flatMap((name) => {
+      const path = join(scripts, name);
+      const [head = ""] = readSource(path).split("\n", 1);
+      if (!head.startsWith(generatedMark)) return [];
+      const source = /^ from \.\.\/(.+): do not edit/.exec(head.slice(generatedMark.length))?.[1];
+      return source === undefined ? [] : [{ path, source: join(folder, basename(source)) }];
+    });
 }
 
-/** The choreographies in `folder` that there are generated files of, as far as they are there. */
+/**
+ * The sources of the generated files in `folder`. If one is missing it may have been renamed, so every file there
+ * that declares a choreography counts.
+ */
 export function sourcesIn(folder: string): readonly string[] {
-  const sources = generatedIn(folder).map(({ source }) => source);
-  return [...new Set(sources)].filter((file) => existsSync(file));
+  const sources = [...new Set(generatedIn(folder).map(({ source }) => source))];
+  if (sources.every(existsSync)) return sources;
+  return filesIn(folder)
+    .map((name) => join(folder, name))
+    .filter(
+      (path) =>
+        sources.includes(path) ||
+        (isTypeScript(path) && /=\s*(?:\w+\.)?choreography\(/.test(readSource(path))),
+    );
+}
+
+/** The generated files whose source has been renamed or deleted. */
+export function orphansIn(folder: string): readonly string[] {
+  return generatedIn(folder).flatMap(({ path, source }) => (existsSync(source) ? [] : path));
+}
+
+function filesIn(folder: string): readonly string[] {
+  if (statSync(folder, { throwIfNoEntry: false })?.isDirectory() !== true) return [];
+  return readdirSync(folder, { withFileTypes: true }).flatMap((entry) =>
+    entry.isFile() ? entry.name : [],
+  );
+}
+
+/** Version 0.1 wrote the role `d` to `NAME.d.ts`. A real declaration file has one more dot. */
+function isScriptOfRoleD(name: string): boolean {
+  return /^[^.]+\.d\.ts$/.test(name);
 }
 
 /** Whether a file's name is that of a source, and no declaration. */

@@ -1,6 +1,7 @@
 /** The simulator and a protocol as one script, which a page can run by itself. */
 import { fileURLToPath } from "node:url";
 import type { Plugin } from "esbuild";
+import { readSource } from "../../codegen/text-file.ts";
 import { ProtocolError } from "../../dsl/index.ts";
 
 /** The folder of the package, with its slash. */
@@ -45,6 +46,14 @@ export async function bundled(modules: readonly string[]): Promise<string> {
 const oneRuntime: Plugin = {
   name: "one runtime",
   setup: (build) => {
+    build.onLoad({ filter: /\.[cm]?ts$/ }, ({ path }) => ({
+      contents: readSource(path),
+      loader: "ts",
+    }));
+    // Of the root export, a protocol uses only the language.
+    build.onResolve({ filter: /^aura-choreography$/ }, ({ kind }) =>
+      build.resolve("aura-choreography/dsl", { kind }),
+    );
     build.onResolve({ filter: /^aura-choreography\// }, ({ path, kind, pluginData }) =>
       pluginData === home
         ? undefined

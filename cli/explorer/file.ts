@@ -1,7 +1,8 @@
 /** The file that holds the choreography of a protocol. */
-import { readFileSync, statSync } from "node:fs";
+import { statSync } from "node:fs";
 import { dirname } from "node:path";
 import { findChoreographies } from "../../codegen/generate.ts";
+import { readSource } from "../../codegen/text-file.ts";
 
 /**
  * @param place a folder, a file with a choreography, or one with a trial, which stands for what is beside it
@@ -11,7 +12,7 @@ export function choreographyFile(place: string): string | undefined {
   const found = statSync(place, { throwIfNoEntry: false });
   if (found === undefined) return undefined;
   if (found.isDirectory()) return findChoreographies(place)[0];
-  const isOne = /\bchoreography\(/.test(readFileSync(place, "utf8"));
+  const isOne = /\bchoreography\(/.test(readSource(place));
   return isOne
     ? place
     : findChoreographies(dirname(place)).find((path) => dirname(path) === dirname(place));

@@ -1,7 +1,8 @@
 /** Makes the explorer's page of a protocol, with a run of it where it can run. */
 import { resolve } from "node:path";
 import { compile, openProject } from "../../codegen/compile.ts";
-import { existing, noChoreography, onDisk } from "../../codegen/generate.ts";
+import { existing, noChoreography } from "../../codegen/generate.ts";
+import { onDisk } from "../../codegen/text-file.ts";
 import { ownModules } from "../../codegen/read/reach.ts";
 import { errorOf } from "../../codegen/problem.ts";
 import { ProtocolError } from "../../dsl/index.ts";

@@ -1,7 +1,7 @@
 /** What devices signed in a session: read from a device's ledger, or from a receipt. */
-import { readFileSync, statSync } from "node:fs";
+import { statSync } from "node:fs";
 import { join } from "node:path";
-import { onDisk } from "../../codegen/generate.ts";
+import { requireText } from "../../codegen/text-file.ts";
 import { ProtocolError } from "../../dsl/index.ts";
 import { checkReceipt, makeReceipt } from "../../runtime/index.ts";
 import type { Receipt } from "../../runtime/index.ts";
@@ -27,9 +27,7 @@ export function signedRunIn(
 ): ShownRun {
   const folder = ledgerFolder(path);
   const receipt =
-    folder === undefined
-      ? checkReceipt(onDisk(path, () => readFileSync(path, "utf8")))
-      : lastIn(folder, name);
+    folder === undefined ? checkReceipt(requireText(path, ".")) : lastIn(folder, name);
   if (receipt === undefined) {
     const title = `the ledger holds no session of ${name}`;
     return { title, lanes: [], moments: [], arrows: [], waits: [], broken: [] };

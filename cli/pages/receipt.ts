@@ -1,4 +1,5 @@
 /** A page that checks receipts of sessions, by itself: nothing that is dropped on it leaves it. */
+import { decodeText } from "../../codegen/decode-text.ts";
 import { ProtocolError } from "aura-choreography/dsl";
 import { checkReceipt } from "aura-choreography/runtime";
 import { element } from "./element.ts";
@@ -37,7 +38,7 @@ document.addEventListener("drop", (event) => {
 async function look(files: FileList | null | undefined): Promise<void> {
   const file = files?.[0];
   if (file === undefined) return;
-  const text = await file.text();
+  const text = decodeText(new Uint8Array(await file.arrayBuffer()));
   // The same file can be chosen again once it was changed.
   picker.value = "";
   result.replaceChildren(...verdictOn(text));

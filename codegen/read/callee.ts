@@ -56,7 +56,15 @@ export function readCallee(expression: Expression, readChain: ReadChain): Source
   };
   const from = posix.dirname(expression.getSourceFile().getFilePath());
   const folder = posix.relative(from, posix.dirname(opening.getSourceFile().getFilePath()));
-  return { callee, scripts: { name, folder: posix.join(folder, generatedFolder), ...rest } };
+  return {
+    callee,
+    scripts: {
+      name,
+      roles: Object.keys(callee.roles),
+      folder: posix.join(folder, generatedFolder),
+      ...rest,
+    },
+  };
 }
 
 /** The chain that `name` stands for, or why there is none. */

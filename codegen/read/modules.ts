@@ -31,7 +31,8 @@ export function languageOf(file: SourceFile): Language | undefined {
       .map((name) => [name.getAliasNode()?.getText() ?? name.getName(), name.getName()]),
   );
   return {
-    module,
+    // The root export lacks the types that generated files need.
+    module: module === "aura-choreography" ? "aura-choreography/dsl" : module,
     nameOf: (expression) => {
       if (Node.isIdentifier(expression)) return names.get(expression.getText());
       if (!Node.isPropertyAccessExpression(expression)) return undefined;

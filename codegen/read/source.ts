@@ -38,6 +38,7 @@ export const generatedFolder = "generated";
 export interface CalleeScripts {
   /** The nested choreography's name. */
   readonly name: string;
+  readonly roles: readonly string[];
   /** Their folder, as the folder of the calling choreography's file names it. */
   readonly folder: string;
   /** How the calling file ends the names of modules: `.ts`, or `.js`. */

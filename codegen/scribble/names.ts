@@ -1,5 +1,5 @@
 /** Names of Scribble, made into names and labels of a choreography. */
-import { capitalized } from "../write/imports.ts";
+import { capitalized, typesOfScript } from "../write/imports.ts";
 
 /** What a written choreography imports from the language. */
 export const languageNames = ["choreography", "event", "one", "type"];
@@ -11,7 +11,15 @@ export const schemaNames = [
 ];
 
 /** Capitalized names that it uses otherwise. */
-export const takenTypes = ["Answers", "Uint8Array", "Infinity", "NaN"];
+export const takenTypes = [
+  "Answers",
+  "Uint8Array",
+  "Infinity",
+  "NaN",
+  "Object",
+  "Promise",
+  ...typesOfScript,
+];
 
 /** Gives each name at most once: a second `title` is `title2`. */
 export interface NameGiver {

@@ -5,6 +5,7 @@ import type { PlacedChoreography } from "../read/source.ts";
 import type { DeclaredChoice, DeclaredEvent } from "./to-global.ts";
 import { rolesOf } from "./call.ts";
 import { capitalized, reservedWords } from "../write/imports.ts";
+import { commonJsNames } from "../write/script-names.ts";
 import {
   camelCaseFrom,
   firstFree,
@@ -86,7 +87,14 @@ function importProtocol(module: ScribbleModule, root: GlobalProtocol): ImportedC
 /** The constant is named neither like a role, nor like a word of JavaScript or of the file. */
 function constantName(name: string, roles: ReadonlySet<string>): string {
   const constant = camelCaseFrom(name);
-  const imported = [...languageNames, ...schemaNames];
-  const isTaken = roles.has(constant) || reservedWords.has(constant) || imported.includes(constant);
-  return isTaken ? `${constant}Protocol` : constant;
+  const taken = new Set([
+    ...roles,
+    ...reservedWords,
+    ...commonJsNames,
+    ...languageNames,
+    ...schemaNames,
+  ]);
+  return taken.has(constant)
+    ? firstFree(`${constant}Protocol`, (each) => !taken.has(each))
+    : constant;
 }

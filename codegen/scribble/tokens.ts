@@ -67,7 +67,9 @@ function skipFrom(text: string, at: number, placeAt: (at: number) => SourceLocat
 function skipNested(text: string, start: number, placeAt: (at: number) => SourceLocation): number {
   let depth = 0;
   for (let at = start; at < text.length; at += 1) {
-    if (text.startsWith("(*", at)) {
+    if (text.startsWith("(*)", at)) {
+      at += 2; // The mark of a line comment neither opens nor closes a block.
+    } else if (text.startsWith("(*", at)) {
       depth += 1;
       at += 1;
     } else if (text.startsWith("*)", at)) {

@@ -11,6 +11,7 @@ import type { CalleeScripts, ImportedName, ProjectedRole } from "../read/source.
 import { namesOf } from "./instructions.ts";
 import type { NameOfScript } from "./instructions.ts";
 import { fitsLine } from "./layout.ts";
+import { commonJsNames, scriptFile } from "./script-names.ts";
 
 /** The names that every generated script imports from the language. */
 const scriptTypes = ["ActionsOf", "ChangeIn", "ScriptOf", "Unchanged"] as const;
@@ -134,9 +135,6 @@ export function refuseClashes(script: ProjectedRole<SourceChoreography>): void {
   const where = { protocol: global.name, role, source: headPlace };
   const clash = (what: string, todo = "Rename one of the two") =>
     new ProtocolError({ code: "NotProjectable", what, todo, where });
-  if (role === "protocol" || role === "events") {
-    throw clash(`the role '${role}' has the name of another generated file`, "Rename the role");
-  }
   if (reservedWords.has(role)) {
     throw clash(`the role '${role}' is named like a word of JavaScript`, "Rename the role");
   }
@@ -182,7 +180,7 @@ export function nameScripts(
   runs: readonly { readonly scripts: CalleeScripts; readonly role: string }[],
   taken: readonly string[],
 ): ScriptNames {
-  const used = new Set(taken);
+  const used = new Set([...taken, ...commonJsNames]);
   const found = new Map<string, ImportedName>();
   const keyOf = (scripts: CalleeScripts, role: string) =>
     scripts.protocol ?? moduleOf(scripts, role);
@@ -204,9 +202,12 @@ export function nameScripts(
   };
 }
 
-function moduleOf({ folder, name, extension, protocol }: CalleeScripts, role: string): string {
+function moduleOf(
+  { folder, name, roles, extension, protocol }: CalleeScripts,
+  role: string,
+): string {
   if (protocol !== undefined) return protocolsModule;
-  const module = `${folder}/${name}.${role}${extension}`;
+  const module = `${folder}/${scriptFile(name, role, roles)}${extension}`;
   return module.startsWith(".") ? module : `./${module}`;
 }
 

@@ -5,6 +5,7 @@ import { moduleExtension } from "../read/extension.ts";
 import type { SourceCode } from "../read/source.ts";
 import { capitalized, ownModule, printImport, printNames, relocate } from "./imports.ts";
 import { fitsLine, indented } from "./layout.ts";
+import { scriptBinding, scriptFile } from "./script-names.ts";
 import { generatedMark } from "./script.ts";
 
 export function printProtocol(choreography: SourceChoreography): string {
@@ -13,10 +14,20 @@ export function printProtocol(choreography: SourceChoreography): string {
   const names = roles.map(([role]) => role);
   // Roles begin with a small letter.
   const type = capitalized(`${exportName}Choreography`);
-  const scriptOf = (role: string) => `./${global.name}.${role}${moduleExtension(file)}`;
+  const scriptOf = (role: string) =>
+    `./${scriptFile(global.name, role, names)}${moduleExtension(file)}`;
+  const bound = (role: string): string =>
+    scriptBinding(
+      role,
+      params?.names.map(({ local }) => local),
+    );
+  const renamed = (role: string, separator: string): string =>
+    bound(role) === role ? role : `${role}${separator}${bound(role)}`;
   return [
     `${generatedMark} from ../${posix.basename(file)}: do not edit, run "aura generate".`,
-    ...names.toSorted().map((role) => printImport([role], JSON.stringify(scriptOf(role)), false)),
+    ...names
+      .toSorted()
+      .map((role) => printImport([renamed(role, " as ")], JSON.stringify(scriptOf(role)), false)),
     ...(params === undefined ? [] : [printSchemaNames(params, file)]),
     printImport(["ProtocolOf"], JSON.stringify(relocate(languageModule)), true),
     printImport([`${exportName} as ${type}`], JSON.stringify(ownModule(file)), true),
@@ -24,12 +35,15 @@ export function printProtocol(choreography: SourceChoreography): string {
     `/** What an application starts, and is invited to: ${global.name}. */`,
     `export const ${exportName}: ProtocolOf<typeof ${type}> = {`,
     `  name: "${global.name}",`,
-    `  digest: ${names[0] ?? ""}.digest,`,
+    `  digest: ${bound(names[0] ?? "")}.digest,`,
     ...printRecord(
       "roles",
       roles.map(([role, kind]) => `${role}: "${kind}"`),
     ),
-    ...printRecord("scripts", names),
+    ...printRecord(
+      "scripts",
+      names.map((role) => renamed(role, ": ")),
+    ),
     ...(params === undefined ? [] : [`  params: ${indented(params.text, "  ")},`]),
     "};",
     "",

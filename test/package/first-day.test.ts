@@ -93,7 +93,9 @@ describe("a project as tsc --init makes it", () => {
       expect(run(project, "renaming.mjs")).toMatchObject({ stdout: "1 0\n", stderr: "" });
       const counted = "two-buyer: all devices count 1\n";
       expect(run(project, "two-buyer/test.js")).toMatchObject({ stdout: counted, stderr: "" });
-      expect(run(project, "two-buyer/main.js")).toMatchObject({ stdout: "1 said yes\n" });
+      expect(run(project, "two-buyer/main.js")).toMatchObject({
+        stdout: "phone: 1 said yes\nlaptop: 1 said yes\n",
+      });
     },
   );
 });
