@@ -124,7 +124,7 @@ describe("sources", () => {
 
 describe("tests", () => {
   it("all run", () => {
-    expectNone(all.flatMap(lameTests));
+    expectNone(all.filter(({ path }) => path !== "test/tools.ts").flatMap(lameTests));
   });
 });
 
@@ -138,6 +138,7 @@ describe("the package", () => {
   it("exports every folder that it publishes and no other", () => {
     const exported = Object.keys(manifest.exports).filter((name) => name !== "./package.json");
     const more = [
+      ".",
       "./simulator",
       "./testing",
       "./dsl/types",

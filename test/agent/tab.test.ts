@@ -3,7 +3,7 @@ import { mkdtempSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { Browser, Page } from "playwright-core";
-import { afterAll, beforeAll, expect, it } from "vitest";
+import { afterAll, beforeAll, expect } from "vitest";
 import { Home, createAccount, joinAccount } from "../../agent/home/home.ts";
 import { startRelay } from "../../agent/relay/server.ts";
 import type { RelayServer } from "../../agent/relay/server.ts";
@@ -11,7 +11,7 @@ import { accepted } from "../../dsl/index.ts";
 import { accountSays, toHex, wallClock } from "../../runtime/index.ts";
 import { serve } from "../../examples/40-tabs/site.ts";
 import type { Site } from "../../examples/40-tabs/site.ts";
-import { openBrowser } from "../browser.ts";
+import { browserTest as it, openBrowser } from "../browser.ts";
 
 const time = wallClock({ epochMs: 500 });
 const root = mkdtempSync(join(tmpdir(), "tab-"));

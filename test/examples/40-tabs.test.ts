@@ -2,12 +2,12 @@
 import { mkdtempSync } from "node:fs";
 import { tmpdir } from "node:os";
 import type { Browser, Page } from "playwright-core";
-import { afterAll, beforeAll, expect, it } from "vitest";
+import { afterAll, beforeAll, expect } from "vitest";
 import { startRelay } from "../../agent/relay/server.ts";
 import type { RelayServer } from "../../agent/relay/server.ts";
 import { serveApp } from "../../examples/40-tabs/app.ts";
 import type { Site } from "../../examples/40-tabs/site.ts";
-import { openBrowser } from "../browser.ts";
+import { browserTest as it, openBrowser } from "../browser.ts";
 
 let relay: RelayServer;
 let site: Site;

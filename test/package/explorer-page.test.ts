@@ -7,9 +7,9 @@ import { pathToFileURL } from "node:url";
 import { promisify } from "node:util";
 import { gzipSync } from "node:zlib";
 import type { Browser, Page } from "playwright-core";
-import { afterAll, beforeAll, expect, it } from "vitest";
+import { afterAll, beforeAll, expect } from "vitest";
 import type { Explored } from "../../cli/explorer/model.ts";
-import { openBrowser } from "../browser.ts";
+import { browserTest as it, openBrowser } from "../browser.ts";
 import { aura } from "../codegen/workbench.ts";
 import { root } from "../tidy/source.ts";
 

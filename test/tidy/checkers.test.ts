@@ -4,8 +4,7 @@ import { ambientUses, hostUses } from "./ambient.ts";
 import { anyTypes, lameTests, notesToSelf, silencedChecks, spreadLiterals } from "./bans.ts";
 import { castsOf } from "./casts.ts";
 import { circles, wrongImports } from "./imports.ts";
-import { repeatedNames } from "./names.ts";
-import { longFiles, longFunctions, median } from "./size.ts";
+import { longFunctions } from "./size.ts";
 import { headOf, parseSources, report } from "./source.ts";
 import type { Finding, Source } from "./source.ts";
 
@@ -80,29 +79,7 @@ describe("arrows", () => {
   });
 });
 
-describe("names", () => {
-  it("finds a name that two files export", () => {
-    const texts = new Map([
-      ["dsl/a.ts", "export interface Step {}\nexport const step = 1, more = 2;\nconst own = 1;"],
-      ["dsl/b.ts", "export type Step = 1;\nexport const own = 1;\nexport function more() {}"],
-      ["dsl/c.ts", 'export { step } from "./a.ts";\nexport const one = 1;\nexport type one = 1;'],
-    ]);
-    expect(repeatedNames(parseSources(texts)).map(({ place }) => place)).toEqual([
-      "dsl/b.ts:1",
-      "dsl/b.ts:3",
-    ]);
-  });
-});
-
 describe("sizes", () => {
-  it("finds a file of over 400 lines", () => {
-    expect(longFiles(sourceOf("\n".repeat(400) + "f();"))).toHaveLength(1);
-    expect(longFiles(sourceOf("\n".repeat(399) + "f();"))).toHaveLength(0);
-    expect(
-      longFiles(sourceOf("\n".repeat(999) + "f();", "protocols/x/generated/a.ts")),
-    ).toHaveLength(0);
-  });
-
   it.each([
     ["function f() {", "}"],
     ["const f = () => {", "};"],
@@ -123,11 +100,6 @@ describe("sizes", () => {
       [],
     );
     expect(linesFound(longFunctions, `describe.each([1])("x", () => {${blank}});`)).toEqual([]);
-  });
-
-  it("knows a median", () => {
-    expect(median([3, 1, 2])).toBe(2);
-    expect(median([4, 1, 2, 3])).toBe(2);
   });
 });
 

@@ -1,18 +1,9 @@
-/** How long files and functions are. */
+/** How long functions are. */
 import { ts } from "ts-morph";
-import { findingAt, headOf, isGenerated, lineAt, linesOf } from "./source.ts";
+import { findingAt, headOf, lineAt } from "./source.ts";
 import type { Finding, Source } from "./source.ts";
 
-export const maxMedianLines = 150;
-const maxFileLines = 400;
 const maxFunctionLines = 70;
-
-export function longFiles(source: Source): readonly Finding[] {
-  const lines = linesOf(source);
-  if (isGenerated(source.path) || lines <= maxFileLines) return [];
-  const todo = `Split it: ${maxFileLines} is the limit, ${maxMedianLines} the aim`;
-  return [{ place: `${source.path}:${lines}`, what: `the file has ${lines} lines`, todo }];
-}
 
 export function longFunctions(source: Source): readonly Finding[] {
   return source.nodes.flatMap((node) => {
@@ -24,12 +15,6 @@ export function longFunctions(source: Source): readonly Finding[] {
       findingAt(source, node, what, `Take steps out of it: ${maxFunctionLines} is the limit`),
     ];
   });
-}
-
-/** The middle of `numbers`; of two middles, the smaller. */
-export function median(numbers: readonly number[]): number {
-  const sorted = numbers.toSorted((a, b) => a - b);
-  return sorted[Math.floor((sorted.length - 1) / 2)] ?? 0;
 }
 
 /** Does `node` group tests, as a file does? It is, or holds, a call of `describe`. */

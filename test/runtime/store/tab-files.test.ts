@@ -3,11 +3,11 @@ import { mkdtempSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { Browser, BrowserContext, Page } from "playwright-core";
-import { afterAll, afterEach, beforeAll, beforeEach, expect, it } from "vitest";
+import { afterAll, afterEach, beforeAll, beforeEach, expect } from "vitest";
 import { nodeFiles } from "../../../runtime/store/node-files.ts";
 import { serve } from "../../../examples/40-tabs/site.ts";
 import type { Site } from "../../../examples/40-tabs/site.ts";
-import { openBrowser } from "../../browser.ts";
+import { browserTest as it, openBrowser } from "../../browser.ts";
 import { use } from "./use.ts";
 
 let [site, browser, profile]: [Site?, Browser?, BrowserContext?] = [];

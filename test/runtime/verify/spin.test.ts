@@ -1,5 +1,5 @@
 /** SPIN, given the same worlds, comes to the same verdicts, over as many states. */
-import { execFile, spawnSync } from "node:child_process";
+import { execFile } from "node:child_process";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -9,13 +9,10 @@ import { promelaOf } from "../../../runtime/verify/promela.ts";
 import { verify } from "../../../runtime/verify/verify.ts";
 import type { VerifyOptions } from "../../../runtime/verify/verify.ts";
 import { WorldSetting } from "../../../runtime/verify/world.ts";
+import { findProgram, testWith } from "../../tools.ts";
 import { calm, offer, worlds } from "./worlds.ts";
 
-const missing = ["spin", "gcc"].filter(
-  (tool) => spawnSync(tool, ["--version"]).error !== undefined,
-);
-if (missing.length > 0)
-  console.warn(`SPIN is not asked: this machine lacks ${missing.join(" and ")}`);
+const test = testWith(findProgram("spin"), findProgram("gcc"));
 
 /** Runs SPIN over a model: how many states it stored, and whether it found a violation. */
 async function spin(model: string) {
@@ -59,7 +56,7 @@ describe("SPIN", { concurrent: true }, () => {
     `);
   });
 
-  it.each(missing.length === 0 ? worlds : [])("agrees on $name", async ({ scripts, options }) => {
+  test.each(worlds)("agrees on $name", async ({ scripts, options }) => {
     const all: VerifyOptions = { ...options, reductions: { order: false, symmetry: false } };
     const { counterexamples, states, ends } = verify(scripts, all);
     const found = await spin(promelaOf(new WorldSetting(scripts, all), all.faults));
