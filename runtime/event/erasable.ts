@@ -4,6 +4,7 @@ import { ProtocolError } from "../../dsl/errors.ts";
 import { fits } from "../schema.ts";
 import type { Schema } from "../schema.ts";
 import { readCbor } from "./cbor.ts";
+import { refuseNewer } from "../format/version.ts";
 
 /** Where they are kept. What was saved outlasts a crash; what was erased is gone for good. */
 export interface ErasableSecrets {
@@ -41,6 +42,7 @@ export async function loadValues<Values>(
   const stored = await secrets.load(name);
   if (stored === undefined) return undefined;
   const reading = readCbor(stored, { maxBytes: MAX_KEPT_BYTES, maxDepth: 8 });
+  if (reading.ok) refuseNewer(`the stored record "${name}"`, reading.value);
   if (reading.ok && fits(schema, reading.value)) return reading.value;
   throw new ProtocolError({ code: "Storage", ...damaged });
 }

@@ -21,6 +21,7 @@ import { SharedSet } from "./shared-set.ts";
 import { type ClosedSession, eventOfLeaf, keptOf, leafOf } from "./snapshot.ts";
 import type { Change } from "./topics.ts";
 import { type Before, Trails } from "./trails.ts";
+import { FORMAT_SESSION } from "../format/version.ts";
 
 const EMPTY_SESSION = new SessionIndex();
 
@@ -106,9 +107,10 @@ export class EventIndex {
     this.#retract([candidate], (gone) => this.#drop(gone));
   }
 
-  /** As {@link Trails.ends}. */
+  /** As {@link Trails.ends}. A format advertisement comes last: it may have been written before catching up. */
   ends(author: string): readonly string[] {
-    return this.#trails.ends(author);
+    const rank = (hash: string): number => (this.find(hash)?.session === FORMAT_SESSION ? 1 : 0);
+    return this.#trails.ends(author).toSorted((a, b) => rank(a) - rank(b));
   }
 
   /** Whether the event would be news: it is neither here, nor does it wait, nor was it dropped. */

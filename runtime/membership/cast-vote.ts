@@ -7,6 +7,7 @@ import { encode } from "../event/cbor.ts";
 import type { SignedEvent } from "../event/envelope.ts";
 import type { Ledger } from "../ledger/ledger.ts";
 import { voteEvent } from "../ledger/propose.ts";
+import { FORMAT_SESSION } from "../format/version.ts";
 
 /** What a quorum decides on without a question to people. */
 export type Motion = Extract<
@@ -55,7 +56,9 @@ export function castVote(
  * @param last hash of its last vote
  */
 export function knowsItself(ledger: Ledger, device: string, last: string | undefined): boolean {
-  return (last === undefined || ledger.get(last) !== undefined) && ledger.ends(device).length < 2;
+  // A device advertises its format before it has caught up. That contradicts nothing it has said.
+  const ends = ledger.ends(device).filter((hash) => ledger.get(hash)?.session !== FORMAT_SESSION);
+  return (last === undefined || ledger.get(last) !== undefined) && ends.length < 2;
 }
 
 /** A device that could vote against its own word. */

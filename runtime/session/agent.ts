@@ -8,6 +8,7 @@ import type { Device } from "../event/device.ts";
 import type { GroupEvent } from "../event/group-signed.ts";
 import { openSession, rolesPlayedBy } from "../event/session.ts";
 import type { Session } from "../event/session.ts";
+import { advertiseFormat } from "../format/support.ts";
 import type { Ledger } from "../ledger/ledger.ts";
 import { accountSays } from "../membership/account-says.ts";
 import type { ScriptsByRole } from "../monitor/local-types.ts";
@@ -109,6 +110,7 @@ export class DeviceAgent {
 
   constructor(options: AgentOptions) {
     this.#options = options;
+    advertiseFormat(options.device, options.ledger, options.off);
     this.#group = options.group?.(this);
   }
 

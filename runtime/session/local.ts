@@ -7,6 +7,7 @@ import { inProcessChannel } from "../sync/channel.ts";
 import { replicate } from "../sync/replicator.ts";
 import { wallClock } from "../time/wall-clock.ts";
 import { DeviceAgent } from "./agent.ts";
+import { assumeCurrentFormat } from "../format/support.ts";
 
 /** To try a protocol out: real keys and real time, and nothing is kept when the process ends. */
 export function localAgents<const Names extends readonly string[]>(
@@ -16,7 +17,11 @@ export function localAgents(...names: readonly string[]): readonly DeviceAgent[]
   const devices = names.map((name) => deviceOf(name, drawDeviceSecrets(systemEntropy)));
   const roster = accountRoster(devices.map(publicSide));
   const time = wallClock({ epochMs: 1000 });
-  const agents = devices.map((device) => ({ device, ledger: new MemoryLedger(roster), time }));
+  const agents = devices.map((device) => ({
+    device,
+    ledger: assumeCurrentFormat(new MemoryLedger(roster)),
+    time,
+  }));
   agents.forEach((one, index) => {
     for (const other of agents.slice(index + 1)) {
       const [near, far] = inProcessChannel();

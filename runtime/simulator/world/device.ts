@@ -8,6 +8,7 @@ import { openFolder } from "../../store/open.ts";
 import type { SimulatedDisk } from "./disk.ts";
 import type { SimulatedRole } from "./role.ts";
 import type { SimulatedTimeSource } from "./scheduler.ts";
+import { assumeCurrentFormat } from "../../format/support.ts";
 
 export interface DeviceOptions {
   readonly keys: Device;
@@ -31,7 +32,7 @@ export class SimulatedDevice {
 
   constructor({ keys, roster, time, disk }: DeviceOptions) {
     [this.keys, this.time, this.disk, this.#roster] = [keys, time, disk, roster];
-    this.#ledger = this.#open();
+    this.#ledger = assumeCurrentFormat(this.#open());
   }
 
   get id(): string {
@@ -90,7 +91,7 @@ export class SimulatedDevice {
   restart(): void {
     if (this.#state !== "off") return;
     this.disk?.reboot();
-    this.#ledger = this.#open(this.#ledger);
+    this.#ledger = assumeCurrentFormat(this.#open(this.#ledger));
     this.#state = "on";
     for (const role of this.roles) role.begin();
   }
