@@ -1,0 +1,27 @@
+/** Tells the application what opening the ledger found. */
+import { ProtocolError } from "../../dsl/errors.ts";
+import { counted, printable } from "../../runtime/event/show.ts";
+import type { OpenReport } from "../../runtime/store/open.ts";
+
+/**
+ * Reports damaged files and lost events as one `Storage` error, whose `cause` is the report. A write that a crash
+ * interrupted and files that are not the ledger's, such as `.DS_Store`, are not damage.
+ */
+export function reportDamage(
+  folder: string,
+  report: OpenReport,
+  onError: (error: unknown) => void,
+): void {
+  const { lost, recovered } = report;
+  const problems = report.problems.filter(({ fault }) => fault !== "Stray");
+  if (lost + recovered === 0 && problems.every(({ fault }) => fault === "Torn")) return;
+  const findings = [
+    ...problems.map(({ file, fault }) => `${printable(file)} is ${fault.toLowerCase()}`),
+    ...(recovered > 0 ? [`${counted(recovered, "event")} recovered from copies`] : []),
+    ...(lost > 0 ? [`${counted(lost, "event")} lost`] : []),
+  ];
+  const what = `the ledger in ${folder} was damaged: ${findings.join(", ")}`;
+  const todo =
+    "Check the disk, and connect to the account's other devices before starting anything: they resend the events that they have";
+  onError(new ProtocolError({ code: "Storage", what, todo, cause: report }));
+}
