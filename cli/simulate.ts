@@ -72,7 +72,7 @@ export const addSimulate: AddCommand = (program, host, exit) => {
 
 const isOfReasons = ({ property }: BrokenRuns): boolean => property === "reasons";
 const writeTrial =
-  "There is no trial, so the actions had neither params nor inputs. Write a trial.ts that gives them: docs/simulator.md";
+  "There is no trial, so the actions had neither params nor inputs. Write a trial.ts that gives them: docs/testing.md";
 
 interface Plan {
   /** Where the protocol is. */

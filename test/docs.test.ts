@@ -14,10 +14,10 @@ function readBelow(folder: string, ending: string): readonly (readonly [string, 
     .map((name) => [`${folder}/${name}`, readFileSync(join(root, folder, name), "utf8")]);
 }
 
-const readme = readdirSync(root)
-  .filter((name) => name === "README.md")
+const topLevel = readdirSync(root)
+  .filter((name) => name === "README.md" || name === "CONTRIBUTING.md")
   .map((name) => [name, readFileSync(join(root, name), "utf8")] as const);
-const documents = [...readme, ...readBelow("docs", ".md")];
+const documents = [...topLevel, ...readBelow("docs", ".md")];
 const sources = publishedFolders.flatMap((folder) => readBelow(folder, ".ts"));
 const examples = [
   ...documents.flatMap(([file, text]) => examplesOfDocument(file, text)),

@@ -14,82 +14,74 @@ import type { Fault, Problem } from "./problem.ts";
 export const branchRules = Object.freeze({
   AURA1301: {
     rule: "C2",
-    title: "A choice has all branches that the session names.",
+    title: "A choice implements every branch of the session type.",
     explanation:
-      "Whoever decides may take any branch of the session, so each must be written. Add it " +
-      "under its first label, or take it out of the session.",
+      "The deciding role may take any branch. Add the missing one under its first label, or " +
+      "remove it from the session type.",
   },
   AURA1302: {
     rule: "C2",
-    title: "A branch is named by its first label in the session.",
-    explanation:
-      "The name of a branch is the label that its first step has in the session. Correct " +
-      "the spelling, or add the branch to the session.",
+    title: "A branch is named after its first label.",
+    explanation: "Correct the name, or add the branch to the session type.",
   },
   AURA1303: {
     rule: "C2",
-    title: "Who decides sends first in each branch.",
+    title: "The deciding role sends first in each branch.",
     explanation:
-      "The others learn of the decision by the first event of the branch, so it is the " +
-      "decider's own: a hidden decision would leave them waiting (C5). Begin every branch " +
-      "with a broadcast or send by the decider, or let everyone decide from what all agree " +
-      "on.",
+      "The other roles learn the decision from the branch's first event, and would otherwise " +
+      "keep waiting. Start each branch with a broadcast or send by the deciding role, or " +
+      "decide at everyone from Agreed values.",
   },
   AURA1304: {
     rule: "C2",
-    title: "Who does different things in two branches is told which is taken.",
+    title: "A role whose behaviour depends on a choice is told the branch.",
     explanation:
-      "The role has something to do in one branch and nothing, or something else of its " +
-      "own, in the other, and no event tells it which branch is taken. Send it one in both " +
-      "branches before its first difference, or broadcast the decision.",
+      "The role acts differently in two branches, but no event tells it which was taken. Send " +
+      "it an event in both branches before they differ, or broadcast the decision.",
   },
   AURA1305: {
     rule: "C3",
-    title: "No role may both send and wait at the same place.",
+    title: "A role never has to guess whether to send or receive.",
     explanation:
-      "In one branch the role writes, in the other it waits, and nothing has told it which " +
-      "branch is taken. Tell it first, with an event in each branch.",
+      "The role sends in one branch and receives in another, without knowing which was taken " +
+      "(mixed choice). Send it an event in each branch first.",
   },
   AURA1306: {
     rule: "C4",
     title: "A role learns of a choice from one sender.",
     explanation:
-      "In one branch the role's first event is from one role, in the other from another. " +
-      "Events are not ordered between authors, so it could take a late event for the " +
-      "decision. Let one role, best the decider, tell it in both branches.",
+      "The role's first event has a different sender in each branch. Events of different " +
+      "authors are unordered, so it could mistake a late event for the decision. Let one " +
+      "role, preferably the deciding one, inform it in both.",
   },
   AURA1307: {
     rule: "C1",
-    title: "A label in two branches is one event of one role.",
+    title: "A label shared by branches has one event and one author.",
     explanation:
-      "A label is a name on the ledger, and who reads it must know whose event it is and of " +
-      "which type. Where two branches share a label, write the same verb, role and event, " +
-      "or give one another label.",
+      "A receiver identifies an event's author and type by its label. Use the same verb, role " +
+      "and event in both branches, or rename one step.",
   },
   AURA1308: {
     rule: "C4",
-    title: "A label that a role waits for is one wait.",
+    title: "A label shared by branches is awaited in the same way.",
     explanation:
-      "The role waits for the same label in two branches, but not alike: another event, " +
-      "another deadline or another check. It cannot wait in two ways at once, for it does " +
-      "not know yet which branch is taken. Write the step alike in both, or give one " +
-      "another label.",
+      "The event, deadline or accept check differs between branches, but the receiver does " +
+      "not yet know the branch. Make the steps identical, or rename one.",
   },
   AURA1309: {
     rule: "C2",
-    title: "What a role does in the branches of a choice can be joined.",
+    title: "A role's branches can be merged.",
     explanation:
-      "Before the role knows which branch is taken it must do the same in all of them: " +
-      "every script is one program. Tell it of the decision first, or make its part in the " +
-      "branches the same.",
+      "Until a role learns the decision, it must behave the same in every branch. Tell it the " +
+      "decision first, or make its steps identical.",
   },
   AURA1310: {
     rule: "C13",
-    title: "Who acts next, or is done, is told of an abort.",
+    title: "A role is told of an aborting branch before it acts or returns.",
     explanation:
-      "An abort wakes whoever waits, so a role that waits next need not know that a branch gives the " +
-      "session up. One that would write, compute, sleep, look, call or return would do so before it " +
-      "hears of it. Tell it of the decision first.",
+      "An abort interrupts a role that is waiting to receive. A role that would send, " +
+      "compute, sleep, check, call or return could do so before the abort arrives. Tell it " +
+      "the decision first.",
   },
 } as const);
 

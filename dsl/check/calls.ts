@@ -7,38 +7,34 @@ import type { Fault } from "./problem.ts";
 export const callRules = Object.freeze({
   AURA1501: {
     rule: "C16",
-    title: "Every role of a nested choreography is played.",
-    explanation:
-      "A callee waits for all of its roles, so the call says for each who plays it. Add the " +
-      "role to roles.",
+    title: "A call maps every role of the callee.",
+    explanation: "The callee needs all of its roles. Add the missing one to roles.",
   },
   AURA1502: {
     rule: "C16",
-    title: "A call passes roles that the callee has.",
+    title: "A call maps only roles that the callee has.",
     explanation:
-      "roles has the callee's role on the left and the role here on the right. Correct the " +
-      "name on the left.",
+      "The keys of roles are the callee's roles, and the values are the caller's. Correct the " +
+      "key.",
   },
   AURA1503: {
     rule: "C16",
     title: "A callee's single role is played by a single device.",
     explanation:
-      "A family has many devices, and the callee needs one. Pass a role declared as one. " +
-      "Where the callee has a family, one device or a family can play it.",
+      "Pass a role declared with one. A family of the callee can be played by either kind of " +
+      "role.",
   },
   AURA1504: {
     rule: "C16",
-    title: "A role plays one role of the callee.",
+    title: "A role plays at most one role of the callee.",
     explanation:
-      "A device that plays two would wait for itself. Pass different roles, or write the " +
-      "callee with fewer.",
+      "Otherwise it would wait for itself. Pass different roles, or give the callee fewer.",
   },
   AURA1505: {
     rule: "C16",
     title: "A choreography does not call itself.",
     explanation:
-      "Neither directly nor through others: such calls would nest without a bound. Use a " +
-      "recursion, whose bound is written.",
+      "Direct or indirect recursive calls would nest without a bound. Use rec with atMost.",
   },
 } as const);
 

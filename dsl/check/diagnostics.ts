@@ -24,63 +24,60 @@ const sourceRules = Object.freeze({
   AURA1801: {
     rule: "source",
     title: "The file is TypeScript without syntax errors.",
-    explanation: "The generator reads what the compiler can read. Correct the syntax.",
+    explanation: "The generator cannot parse the file. Correct the syntax.",
   },
   AURA1802: {
     rule: "source",
     title: "A choreography can be read without running it.",
     explanation:
-      "Scripts are made from the source text, so what the generator needs to know is " +
-      "written as a literal: one exported constant whose value is one chain, options as " +
-      "object literals, roles and labels as strings. Functions and events are the author's " +
-      "own, and are only referred to: they are imported, or exported.",
+      "The generator reads source text. Write one exported constant holding one chain, with " +
+      "object literals for options and string literals for roles and labels. Functions and " +
+      "events that it refers to must be imported or exported.",
   },
   AURA1803: {
     rule: "source",
-    title: "Choreographies of one folder have different names.",
-    explanation: "Their scripts are files of these names. Rename one of them.",
+    title: "Choreographies in one folder have different names.",
+    explanation: "Their generated files would collide. Rename one of them.",
   },
   AURA1804: {
     rule: "source",
     title: "The file can be read.",
     explanation:
-      "It is not there, may not be read, is a folder, or is not text. Name a file that " +
-      "holds a choreography.",
+      "The path is missing, unreadable, a folder, or not a text file. Name a file that " +
+      "contains a choreography.",
   },
   AURA1805: {
     rule: "source",
-    title: "The file holds a choreography.",
+    title: "The file contains a choreography.",
     explanation:
-      "There is nothing in it to check. A TypeScript file holds export const name = " +
-      "choreography(…) … .returns(…); a Scribble file holds a global protocol.",
+      "A TypeScript file needs export const name = choreography(…) … .returns(…). A Scribble " +
+      "file needs a global protocol.",
   },
   AURA1806: {
     rule: "source",
-    title: "The file is Scribble that can be read as a choreography.",
+    title: "The file is supported Scribble.",
     explanation:
-      "The global protocol does not follow Scribble's grammar, or uses a part of it that is " +
-      "not known here. Correct it at the place that is named.",
+      "The global protocol has a syntax error or uses an unsupported feature. Correct it at " +
+      "the reported position.",
   },
   AURA1807: {
     rule: "source",
-    title: "What everyone computes is the same everywhere.",
+    title: "Shared computations are deterministic.",
     explanation:
-      "Every device runs the functions of a step at everyone, and those that make the " +
-      "parameters of a call, a span or a count, and goes on from what it gets. So they use what all agree on " +
-      "and nothing else: no clock, timer or Math.random, no crypto, process, globalThis or network, " +
-      "no device's language or time zone, and nothing that a module changes. The generator reads them and " +
-      "what they import from the choreography's own folder. Let one role compute the value, " +
-      "and broadcast it.",
+      "Every device runs the steps at everyone, and the functions for call parameters, " +
+      "durations and counts, and must get the same value. These functions and their helpers " +
+      "cannot use clocks, timers, Math.random, crypto, process, globalThis, the network, the " +
+      "locale, the time zone or mutable module state. Let one role compute the value and " +
+      "broadcast it.",
   },
   AURA1808: {
     rule: "source",
-    title: "A role counts the turns that it is told of.",
+    title: "Only roles that observe every iteration read turn and last.",
     explanation:
-      "turn and last are of the recursion as it is written. A role that nobody tells of each turn " +
-      "cannot know them: it takes part in some turns, or is told of the end alone. Tell it something " +
-      "in each turn, or let another role say what it needs. Nor does last give it what it was not told in " +
-      "the turn before; and what everyone computes reads there what all agree on. What a branch made known " +
-      "can be of another turn for such a role, so that everyone does not compute from it.",
+      "A role that takes part in only some iterations cannot count them. Send it an event in " +
+      "each iteration, or let another role send the value that it needs. last holds only " +
+      "values that the role received, and only Agreed ones at everyone. For such a role a " +
+      "branch's value may belong to another iteration, so steps at everyone cannot read it.",
   },
 } as const);
 

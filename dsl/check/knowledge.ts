@@ -12,68 +12,63 @@ export const knowledgeRules = Object.freeze({
     rule: "knowledge",
     title: "The result is known to everyone.",
     explanation:
-      "A session ends with one value that all devices hold. What was sent to one role, or " +
-      "computed at one, is not known to the others. Return the label of a broadcast, of a " +
-      "collect of all, or of a local step at everyone.",
+      "All devices return the result, so it cannot be a value sent to or computed by one " +
+      "role. Return a broadcast, a collect of all, or a local step at everyone.",
   },
   AURA1202: {
     rule: "C8",
     title: "The result is the same on all devices.",
     explanation:
-      "Of an M-of-N collect two devices can hold different sets, so its value is a View, " +
-      "and so is what may be missing, what each receiver gets for itself, and what each " +
-      "member of a family computes. Let one role broadcast what it makes of it, or collect " +
-      "from all. What everyone computes or decides is given no View at all. No rule can see " +
-      "whether two numbers of a quorum make two certificates share a voter (C9): that is the " +
-      "author's to choose, more than half of all for crashes, more than two thirds for liars.",
+      "A View can differ between devices. M-of-N collects, optional steps, per-receiver " +
+      "payloads and values computed by each family member are Views, and steps at everyone " +
+      "cannot read them. Let one role broadcast its conclusion, or collect from all. Quorum " +
+      "intersection is not checked: choose more than half to tolerate crashes, or more than " +
+      "two thirds for Byzantine devices.",
   },
   AURA1203: {
     rule: "C8",
-    title: "What everyone computes combines a quorum that has come before.",
+    title: "The combines option names an earlier M-of-N collect.",
     explanation:
-      "combines says that every quorum of that collect gives the same value, as Lagrange " +
-      "interpolation does: so everyone's action may see it. It names a collect of M of N that " +
-      "is there on every path to the step. With unblinds: true beside it the action is given " +
-      "self, device and entropy too, to take off a blinding that cancels out.",
+      "combines asserts that every quorum gives the same value, as in Lagrange interpolation, " +
+      "so a step at everyone may read it. The collect must precede the step on every path. " +
+      "With unblinds: true the action also receives self, device and entropy, to remove a " +
+      "blinding that cancels out.",
   },
   AURA1204: {
     rule: "knowledge",
-    title: "A check looks for the event of a step.",
+    title: "A check names a step that writes an event.",
     explanation:
-      "of names a step that writes an event: a broadcast, send, collect or distribute of " +
-      "this choreography. A local step, a wait or a call leaves no event under its own " +
-      "label.",
+      "of must name a broadcast, send, collect or distribute of this choreography. A local " +
+      "step, wait or call writes no event under its label.",
   },
   AURA1205: {
     rule: "knowledge",
-    title: "A role checks for what is meant for it.",
+    title: "A role checks only events addressed to it.",
     explanation:
-      "The event of a send or distribute is for its receivers; another role could not read " +
-      "it where it is sealed. Look at a receiver, or broadcast the event.",
+      "A send or distribute is for its receivers, and may be sealed. Check at a receiver, or " +
+      "broadcast the event.",
   },
   AURA1206: {
     rule: "knowledge",
-    title: "The result is there whatever branch is taken.",
+    title: "The result exists in every branch.",
     explanation:
-      "What a branch makes known is missing where another is taken. Return a value from " +
-      "before or after the choice, for example one that a last step computes from what " +
-      "every branch leaves.",
+      "A value from one branch is missing when another is taken. Return a value from before " +
+      "the choice, or compute one after it.",
   },
   AURA1207: {
     rule: "C8",
-    title: "A pin names a quorum that everyone has heard.",
+    title: "A pin names an earlier M-of-N collect known to everyone.",
     explanation:
-      "Of an M-of-N collect devices hold different sets. With pins, one role says which of its " +
-      "events count, and from then on all hold the same. It names a collect that is there on " +
-      "every path to the step; what everyone agrees on already needs no pin.",
+      "Devices can hold different subsets of a collect. With pins, one role fixes the subset " +
+      "for all. The collect must precede the pin on every path. An Agreed value needs no pin.",
   },
   AURA1702: {
     rule: "C5b",
-    title: "What a check looks for can be there.",
+    title: "A check names an event that can already exist.",
     explanation:
-      "The event is written later, or in a branch that excludes this one, so the check " +
-      "would always find nothing. Look for a step that can come before: earlier on some " +
-      "path, in an earlier turn, or in another block of a parallel.",
+      "The event is written later or in another branch, so the check would never find it. " +
+      "Name a step that is earlier on some path, in a previous iteration, or in another " +
+      "parallel block.",
   },
 } as const);
 

@@ -19,60 +19,58 @@ import type { Fault, Part, Problem } from "./problem.ts";
 export const lockRules = Object.freeze({
   AURA1506: {
     rule: "C15",
-    title: "A lock that is held is not taken again.",
+    title: "A held lock is not acquired again.",
     explanation:
-      "The second acquire would wait for the first to be given back, for ever. Release it " +
-      "before, or take it once.",
+      "Locks are not reentrant, so the second acquire would deadlock. Release the lock first, " +
+      "or acquire it once.",
   },
   AURA1507: {
     rule: "C15",
-    title: "Only a lock that is held is released.",
+    title: "Only a held lock is released.",
     explanation:
-      "It was never taken on this path, or has been given back. Acquire it before on every " +
+      "The lock was not acquired on this path, or is already released. Acquire it on every " +
       "path, and release it once.",
   },
   AURA1508: {
     rule: "C15",
     title: "A lock is released before the end.",
-    explanation:
-      "A lock that is held at the end blocks every later session. Release it on every path.",
+    explanation: "A lock that is still held blocks later sessions. Release it on every path.",
   },
   AURA1509: {
     rule: "C15",
-    title: "After a choice the same locks are held, whatever branch is taken.",
+    title: "All branches of a choice end holding the same locks.",
     explanation:
-      "What follows cannot know whether to release. Release the lock in each branch, or in " +
-      "none and once after the choice.",
+      "Later steps could not know whether to release the lock. Release it in every branch, or " +
+      "once after the choice.",
   },
   AURA1510: {
     rule: "C15",
-    title: "Going again and aborting leave no lock behind.",
+    title: "Repeating or aborting leaks no lock.",
     explanation:
-      "A turn begins with the same locks as the turn before. An abort ends the session, and " +
-      "nobody could release after it, nor after that of a call. A device that falls silent is the " +
-      "lock's own lease to deal with. Release before.",
+      "Every iteration must start with the same locks, and nothing can release a lock after " +
+      "an abort, including a callee's. Release it first. The lease covers devices that go " +
+      "silent.",
   },
   AURA1511: {
     rule: "C15",
-    title: "Blocks that run side by side do not use one lock.",
+    title: "Parallel blocks do not share a lock.",
     explanation:
-      "They would wait for each other, or one would release what the other still needs " +
-      "(C7). Take the lock around the parallel, or in one block only.",
+      "They could deadlock, or one could release a lock that the other needs. Acquire it " +
+      "around the parallel, or in one block only.",
   },
   AURA1512: {
     rule: "C15",
-    title: "Locks are taken in one order.",
+    title: "Locks are acquired in one order.",
     explanation:
-      "If one path takes a then b and another b then a, two sessions can each hold one and " +
-      "wait for the other (C7). Take them in one order everywhere, in what is called too.",
+      "If one path acquires a then b and another b then a, two sessions can deadlock. Use one " +
+      "order everywhere, including in callees.",
   },
   AURA1513: {
     rule: "C15",
-    title: "A lock is given back by those who took it.",
+    title: "A lock is released by the roles that acquired it.",
     explanation:
-      "Each role that takes part in the acquire holds the lock until it takes part in the " +
-      "release: one that is left out goes on holding it, and one that comes in gives back what " +
-      "it never had. Pass the same roles to both.",
+      "A role omitted from the release would keep the lock, and an added role would release a " +
+      "lock that it never held. Pass the same roles to both.",
   },
 } as const);
 

@@ -9,36 +9,32 @@ import type { Fault } from "./problem.ts";
 export const longFormRules = Object.freeze({
   AURA1008: {
     rule: "order",
-    title: "The roles that the long form names are the roles of the step.",
+    title: "A step uses the roles named in the long form.",
     explanation:
-      "In 'Ask{app → server}', 'Commit{p ∈ member}' and 'Audit{chair: clerk}' the session says " +
-      "whose step it is, for whom, and who plays whom. The step says the same with by or at, " +
-      "with to, and with roles. Name the same roles in both, or use the short form.",
+      "'Ask{app → server}', 'Commit{p ∈ member}' and 'Audit{chair: clerk}' fix the author, " +
+      "receiver or role mapping. Make by, at, to and roles match, or use the short form.",
   },
   AURA1009: {
     rule: "order",
-    title: "The event that the long form names is the event of the step.",
+    title: "A step uses the event named in the long form.",
     explanation:
-      "In 'Commit{p ∈ member}(Event)' the session says which event is written. Name the " +
-      "same event in both, or use the short form.",
+      "'Commit{p ∈ member}(Event)' fixes the event. Use the same event in the step, or use " +
+      "the short form.",
   },
   AURA1019: {
     rule: "order",
-    title: "The quorum that the long form names is the quorum of the step.",
+    title: "A step uses the quorum named in the long form.",
     explanation:
-      "'Vote{all p ∈ voter}' waits for every member, and the step says atLeast: \"all\"; " +
-      "'Bid{any p ∈ bidder}' goes on with whoever is first, and the step says atLeast: 1. " +
-      "Write the same in both, or leave the word out of the session.",
+      "'Vote{all p ∈ voter}' requires atLeast: \"all\", and 'Bid{any p ∈ bidder}' requires " +
+      "atLeast: 1. Make them match, or remove the quantifier.",
   },
   AURA1703: {
     rule: "C6",
-    title: "A wait for any one of a family says so in the session.",
+    title: "A quorum of one is declared with 'any'.",
     explanation:
-      "With atLeast: 1 a wait ends with whoever is fastest, and each device can have heard of " +
-      "another one first. For a bid or a hint that is right, and the session says it: " +
-      "'Bid{any p ∈ bidder}'. For votes, shares or contributions it is a slip, and combines " +
-      'cannot mend it: what one member alone determines is no combination. Wait for "all", ' +
-      "for 2 or more, or for as many as a numeric parameter says.",
+      "With atLeast: 1, each device continues with whichever member it hears first. If that " +
+      "is intended, write 'Bid{any p ∈ bidder}'. For votes or shares it is usually a mistake, " +
+      'even with combines. Use "all", 2 or more, or a numeric parameter.',
   },
 } as const);
 

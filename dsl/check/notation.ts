@@ -10,60 +10,57 @@ import type { Problem } from "./problem.ts";
 export const notationRules = Object.freeze({
   AURA1011: {
     rule: "notation",
-    title: "The session has a label wherever a step stands.",
+    title: "The session type has no empty steps.",
     explanation:
-      "Between two dots, between bars and inside brackets stands at least one step. Write a " +
-      "label there, or remove the dot, bar or bracket.",
+      "Dots, bars and brackets must separate or enclose at least one step. Add a label, or " +
+      "remove the punctuation.",
   },
   AURA1012: {
     rule: "notation",
-    title: "A label stands for one step on any one path.",
+    title: "A label occurs once on each path.",
     explanation:
-      "A step's label is its name on the ledger, so that a second step of that name would " +
-      "find the first one's event (C1). Only in different branches of one choice may a " +
-      "label come again, as the same event of the same role. Rename one of them.",
+      "A label identifies its event on the ledger, so a second step would read the first " +
+      "one's event. A label can repeat only in different branches of a choice, with the same " +
+      "event and role. Rename one of them.",
   },
   AURA1013: {
     rule: "notation",
-    title: "The session is written in its notation.",
+    title: "The session type has valid syntax.",
     explanation:
-      "Steps are joined by dots, families are marked with '*' and steps that may be missing " +
-      "with '?'. A label is a letter, then letters, digits and underscores. A recursion is " +
-      "'rec Name { … }'.",
+      "Join steps with dots, mark family steps with '*' and optional steps with '?'. A label " +
+      "is a letter followed by letters, digits and underscores. A recursion is 'rec Name { … " +
+      "}'.",
   },
   AURA1014: {
     rule: "notation",
     title: "Labels start with a capital letter.",
-    explanation: "So a step is told from a role and from the words of the notation.",
+    explanation: "This distinguishes them from roles and keywords.",
   },
   AURA1015: {
     rule: "notation",
-    title: "A session has a size that can be read.",
+    title: "The session type fits the compiler's limits.",
     explanation:
-      "The notation is read by the compiler too, which has limits. Move a part to a " +
-      "choreography of its own, and call it.",
+      "TypeScript parses the notation at the type level, which limits its size. Move a part " +
+      "into its own choreography and call it.",
   },
   AURA1016: {
     rule: "notation",
-    title: "Brackets and bars of the session fit together.",
+    title: "Brackets and bars are balanced.",
     explanation:
-      "A choice is written '{ A | B }', a parallel '( A || B )', a recursion 'rec Name { … " +
-      "}'. Close every bracket that is open, and put a bar only inside brackets.",
+      "A choice is '{ A | B }', a parallel '( A || B )' and a recursion 'rec Name { … }'. " +
+      "Close every bracket, and use bars only inside brackets.",
   },
   AURA1017: {
     rule: "notation",
-    title: "A choice has two branches at least, and a parallel two blocks.",
-    explanation:
-      "With one part there is nothing to choose and nothing to do side by side. Add the " +
-      "other part, or leave the brackets out.",
+    title: "A choice or parallel has at least two parts.",
+    explanation: "Add another branch or block, or remove the brackets.",
   },
   AURA1018: {
     rule: "notation",
     title: "The branches of a choice start with different labels.",
     explanation:
-      "A branch is named by its first label, and by the event of that label the others " +
-      "learn which branch is taken (C2). Start one with another step, or put the common " +
-      "step before the choice.",
+      "The first label names the branch, and its event tells the other roles which branch was " +
+      "taken. Start one branch differently, or move the common step before the choice.",
   },
 } as const);
 

@@ -10,71 +10,67 @@ import type { Fault, Part, Problem } from "./problem.ts";
 export const orderRules = Object.freeze({
   AURA1001: {
     rule: "order",
-    title: "Steps stand in the order of the session.",
+    title: "Steps follow the order of the session type.",
     explanation:
-      "The session at the head says which step comes next; every script, and every reader, " +
-      "relies on it. Move the step to its place, or change the session. What follows in the " +
-      "same block is not judged until this is right.",
+      "Every script relies on the order declared in session. Move the step, or change the " +
+      "session type. Later steps in the same block are not checked until this is fixed.",
   },
   AURA1002: {
     rule: "order",
-    title: "No step of the session is left out.",
+    title: "Every step of the session type is implemented.",
     explanation:
-      "The chain, a branch or a block ends before the session does. Add the missing step, " +
-      "or take it out of the session.",
+      "The chain, a branch or a block ends too early. Add the missing step, or remove it from " +
+      "the session type.",
   },
   AURA1003: {
     rule: "order",
-    title: "No step comes after the end of the session.",
-    explanation:
-      "The session has no place for the step. Remove the step, or name it in the session.",
+    title: "No step follows the end of the session type.",
+    explanation: "Remove the step, or add it to the session type.",
   },
   AURA1004: {
     rule: "order",
-    title: "A step that the session marks with '*' is one of every member of a family.",
+    title: "A step marked '*' is sent by every member of a family.",
     explanation:
-      "Every member writes an event of its own under such a label, and a wait counts " +
-      "distinct authors. Write it with collect, or with distribute where each receiver gets " +
-      "something of its own. Where one role alone takes the step, leave the star out of the " +
-      "session.",
+      "Each member writes its own event, and the wait counts distinct authors. Use collect, " +
+      "or distribute for a separate payload per receiver. If only one role sends, remove the " +
+      "'*'.",
   },
   AURA1005: {
     rule: "order",
-    title: "A step of a family is marked with '*' in the session.",
+    title: "A step sent by a whole family is marked '*'.",
     explanation:
-      "A reader of the session must see where many events stand under one label. Write " +
-      "'Label*' in the session, or use a verb of one role.",
+      "The session type shows where one label stands for several events. Write 'Label*', or " +
+      "use a single-sender verb.",
   },
   AURA1006: {
     rule: "order",
-    title: "A step that may be missing is marked with '?' in the session.",
+    title: "An optional step is marked '?'.",
     explanation:
-      'With onTimeout or onAbort "absent" the step can end with no value, and what follows ' +
-      "must be ready for that. The session says so with 'Label?', or 'Label*?' for a " +
-      "family.",
+      'With onTimeout or onAbort set to "absent", the step can end without a value, and later ' +
+      "steps must handle that. Write 'Label?', or 'Label*?' for a family.",
   },
   AURA1007: {
     rule: "order",
-    title: "A step that the session marks with '?' can be missing.",
+    title: "A step marked '?' is optional.",
     explanation:
-      "The session promises that others cope without the step, and the step never is " +
-      'missing. Add onTimeout: "absent" (onAbort for a call), or take the mark out of the ' +
-      "session. A step without an event cannot be missing.",
+      "The session type says that the protocol can continue without this step, but the step " +
+      "is required. Add onTimeout: \"absent\" (onAbort for a call), or remove the '?'. A step " +
+      "without an event cannot be optional.",
   },
   AURA1010: {
     rule: "order",
-    title: "A choice, a recursion, a parallel, an again and an abort have their own verbs.",
+    title: "Control flow uses the matching verb.",
     explanation:
-      "The label is the one that the session expects, but the session has something else " +
-      "there. Write it with the verb that the session's notation stands for: { | } with " +
-      "choice, rec with rec, its name with again, ( || ) with parallel.",
+      "The label is right, but the session type has a different construct here. Use choice " +
+      "for { | }, rec for rec, again for a recursion's name, parallel for ( || ) and abort " +
+      "for abort.",
   },
   AURA1020: {
     rule: "order",
-    title: "A step has the options of its verb, and no others.",
+    title: "A step has its required options and no unknown ones.",
     explanation:
-      "Each verb needs some options and knows a few more. One that is misspelt would say " +
-      "nothing. Add what is missing, and correct or remove what the verb does not know.",
+      "A misspelt option would be ignored. Add the missing options, and correct or remove the " +
+      "unknown ones.",
   },
 } as const);
 

@@ -10,68 +10,59 @@ import type { Fault, Problem } from "./problem.ts";
 export const recursionRules = Object.freeze({
   AURA1401: {
     rule: "C17",
-    title: "An again names a recursion that is around it.",
-    explanation:
-      "again goes back to the start of a recursion, so it stands inside one of that name. " +
-      "Put it inside, or correct the name.",
+    title: "An again step names an enclosing recursion.",
+    explanation: "Move it inside the recursion, or correct the name.",
   },
   AURA1402: {
     rule: "C17",
-    title: "A recursion takes a step before it goes again.",
-    explanation:
-      "A turn without a step would repeat itself for ever without any event. Put a step " +
-      "between the start and the again.",
+    title: "A recursion takes a step before repeating.",
+    explanation: "Unguarded recursion would loop without any event. Add a step before again.",
   },
   AURA1403: {
     rule: "C17",
-    title: "Nothing follows an again or an abort.",
-    explanation:
-      "After it the session is elsewhere, or over, and the step would never be reached. " +
-      "Remove the step, or put it before.",
+    title: "Nothing follows again or abort.",
+    explanation: "The step is unreachable. Remove it, or move it earlier.",
   },
   AURA1404: {
     rule: "C17",
     title: "A recursion has a bound.",
     explanation:
-      "Every session ends, so atMost says how many turns there are at the most: a whole " +
-      "number from 1, or the name of a numeric parameter.",
+      "The bound guarantees termination. Set atMost to a positive integer or the name of a " +
+      "numeric parameter.",
   },
   AURA1405: {
     rule: "C17",
-    title: "Names of recursions are not used for anything else.",
+    title: "A recursion's name is not reused.",
     explanation:
-      "Inside a recursion its name means: go again. A recursion in it, or a step, of the " +
-      "same name would be taken for that. Rename one.",
+      "Inside a recursion, its name starts the next iteration, so a step or nested recursion " +
+      "of that name is ambiguous. Rename one.",
   },
   AURA1406: {
     rule: "C17",
-    title: "A block of a parallel ends on its own.",
+    title: "An again step does not leave a parallel block.",
     explanation:
-      "Going again out of one block would leave the other blocks in the middle of what they " +
-      "do. Put the recursion inside the block, or around the parallel with the again after " +
-      "it.",
+      "The other blocks would be left unfinished. Move the recursion inside the block, or put " +
+      "again after the parallel.",
   },
   AURA1407: {
     rule: "C17",
-    title: "Every step can be reached.",
+    title: "Every step is reachable.",
     explanation:
-      "All ways through what comes before go again or abort, so the step is never taken. " +
-      "Give one of them an end, or remove the step.",
+      "Every path before this step repeats or aborts. Let one continue, or remove the step.",
   },
   AURA1408: {
     rule: "knowledge",
-    title: "What the next turn reads, the one before has made known.",
+    title: "The last option names values produced in the recursion.",
     explanation:
-      "What a turn made known ends with it. Of what last names, the next turn is given a copy, so each " +
-      "name is the label of a step in the recursion that makes something known.",
+      "Only the values named in last carry over to the next iteration. Each name must be the " +
+      "label of a step in the recursion that produces a value.",
   },
   AURA1409: {
     rule: "C17",
-    title: "Every recursion can be left.",
+    title: "Every recursion has an exit.",
     explanation:
-      "All ways through it go again, until atMost gives the session up. Whoever waits for something " +
-      "that not every turn brings would wait all that time, and nobody ever returns. Write a choice " +
-      "with a branch that does not go again.",
+      "Every path repeats until atMost aborts the session, so no device ever returns. Add a " +
+      "choice with a branch that does not repeat.",
   },
 } as const);
 

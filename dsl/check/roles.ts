@@ -8,44 +8,39 @@ import type { Fault } from "./problem.ts";
 export const roleRules = Object.freeze({
   AURA1101: {
     rule: "roles",
-    title: "A choreography has a role.",
-    explanation:
-      "Roles are who takes part. Declare them at the head: roles: { buyer: one, voter: many " +
-      "}.",
+    title: "A choreography has at least one role.",
+    explanation: "Declare the roles in the head: roles: { buyer: one, voter: many }.",
   },
   AURA1102: {
     rule: "roles",
     title: "No role is named 'everyone'.",
-    explanation: "The word stands for all roles, where a step is placed. Rename the role.",
+    explanation: "That name is reserved for all roles together. Rename the role.",
   },
   AURA1103: {
     rule: "roles",
     title: "Roles have camelCase names.",
     explanation:
-      "A role's name becomes part of a file's name and a property, and is told from a label " +
-      "by its first letter. Start it with a small letter and use letters and digits.",
+      "Role names become file and property names, and their first letter distinguishes them " +
+      "from labels. Start with a lower-case letter, and use only letters and digits.",
   },
   AURA1104: {
     rule: "roles",
     title: "Every role that a step names is declared.",
-    explanation:
-      "Only devices that the head declares take part. Correct the name, or add the role at " +
-      "the head.",
+    explanation: "Correct the name, or add the role to the head.",
   },
   AURA1105: {
     rule: "roles",
-    title: "A role is of the kind that its step needs.",
+    title: "A step's role is of the required kind: one or many.",
     explanation:
-      "One device plays a role declared as one; every device of a family plays a role " +
-      "declared as many. broadcast, send, choice and abort are by a single device; collect " +
-      "and distribute are by a family.",
+      "broadcast, send, choice and abort need a single device, declared with one. collect and " +
+      "distribute need a family, declared with many.",
   },
   AURA1106: {
     rule: "roles",
-    title: "Nobody sends to itself.",
+    title: "A role does not send to itself.",
     explanation:
-      "The sender knows already what it sends, and would wait for its own event. Name " +
-      "another role, or compute the value in a local step.",
+      "The sender already has the value, and would wait for its own event. Name another role, " +
+      "or use a local step.",
   },
 } as const);
 

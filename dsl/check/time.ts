@@ -11,50 +11,47 @@ export const timeRules = Object.freeze({
     rule: "C10",
     title: "Every wait has a deadline.",
     explanation:
-      "A role that waits for a device which has gone would wait for ever. within says how " +
-      "long the others wait for the event, epochs how long a sleep is. The compiler asks " +
-      "for them too.",
+      "Without one, a role would wait forever for an offline device. Set within on a message, " +
+      "or epochs on a wait step.",
   },
   AURA1602: {
     rule: "C11",
-    title: "A wait is not shorter than what it waits for.",
+    title: "A deadline allows for the sender's own delays.",
     explanation:
-      "The author may itself sleep, or wait for an answer that does not come, before it " +
-      "writes: who waits less gives up though nobody is at fault. Make the wait as long as " +
-      "the author can take, or let the author wait less. Delays add up over all turns, through " +
-      "calls and in blocks. Only spans written as numbers are counted.",
+      "The sender may sleep or wait out a deadline first, so a shorter wait would abort " +
+      "although nobody is at fault. Raise within, or shorten the sender's waits. Delays " +
+      "accumulate through loops, calls and parallel blocks. Only literal durations are " +
+      "counted.",
   },
   AURA1603: {
     rule: "C12",
-    title: "An abort says why.",
+    title: "An abort has a reason.",
     explanation:
-      "The reason stands on the ledger and is what every device reports. Write a sentence " +
-      "without its full stop, and nothing secret. Which of an abort and a result counts " +
-      "where both are written is the ledger's rule, not the author's.",
+      "The reason is written to the ledger and reported by every device. Give a sentence " +
+      "without a full stop, and include no secrets. If a session both completes and aborts, " +
+      "completion takes precedence.",
   },
   AURA1604: {
     rule: "C10",
-    title: "A wait has a length.",
+    title: "A duration is a positive integer.",
     explanation:
-      "A wait of no epoch is over before anything can come, and half an epoch never ends, for " +
-      "devices count whole ones. Give a whole number from 1.",
+      "Devices count whole epochs, and a wait of zero ends before anything can arrive. Use an " +
+      "integer of at least 1.",
   },
   AURA1605: {
     rule: "C12",
-    title: "A veto is somebody's.",
+    title: "A veto count requires vetoedBy.",
     explanation:
-      "atLeast says how many members of a family end the session while others sleep, and " +
-      "vetoedBy names the family. Without it nobody has a veto, and the sleep cannot be ended.",
+      "On a wait step, atLeast is the number of vetoes that abort the session. Name the " +
+      "family that can veto in vetoedBy.",
   },
   AURA1701: {
     rule: "C6",
-    title: "A wait for a quorum can be satisfied.",
+    title: "A quorum can be satisfied.",
     explanation:
-      "A wait for less than one author would not be a wait, and one for half an author " +
-      'never ends. Give a whole number from 1, the name of a numeric parameter, or "all". ' +
-      "Whether there are as many members is known when a session starts. Two quorums that " +
-      "must not contradict each other share a voter only if they are more than half of all " +
-      "(C9), which no single number shows.",
+      'Use a positive integer, the name of a numeric parameter, or "all". The family\'s size ' +
+      "is checked when a session starts. Quorum intersection is not checked: quorums that " +
+      "must not conflict need more than half of the family.",
   },
 } as const);
 

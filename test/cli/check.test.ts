@@ -206,10 +206,9 @@ describe("aura explain", () => {
     expect(await bench.aura("explain", "AURA1017")).toEqual({
       code: 0,
       out: [
-        "AURA1017 (notation): A choice has two branches at least, and a parallel two blocks.",
+        "AURA1017 (notation): A choice or parallel has at least two parts.",
         "",
-        "With one part there is nothing to choose and nothing to do side by side. Add the",
-        "other part, or leave the brackets out.",
+        "Add another branch or block, or remove the brackets.",
         "",
         "How to mend it, where … stands for the other options:",
         "",

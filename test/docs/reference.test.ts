@@ -1,0 +1,92 @@
+/** The manual's links resolve, and its reference pages match the code. */
+import { existsSync, readFileSync, readdirSync } from "node:fs";
+import { dirname, join } from "node:path";
+import { expect, it } from "vitest";
+import { diagnostics } from "../../dsl/check/diagnostics.ts";
+import manifest from "../../package.json" with { type: "json" };
+import { rules } from "../../runtime/monitor/rules.ts";
+
+const manual: readonly string[] = readdirSync("docs", { recursive: true, encoding: "utf8" })
+  .filter((name) => name.endsWith(".md"))
+  .map((name) => join("docs", name));
+const pages = ["README.md", "CHANGELOG.md", "CONTRIBUTING.md", "examples/README.md", ...manual];
+
+function prose(page: string): string {
+  return readFileSync(page, "utf8").replaceAll(/^```.*?^```/gms, "");
+}
+
+function captures(text: string, pattern: RegExp): readonly string[] {
+  return [...text.matchAll(pattern)].map(([, capture = ""]) => capture);
+}
+
+/** Heading anchors as GitHub derives them. */
+function anchors(page: string): readonly string[] {
+  return captures(prose(page), /^#+ (.*)$/gm).map((heading) =>
+    heading
+      .toLowerCase()
+      .replaceAll(/[^\p{L}\d _-]/gu, "")
+      .replaceAll(" ", "-"),
+  );
+}
+
+/** The code-formatted names in the first column of a page's tables. */
+function rowNames(text: string): readonly string[] {
+  return captures(text, /^\| `([^`]+)` \|/gm).toSorted();
+}
+
+function section(page: string, heading: string): string {
+  return (
+    prose(page)
+      .split(/^## /m)
+      .find((part) => part.startsWith(heading)) ?? ""
+  );
+}
+
+const links = pages.flatMap((page) =>
+  captures(prose(page), /\]\((?!https?:)([^)\s]+)\)/g).map((link) => {
+    const [path = "", anchor] = link.split("#");
+    return { page, file: path === "" ? page : join(dirname(page), path), anchor };
+  }),
+);
+
+it("every relative link leads to an existing file and heading", () => {
+  const broken = links.filter(
+    ({ file, anchor }) =>
+      !existsSync(file) || (anchor !== undefined && !anchors(file).includes(anchor)),
+  );
+  expect(broken).toEqual([]);
+});
+
+it("every page is linked from another page", () => {
+  const linked = new Set(links.filter(({ page, file }) => page !== file).map(({ file }) => file));
+  expect(manual.filter((page) => !linked.has(page))).toEqual([]);
+});
+
+it("docs/errors.md lists exactly the error codes", () => {
+  const [union = ""] = captures(
+    readFileSync("dsl/errors.ts", "utf8"),
+    /type ProtocolErrorCode =(.*?";)/gs,
+  );
+  const codes = captures(union, /\| "(\w+)"/g);
+  expect(codes).toContain("Timeout");
+  expect(rowNames(section("docs/errors.md", "Error codes"))).toEqual(codes.toSorted());
+});
+
+it("docs/errors.md lists exactly the monitor's violations", () => {
+  expect(rowNames(section("docs/errors.md", "Monitor violations"))).toEqual(
+    Object.keys(rules).toSorted(),
+  );
+});
+
+it("docs/rules/README.md lists exactly the rules", () => {
+  const listed = captures(prose("docs/rules/README.md"), /^\| \[(AURA\d+)\]/gm);
+  expect(listed).toEqual(Object.keys(diagnostics).toSorted());
+});
+
+it("docs/api.md lists exactly the entry points", () => {
+  const entries = Object.keys(manifest.exports)
+    .filter((path) => path !== "./package.json")
+    .map((path) => manifest.name + path.slice(1));
+  const listed = rowNames(prose("docs/api.md")).filter((name) => name.startsWith(manifest.name));
+  expect(listed).toEqual(entries.toSorted());
+});
