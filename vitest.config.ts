@@ -1,5 +1,9 @@
+import { availableParallelism } from "node:os";
 import { fileURLToPath } from "node:url";
 import { defineConfig } from "vitest/config";
+
+// Big integers and compilers make short-lived garbage.
+const youngGeneration = "--max-semi-space-size=64";
 
 export default defineConfig({
   resolve: {
@@ -35,9 +39,10 @@ export default defineConfig({
     expect: { poll: { timeout: 20_000 } },
     // A worker loads the sources once, and not for each of its files.
     isolate: false,
-    // Else one core is left idle: half of a machine with two.
-    maxWorkers: "100%",
+    // Tests of real processes and browsers spend much of their time waiting.
+    maxWorkers: availableParallelism() + 1,
+    execArgv: [youngGeneration],
     // The compiler that is a Go program spends a third of its time on collecting garbage, else.
-    env: { GOGC: "400" },
+    env: { GOGC: "400", NODE_OPTIONS: youngGeneration },
   },
 });

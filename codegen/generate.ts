@@ -138,7 +138,7 @@ export function extensionProblem(path: string): Pick<SourceProblem, "what" | "to
     return { what: "this is a Scribble file", todo: "Convert it with aura import first" };
   return {
     what: `TypeScript does not read files with the extension '${extname(path)}'`,
-    todo: "Rename the file to end in .ts, in lower case (or in .scr, for Scribble)",
+    todo: "Name a file that ends in .ts, in lower case (or in .scr, for Scribble)",
   };
 }
 

@@ -23,7 +23,9 @@ export function readText(path: string): string | Unreadable {
   } catch (error) {
     return { what: describeFileError(error), todo };
   }
-  if (decodeText(bytes).includes("\0")) return { what: "the file is not text", todo };
+  const loose = decodeText(bytes);
+  const isBinary = loose.includes("\0") || (bytes.includes(0) && !/^[\s -~]|^$/.test(loose));
+  if (isBinary) return { what: "the file is not text", todo };
   try {
     return decodeText(bytes, { fatal: true });
   } catch {

@@ -1,12 +1,17 @@
-/** Seeds of property tests: another one each run, printed, and the same again on request. */
+/** Seeds of property tests: fixed in `npm test`, new in each soak run, and always printed. */
 import { relative } from "node:path";
 import { expect } from "vitest";
 
-/** The seed of the run: `SEED` of the environment, or a new one. Says how to run this test file again with it. */
+/** The seed of the run: `SEED` of the environment, if it is set. Says how to run this test file again with it. */
 export function seedOfRun(): number {
   const given = Number(process.env["SEED"] ?? Number.NaN);
-  const seed = Number.isSafeInteger(given) ? given : Math.floor(Math.random() * 2 ** 31);
+  const seed = Number.isSafeInteger(given) ? given : sized(1, Math.floor(Math.random() * 2 ** 31));
   const file = relative(process.cwd(), expect.getState().testPath ?? "");
   console.info(`seed ${seed}; to replay: SEED=${seed} npx vitest run ${file}`);
   return seed;
+}
+
+/** `sample` in `npm test`, and `full` in `npm run soak`. */
+export function sized<T>(sample: T, full: T): T {
+  return process.env["SOAK"] === undefined ? sample : full;
 }

@@ -38,7 +38,8 @@ export function printProtocol(choreography: SourceChoreography): string {
     `  digest: ${bound(names[0] ?? "")}.digest,`,
     ...printRecord(
       "roles",
-      roles.map(([role, kind]) => `${role}: "${kind}"`),
+      // A key such as `constructor` gets no contextual type from an index signature.
+      roles.map(([role, kind]) => `${role}: "${kind}"${role in {} ? " as const" : ""}`),
     ),
     ...printRecord(
       "scripts",

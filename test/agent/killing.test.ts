@@ -8,11 +8,11 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, expect, test } from "vitest";
 import { inspectLedger } from "../../runtime/store/inspect.ts";
-import { seedOfRun } from "../seed.ts";
+import { seedOfRun, sized } from "../seed.ts";
 import { Mortal, buildDevice } from "./killing/fleet.ts";
 import type { News, Report } from "./killing/messages.ts";
 
-const kills = Number(process.env["KILLS"] ?? 8);
+const kills = Number(process.env["KILLS"] ?? sized(2, 100));
 /** After so many kills there is a new account: a ledger that has grown for an hour shows nothing more. */
 const KILLS_A_LIFE = 50;
 const scratch = mkdtempSync(join(tmpdir(), "aura-killing-"));

@@ -151,7 +151,7 @@ export const fileCases: readonly FileCase[] = [
     path: "poll.ts",
     text: twice,
     exit: 1,
-    says: "poll.ts:14:18: two choreographies of this folder are named 'poll'. Name them differently: their scripts are files of these names. (AURA1803)",
+    says: "poll.ts:14:18: two choreographies of this folder are named 'poll'. Name them differently: their scripts are files of these names, and some file systems ignore case. (AURA1803)",
   },
   {
     code: "AURA1804",

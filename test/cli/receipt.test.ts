@@ -64,7 +64,7 @@ it("exits with 1 for a receipt with a device that anybody could have made up", a
 it.each([
   ["no session", ["own"], /Name the folder of a ledger, and a session/],
   ["a session that is not there", ["own", "none"], /no session here begins with none/],
-  ["a file that is not there", ["--check", "none.json"], /none\.json cannot be read/],
+  ["a file that is not there", ["--check", "none.json"], /none\.json: there is no such file/],
 ])("exits with 2 for %s", async (_, args, says) => {
   const { code, said } = await aura(...args);
   expect(code).toBe(2);

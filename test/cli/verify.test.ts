@@ -69,7 +69,10 @@ describe("aura verify", () => {
   });
 
   it.each([
-    [["--faults", "x"], "'x' is no number. Give whole numbers, with commas between them."],
+    [
+      ["--faults", "x"],
+      "'x' is not a number from 0 to 999999999. Give whole numbers, with commas between them.",
+    ],
     [
       ["--param", "quorum=4", "--devices", "3"],
       "'Grant' waits for 4 of 3 devices. Give the family more devices, or the parameter another number.",

@@ -4,8 +4,8 @@
  */
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { complaints, versions } from "../messages/compilers.ts";
-import type { Complaint, Version } from "../messages/compilers.ts";
+import { complaints, sampledVersions } from "../messages/compilers.ts";
+import type { Complaint } from "../messages/compilers.ts";
 import { rightNested, wrongNested } from "./nested-mutants.ts";
 import { equalScripts, wrongScripts } from "./script-mutants.ts";
 import { staleScripts } from "./stale-scripts.ts";
@@ -40,7 +40,7 @@ it("tries every way to leave the protocol", () => {
   expect(names.length).toBeGreaterThan(80);
 });
 
-for (const version of Object.keys(versions) as Version[]) {
+for (const version of sampledVersions) {
   describe(`TypeScript ${version}`, () => {
     let found: readonly Complaint[] = [];
 

@@ -95,7 +95,7 @@ describe("one run", () => {
 
 describe("two choreographies of one name", () => {
   const twin = (line: string) =>
-    `${line}, protocol poll: two choreographies of this folder are named 'poll'. Name them differently: their scripts are files of these names.`;
+    `${line}, protocol poll: two choreographies of this folder are named 'poll'. Name them differently: their scripts are files of these names, and some file systems ignore case.`;
 
   it("are refused in one file", async () => {
     const second = rightSource.slice(rightSource.indexOf("export")).replace("poll =", "again =");
@@ -139,7 +139,7 @@ describe("bad input", () => {
 
   it.each([
     ["of TypeScript", "plain.ts", "export const five = 5;\n"],
-    ["of words", "notes.md", "# It's `choreography(` that we like\n"],
+    ["of words", "notes.ts", "# It's `choreography(` that we like\n"],
     ["that is empty", "empty.ts", ""],
     ["with another's choreography", "dance.ts", 'import { choreography as c } from "./d.ts";\n'],
   ])("is a file %s without a choreography", async (_, path, text) => {
@@ -164,7 +164,7 @@ describe("bad input", () => {
     bench.write("generated/poll.voter.ts/here.txt", "");
     expect(await bench.aura("generate", "poll.ts")).toEqual(
       refused(
-        "generated/poll.voter.ts cannot be read or written. Make it a file that you may write.",
+        "generated/poll.voter.ts cannot be read or written: it is a folder. Check the path, and that its folder exists and is writable.",
       ),
     );
   });
@@ -174,7 +174,7 @@ describe("bad input", () => {
     bench.write("generated", "");
     expect(await bench.aura("generate", "poll.ts")).toEqual(
       refused(
-        "generated/poll.chair.ts cannot be read or written. Make it a file that you may write.",
+        "generated/poll.chair.ts cannot be read or written: a file is in the way. Check the path, and that its folder exists and is writable.",
       ),
     );
   });

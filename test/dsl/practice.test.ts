@@ -29,7 +29,7 @@ const choreographies = compiled.flatMap(({ choreographies: found, locals }) =>
 );
 
 /** Three of each, and a hundred with `npm run soak`. */
-const worlds = Array.from({ length: process.env["SOAK"] === undefined ? 3 : 100 }, (_, at) => at);
+const worlds = Array.from({ length: process.env["SOAK"] === undefined ? 1 : 100 }, (_, at) => at);
 
 const scriptsOf = new Map<string, Readonly<Record<string, Script>>>();
 

@@ -9,8 +9,8 @@ import { checkGlobal } from "../../dsl/check/check.ts";
 import { projection } from "../../dsl/projection/project.ts";
 import type { GlobalType } from "../../dsl/global.ts";
 import type { ProjectedBody } from "../../dsl/projection/local.ts";
-import { complaints, versions } from "../messages/compilers.ts";
-import type { Complaint, Version } from "../messages/compilers.ts";
+import { complaints, sampledVersions } from "../messages/compilers.ts";
+import type { Complaint } from "../messages/compilers.ts";
 import { examples } from "./agree/examples.ts";
 import { notations, read } from "./agree/notations.ts";
 import { choreographies } from "./agree/random.ts";
@@ -126,7 +126,7 @@ test(`seed ${seed}: right ones and wrong ones of many kinds`, () => {
   expect(new Set(cases.flatMap(({ codes }) => codes)).size).toBeGreaterThan(10);
 });
 
-for (const version of Object.keys(versions) as Version[]) {
+for (const version of sampledVersions) {
   describe(`TypeScript ${version}, seed ${seed}`, () => {
     let found: readonly Complaint[] = [];
 

@@ -7,6 +7,10 @@ export const versions = { "5.9": "typescript-5.9", "6.0": "typescript-6.0", "7.0
 
 export type Version = keyof typeof versions;
 
+/** For bulk comparisons: the fast compiler in `npm test`, and all three in `npm run soak`. */
+export const sampledVersions: readonly Version[] =
+  process.env["SOAK"] === undefined ? ["7.0"] : ["5.9", "6.0", "7.0"];
+
 export interface Complaint {
   /** File name without folder and ending. */
   readonly program: string;

@@ -5,8 +5,8 @@ import { optionFault } from "../../dsl/chain/build.ts";
 import { lacking } from "../../dsl/check/needed.ts";
 import { writeExamples } from "../docs/compile.ts";
 import type { Workspace } from "../docs/compile.ts";
-import { complaints, versions } from "./compilers.ts";
-import type { Complaint, Version } from "./compilers.ts";
+import { complaints, sampledVersions } from "./compilers.ts";
+import type { Complaint } from "./compilers.ts";
 import { parts, rightSteps, slips } from "./slips.ts";
 
 const texts = [parts, ...rightSteps, ...slips.map(({ text }) => text)];
@@ -23,7 +23,7 @@ describe("a slip in the options of a step", () => {
 
   afterAll(() => workspace.remove());
 
-  it.each(Object.keys(versions) as Version[])(
+  it.each(sampledVersions)(
     "is told in short, on its line, by TypeScript %s",
     async (version) => {
       const found = await complaints(version, workspace.folder);

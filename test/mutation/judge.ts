@@ -1,7 +1,7 @@
 /** What the compilers and the generator's checks say of programs. */
 import { mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { checkFiles } from "../../cli/check.ts";
-import { complaints } from "../messages/compilers.ts";
+import { complaints, sampledVersions } from "../messages/compilers.ts";
 import type { Complaint, Version } from "../messages/compilers.ts";
 
 /** Where programs are compiled; git knows nothing of it. */
@@ -9,7 +9,9 @@ export const cases = "test/mutation/cases";
 
 /** The compiler that judges what the generator accepts: it is much faster than the others. */
 export const fastest: Version = "7.0";
-export const sampling: readonly Version[] = ["5.9", "6.0"];
+export const sampling: readonly Version[] = sampledVersions.filter(
+  (version) => version !== fastest,
+);
 
 /** Writes `programs`, by name, and nothing else, to the folder of cases. */
 export function writeCases(programs: ReadonlyMap<string, string>): void {

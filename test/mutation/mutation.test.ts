@@ -4,13 +4,14 @@
  *
  * The generator judges all mutants, and TypeScript 7.0 those that it accepts. A sample of all, the
  * same each time, goes to 5.9, 6.0 and 7.0 too: there all three must refuse the same.
- * `MUTATION_SAMPLE=1 npx vitest run test/mutation` takes all for the sample: it lasts minutes.
+ * That is the soak run; `npm test` takes a seeded part of the mutants, and 7.0 alone.
+ * `SOAK=1 MUTATION_SAMPLE=1 npx vitest run test/mutation` takes all for the sample: it lasts minutes.
  */
 import { existsSync, readdirSync } from "node:fs";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { findChoreographies } from "../../codegen/generate.ts";
 import type { Version } from "../messages/compilers.ts";
-import { seedOfRun } from "../seed.ts";
+import { seedOfRun, sized } from "../seed.ts";
 import { audit, pairName, summary } from "./audit.ts";
 import type { Outcome, Verdicts } from "./audit.ts";
 import { cases, check, compile, fastest, removeCases, sampling, writeCases } from "./judge.ts";
@@ -21,20 +22,20 @@ import { sameStructure } from "./proof.ts";
 const stride = Number(process.env["MUTATION_SAMPLE"] ?? 40);
 
 const programs = "test/mutation/programs";
-const turn = process.env["MUTATION_SAMPLE"] === undefined ? seedOfRun() % 3 : "all";
+const seed = seedOfRun();
+const everyNth = <T>(n: number, items: readonly T[]) =>
+  items.filter((_, index) => index % n === seed % n);
 const everySpecimen = specimens(
   [
-    ...["protocols", "examples"].flatMap(findChoreographies),
+    ...everyNth(sized(8, 1), ["protocols", "examples"].flatMap(findChoreographies)),
     ...readdirSync(programs).map((name) => `${programs}/${name}`),
   ],
   cases,
 );
-/** Of the examples, a third of the mutants a run, by the seed: all of them take minutes. */
-const all = everySpecimen.map((specimen) =>
-  turn === "all" || !specimen.source.startsWith("examples/")
-    ? specimen
-    : { ...specimen, mutants: specimen.mutants.filter((_, index) => index % 3 === turn) },
-);
+const all = everySpecimen.map((specimen) => ({
+  ...specimen,
+  mutants: everyNth(sized(5, 1), specimen.mutants),
+}));
 const controls = all.flatMap((specimen) => specimen.controls);
 const mutants = all.flatMap((specimen) => specimen.mutants);
 const sample = mutants.filter((_, index) => index % stride === 0);
@@ -85,9 +86,11 @@ test("no mutant survives without a proof of equivalence", () => {
   expect(audit(all, verdicts).join("\n")).toBe("");
 });
 
-test("the compilers agree on what they refuse", () => {
+test.each(sampling)("TypeScript %s refuses the same as 7.0", (other) => {
   const disputed = sample.flatMap(({ source, name, program }) => {
-    const judges = [...verdicts.compiled].filter(([, { given }]) => given.has(program));
+    const judges = [...verdicts.compiled].filter(
+      ([version, { given }]) => [fastest, other].includes(version) && given.has(program),
+    );
     const refusing = judges.filter(([, { refused }]) => refused.has(program));
     if (refusing.length === 0 || refusing.length === judges.length) return [];
     return [

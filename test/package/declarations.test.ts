@@ -6,7 +6,7 @@ import { cpSync, mkdtempSync, readFileSync, readdirSync, rmSync, writeFileSync }
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { versions } from "../messages/compilers.ts";
+import { sampledVersions, versions } from "../messages/compilers.ts";
 import { root } from "../tidy/source.ts";
 import { generate, install, tsc } from "./project.ts";
 
@@ -109,7 +109,7 @@ describe("a project that uses the package", () => {
     }
   });
 
-  it.each(Object.entries(versions))(
+  it.each(sampledVersions.map((version) => [version, versions[version]] as const))(
     "emits declarations on TypeScript %s",
     { timeout: 240_000 },
     (version, compiler) => {

@@ -7,7 +7,7 @@ import { tmpdir } from "node:os";
 import { basename, join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { aura } from "../codegen/workbench.ts";
-import { versions } from "../messages/compilers.ts";
+import { sampledVersions, versions } from "../messages/compilers.ts";
 import { readme } from "../messages/readme.ts";
 import { root } from "../tidy/source.ts";
 import { generate, install, run, tsc } from "./project.ts";
@@ -117,7 +117,7 @@ function filesOf(page: string): readonly { readonly file: string; readonly text:
 }
 
 const pages = [
-  ...Object.entries(versions).map((version) => ["docs/tutorial.md", ...version] as const),
+  ...sampledVersions.map((version) => ["docs/tutorial.md", version, versions[version]] as const),
   ["docs/account.md", "7.0", versions["7.0"]] as const,
 ];
 

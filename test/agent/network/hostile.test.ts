@@ -40,7 +40,7 @@ import {
 } from "./wire.ts";
 
 const random = seededEntropy(seedOfRun(), "hostile");
-const frames = Number(process.env["SOAK"] ?? 1000);
+const frames = Number(process.env["SOAK"] ?? 300);
 const closers: (() => unknown)[] = [];
 afterEach(async () => {
   for (const close of closers.splice(0).toReversed()) await close();

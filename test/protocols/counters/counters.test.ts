@@ -7,7 +7,7 @@ import { trial } from "../../../protocols/counters/trial.ts";
 import { runScenario, strategies } from "../../../runtime/simulator/index.ts";
 import { Chance } from "../../../runtime/simulator/world/chance.ts";
 import { deviceNames } from "../../../runtime/simulator/world/device.ts";
-import { seedOfRun } from "../../seed.ts";
+import { seedOfRun, sized } from "../../seed.ts";
 import { lying, taking } from "../lying.ts";
 import { Rivals, endOf, relationship, valuesOf } from "../rivals.ts";
 
@@ -109,7 +109,7 @@ describe("a device that cheats", () => {
 
 it("no two devices ever have one value, in worlds that go wrong", async () => {
   const first = seedOfRun();
-  for (let seed = first; seed < first + 8; seed += 1) {
+  for (let seed = first; seed < first + sized(2, 100); seed += 1) {
     const chance = new Chance(seed, "counters");
     const network = { latency: [0, chance.below(4)] as const, loss: chance.below(3) / 20 };
     const strategy = strategies.random(seed);

@@ -26,6 +26,7 @@ import {
   undivided,
 } from "../fleet.ts";
 import { leaksOf } from "../leaks.ts";
+import { sized } from "../../seed.ts";
 
 const shares = dealShares(3, 5);
 const everyone: readonly string[] = deviceNames.slice(0, 5);
@@ -55,7 +56,7 @@ describe("the key", () => {
   it("is that of the undivided key on every device, for each three of five", async () => {
     const quorums = subsets(everyone, 3);
     expect(quorums).toHaveLength(10);
-    for (const quorum of quorums) {
+    for (const quorum of sized(quorums.slice(4, 7), quorums)) {
       const { keys, endings } = await keysOf(quorum);
       expect(keys, quorum.join()).toEqual([reference, reference, reference]);
       for (const ending of endings) expect(outcomeOf(ending).blamed).toEqual([]);

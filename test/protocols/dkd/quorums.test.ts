@@ -3,7 +3,7 @@ import fc from "fast-check";
 import { expect, it } from "vitest";
 import { networkOf, orderOf, untilOverAll } from "../../runtime/network.ts";
 import { deviceNames, outcomeOf, stageOf } from "../../runtime/stage.ts";
-import { seedOfRun } from "../../seed.ts";
+import { seedOfRun, sized } from "../../seed.ts";
 import { dealShares, deriveAll, dkdSession, keyOf, referenceKey } from "../fleet.ts";
 
 interface Case {
@@ -42,5 +42,5 @@ it("every quorum derives one key over ledgers that hear of everything in another
     }
     expect(stage.clock.epoch()).toBe(0);
   });
-  await fc.assert(law, { seed: seedOfRun(), numRuns: 12 });
+  await fc.assert(law, { seed: seedOfRun(), numRuns: sized(2, 100) });
 });

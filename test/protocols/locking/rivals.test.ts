@@ -4,7 +4,7 @@ import type { HeldLock } from "../../../protocols/index.ts";
 import { ticketOf } from "../../../protocols/ballot/rivals.ts";
 import { strategies } from "../../../runtime/simulator/index.ts";
 import { Chance } from "../../../runtime/simulator/world/chance.ts";
-import { seedOfRun } from "../../seed.ts";
+import { seedOfRun, sized } from "../../seed.ts";
 import { Rivals, lockOf, operation } from "../rivals.ts";
 
 const lease = 12;
@@ -34,7 +34,7 @@ async function compete(seed: number) {
 
 it("never two have the lock at once, and all get it", async () => {
   const first = seedOfRun();
-  for (let seed = first; seed < first + 10; seed += 1) {
+  for (let seed = first; seed < first + sized(2, 100); seed += 1) {
     const { at, sessions } = await compete(seed);
     const about = `seed ${seed}`;
     const locks = sessions.map(lockOf).filter((lock): lock is HeldLock => lock !== undefined);

@@ -4,7 +4,7 @@ import { trial } from "../../../protocols/recovery/trial.ts";
 import { runScenario, runSeries, swarm } from "../../../runtime/simulator/index.ts";
 import type { Scenario, Trial } from "../../../runtime/simulator/index.ts";
 import { outcomeOf, found, untilOver } from "../../runtime/stage.ts";
-import { seedOfRun } from "../../seed.ts";
+import { seedOfRun, sized } from "../../seed.ts";
 import { undivided } from "../fleet.ts";
 import { begin, cooldown, sceneOf } from "./scene.ts";
 
@@ -37,7 +37,7 @@ it("keeps its properties in bad worlds, in which the owner's device may object",
       };
     },
   };
-  const scenarios = Array.from({ length: 12 }, (_, run) => swarm(seed + run));
+  const scenarios = Array.from({ length: sized(4, 100) }, (_, run) => swarm(seed + run));
   const run = (scenario: Scenario) => runScenario(objecting, scenario);
   const { broken } = await runSeries(objecting, scenarios, run);
   expect(broken.map(({ what, first }) => `${what}: ${JSON.stringify(first.scenario)}`)).toEqual([]);

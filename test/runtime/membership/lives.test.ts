@@ -9,7 +9,7 @@ import { splitVote } from "./split-vote.ts";
 
 const seed = seedOfRun();
 /** 100,000 were run, and 2,000 with ledgers. */
-const lives = Number(process.env["SOAK"] ?? 240);
+const lives = Number(process.env["SOAK"] ?? 48);
 
 const worlds: readonly Foes[] = [
   {},

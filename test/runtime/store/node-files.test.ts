@@ -9,6 +9,7 @@ import { buildSync } from "esbuild";
 import { afterAll, afterEach, beforeAll, describe, expect, onTestFinished, test, vi } from "vitest";
 import { nodeFiles } from "../../../runtime/store/node-files.ts";
 import { findProgram } from "../../tools.ts";
+import { sized } from "../../seed.ts";
 
 const scratch = mkdtempSync(join(tmpdir(), "aura-lock-"));
 const program = join(scratch, "locker.mjs");
@@ -93,7 +94,7 @@ describe.each([
 
   test("is had by one of three that find it left by a dead process", async () => {
     const three = [locker(), locker(), locker()];
-    for (let round = 0; round < 100; round += 1) {
+    for (let round = 0; round < sized(15, 100); round += 1) {
       const folder = newFolder();
       writeFileSync(join(folder, "lock"), "999999999");
       const at = Date.now() + 3;

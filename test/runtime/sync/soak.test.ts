@@ -1,5 +1,5 @@
 /**
- * Replicas in a bad world agree in the end, and nothing is lost: some seconds of it here, and 10,000 runs
+ * Replicas in a bad world agree in the end, and nothing is lost: a few runs here, and 10,000 runs
  * with `npm run soak`.
  */
 import { expect, test } from "vitest";
@@ -8,15 +8,11 @@ import { seedOfRun } from "../../seed.ts";
 import { World } from "./world.ts";
 
 const seed = seedOfRun();
-const runs = Number(process.env["SOAK"] ?? 0);
-const SECONDS = 20;
+const runs = Number(process.env["SOAK"] ?? 8);
 
 test("replicas agree after whatever happened, on all that anybody had", { timeout: 1e8 }, () => {
-  const start = performance.now();
-  const isOver = (run: number): boolean =>
-    runs > 0 ? run === runs : performance.now() - start > 1000 * SECONDS;
   let [run, events, frames, most] = [0, 0, 0, 0];
-  for (; !isOver(run); run += 1) {
+  for (; run < runs; run += 1) {
     const number = seed + run;
     try {
       const said = new World(number).run(120);
@@ -32,7 +28,7 @@ test("replicas agree after whatever happened, on all that anybody had", { timeou
   console.info(
     `${run} runs, ${events} events, ${frames} frames; at most ${most.toFixed(2)} of the bound`,
   );
-  expect(run).toBeGreaterThan(5);
+  expect(events).toBeGreaterThan(0);
 });
 
 /** A session was closed without an event that a removal names, or that came before one. */

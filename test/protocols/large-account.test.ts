@@ -1,4 +1,4 @@
-/** An account of sixteen devices, of which any eleven use its key. */
+/** A key of 11 of 16 devices in the soak run, and of 3 of 8 otherwise. */
 import { expect, it } from "vitest";
 import { accepted } from "../../dsl/index.ts";
 import {
@@ -15,15 +15,19 @@ import { seededEntropy } from "../../runtime/crypto/entropy.ts";
 import { signatures } from "../../runtime/crypto/signature.ts";
 import { fleet } from "../../runtime/simulator/testing.ts";
 import { found } from "../runtime/stage.ts";
+import { sized } from "../seed.ts";
 
-const devices = Array.from({ length: 16 }, (_, at) => `device${String(at).padStart(2, "0")}`);
+const devices = Array.from(
+  { length: sized(8, 16) },
+  (_, at) => `device${String(at).padStart(2, "0")}`,
+);
 const all = fleet(...devices);
 
-it("makes a key, and eleven of its devices sign with it", async () => {
+it("makes a key, and a threshold of its devices sign with it", async () => {
   const shares = new Map<string, KeyShare>();
   await all.play(genesisProtocol, {
     participants: { member: devices },
-    params: { keyset: "sig", threshold: 11 },
+    params: { keyset: "sig", threshold: devices.length - 5 },
     inputs: (id, { ledger: { account } }) => ({
       account,
       save: (share) => void shares.set(id, share),
