@@ -14,6 +14,13 @@ export type {
   Sharing,
   SignedStatement,
 } from "./account/options.ts";
+export type { ApprovalOptions, CallOptions } from "./account/calls.ts";
+export type { CountOptions } from "./account/operations/count.ts";
+export type { DeriveOptions } from "./account/operations/derive.ts";
+export type { EncryptionOptions } from "./account/operations/encrypt.ts";
+export type { LinkOfferOptions, LinkOffers, OfferedLink } from "./account/operations/link.ts";
+export type { SignOptions } from "./account/operations/sign.ts";
+export type { TicketOptions } from "./account/operations/tickets.ts";
 export { BurnFolder } from "./disk/burn-folder.ts";
 export { Home, createAccount, hasAccount, joinAccount } from "./home/home.ts";
 export type { DeviceRecovery, JoiningFolder } from "./home/home.ts";

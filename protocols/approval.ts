@@ -32,3 +32,16 @@ export function requireApproval(verdict: Verdict, device: string, what: string):
     where: { device },
   });
 }
+
+/** The promise's value, or `undefined` as soon as the signal fires. */
+export function unlessAborted<Value>(
+  promise: Promise<Value>,
+  signal?: AbortSignal,
+): Promise<Value | undefined> {
+  return new Promise((resolve, reject) => {
+    const stop = (): void => resolve(undefined);
+    if (signal?.aborted === true) stop();
+    signal?.addEventListener("abort", stop);
+    promise.finally(() => signal?.removeEventListener("abort", stop)).then(resolve, reject);
+  });
+}

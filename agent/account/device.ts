@@ -1,15 +1,38 @@
 /** A device of an account. It assembles the operations in `operations/` and delegates to them. */
 import { KeptShares, NonceVault, countersigning } from "../../protocols/index.ts";
-import type { DerivedKey, DkdRequest, KeyShare } from "../../protocols/index.ts";
+import type {
+  CountedValues,
+  DerivedKey,
+  DkdRequest,
+  KeyShare,
+  Link,
+} from "../../protocols/index.ts";
 import { AccountKeeper, DeviceAgent } from "../../runtime/index.ts";
-import type { Constitution, ConstitutionChange, Proposal } from "../../runtime/index.ts";
+import type {
+  Constitution,
+  ConstitutionChange,
+  PresenceTicket,
+  Proposal,
+} from "../../runtime/index.ts";
 import type { AccountContext } from "./context.ts";
 import { AccountKeys } from "./keys.ts";
+import type { ApprovalOptions, CallOptions } from "./calls.ts";
+import { Counters } from "./operations/count.ts";
+import type { CountOptions } from "./operations/count.ts";
 import { Derivations } from "./operations/derive.ts";
+import type { DeriveOptions } from "./operations/derive.ts";
+import { Encryption } from "./operations/encrypt.ts";
+import type { EncryptionOptions } from "./operations/encrypt.ts";
+import { Links } from "./operations/link.ts";
+import type { LinkOfferOptions, LinkOffers, OfferedLink } from "./operations/link.ts";
 import { KeyChanges } from "./operations/key-changes.ts";
 import { Locks } from "./operations/lock.ts";
 import { Recoveries } from "./operations/recover.ts";
+import { Rewrap } from "./operations/rewrap.ts";
 import { Signing } from "./operations/sign.ts";
+import type { SignOptions } from "./operations/sign.ts";
+import { Tickets } from "./operations/tickets.ts";
+import type { TicketOptions } from "./operations/tickets.ts";
 import type {
   AccountDeviceOptions,
   OwnLockOptions,
@@ -38,6 +61,10 @@ export class AccountDevice {
   readonly #locks: Locks;
   readonly #signing: Signing;
   readonly #derivations: Derivations;
+  readonly #encryption: Encryption;
+  readonly #counters: Counters;
+  readonly #links: Links;
+  readonly #tickets: Tickets;
 
   constructor(options: AccountDeviceOptions) {
     const { device, ledger, time, onError } = options;
@@ -59,9 +86,18 @@ export class AccountDevice {
 
     this.#locks = new Locks(context);
     this.#locks.respond();
-    this.#signing = new Signing(context, nonces);
+    const rewrap = new Rewrap(context);
+    rewrap.start();
+    this.#encryption = new Encryption(context, rewrap, "application");
+    this.#signing = new Signing(context, nonces, new Encryption(context, rewrap, "statement"));
     this.#signing.respond();
     this.#derivations = new Derivations(context);
+    this.#links = new Links(context, this.#signing, new Encryption(context, rewrap, "link"));
+    this.#links.respond();
+    this.#counters = new Counters(context);
+    this.#counters.respond();
+    this.#tickets = new Tickets(context);
+    this.#tickets.respond();
 
     if (ledger.state.member(device.id) !== undefined) agent.offerSealingKey().catch(onError);
     keys.forgetPast(onError);
@@ -154,12 +190,15 @@ export class AccountDevice {
    * Has the devices sign a statement with the account's `sig` key: each asks its `policy.sign`. Anybody can check it, with
    * `verifyStatement`.
    *
-   * @param present ids of the devices that are on; all, where absent
+   * @param options a list is short for `{ present }`
    * @throws ProtocolError `Aborted` where fewer approve than it takes; somebody may have seen enough shares all the same,
    *   until the statement is no longer good
    */
-  sign(statement: NewStatement, present?: readonly string[]): Promise<SignedStatement> {
-    return this.#signing.sign(statement, present);
+  sign(
+    statement: NewStatement,
+    options?: readonly string[] | SignOptions,
+  ): Promise<SignedStatement> {
+    return this.#signing.sign(statement, options);
   }
 
   /**
@@ -177,9 +216,58 @@ export class AccountDevice {
     await this.#context.keys.need("dkd");
   }
 
-  /** As `Deriver.derive`: the key for a request, which these devices have then. */
-  derive(request: DkdRequest, devices: readonly string[]): Promise<DerivedKey> {
-    return this.#derivations.derive(request, devices);
+  /**
+   * Derives the key for a request from the account's `dkd` key. Every device that helps learns it.
+   *
+   * @param options a list is short for `{ devices }`
+   */
+  derive(request: DkdRequest, options?: readonly string[] | DeriveOptions): Promise<DerivedKey> {
+    return this.#derivations.derive(request, options);
+  }
+
+  /** Encrypts for all present, future and recovered devices of the account. Works offline and asks nobody. */
+  encrypt(plaintext: Uint8Array, options?: EncryptionOptions): Promise<Uint8Array> {
+    return this.#encryption.encrypt(plaintext, options);
+  }
+
+  /** @throws ProtocolError `InvalidInput` for changed bytes or another context, `InvalidState` if this device lacks the key */
+  decrypt(ciphertext: Uint8Array, options?: EncryptionOptions): Promise<Uint8Array> {
+    return this.#encryption.decrypt(ciphertext, options);
+  }
+
+  /** Takes the next value of a named counter, or a range of values. A quorum of devices must be online. */
+  count(name: string, options?: CountOptions): Promise<CountedValues> {
+    return this.#counters.count(name, options);
+  }
+
+  /** Makes a signed, single-use offer to link with another account. Needs the `link` and `sig` keys. */
+  offerLink(options?: LinkOfferOptions): Promise<OfferedLink> {
+    return this.#links.offer(options);
+  }
+
+  /** Computes the secret shared with the other account, and stores it for all devices. Helpers ask `policy.link`. */
+  link(offers: LinkOffers, options?: ApprovalOptions): Promise<Link> {
+    return this.#links.link(offers, options);
+  }
+
+  /** The latest link with each other account, whichever device made it. */
+  links(options?: CallOptions): Promise<readonly Link[]> {
+    return this.#links.all(options);
+  }
+
+  /** Issues a bearer token that shows this device's presence to any member. It replaces the device's previous one. */
+  issueTicket(options?: TicketOptions): Promise<Uint8Array> {
+    return this.#tickets.issue(options);
+  }
+
+  /** @throws ProtocolError `NotAdmitted` if the ticket is unknown, expired, replaced or revoked, or its device was removed */
+  checkTicket(ticket: Uint8Array, options?: CallOptions): Promise<PresenceTicket> {
+    return this.#tickets.check(ticket, options);
+  }
+
+  /** Invalidates all tickets by bumping the session epoch, as a recovery does. A quorum of devices must be online. */
+  revokeTickets(options?: CallOptions): Promise<void> {
+    return this.#tickets.revoke(options);
   }
 
   /** Takes no more part: what it was at goes on when the device is on again. */

@@ -5,6 +5,7 @@ import type {
   Asking,
   BurnMarks,
   Derivation,
+  Linking,
   RecoveryDevice,
   RecoveryPlan,
   Resharing,
@@ -29,11 +30,14 @@ export interface Policy {
    * no lower threshold, and this device has its share. Have the holder compare the `keyFingerprint` of whoever is added.
    */
   readonly change: (proposal: Proposal, asking: Asking) => Awaitable<boolean>;
+  /** Whether to help derive a key. A device that helps learns the key, like all of `derivation.devices`: tell the user. */
   readonly derive: (derivation: Derivation, asking: Asking) => Awaitable<Verdict>;
   /** Whether these devices are to share a key: one that there is, or a new one. */
   readonly reshare: (resharing: KeySharing, asking: Asking) => Awaitable<Verdict>;
   /** Whether the account is to sign a statement that another device asks for. Where absent, this one signs none. */
   readonly sign?: (asked: StatementAsked, asking: Asking) => Awaitable<Verdict>;
+  /** Whether to help link the account with another one. Without it, this device refuses. */
+  readonly link?: (linking: Linking, asking: Asking) => Awaitable<Verdict>;
   /** Where absent, the device is no help as a guardian, and ends every recovery of its own account. */
   readonly recovery?: RecoveryPolicy;
 }
@@ -81,6 +85,10 @@ export interface SlowSharing extends NewSharing {
 }
 
 export interface OwnLockOptions {
+  /** Cancels the request. It has no effect on a lock that was granted. */
+  readonly signal?: AbortSignal;
+  /** A majority of the devices is enough, such as two of three. One Byzantine device can then grant the lock twice. */
+  readonly majority?: boolean;
   /** Epochs after which it ends by itself. */
   readonly lease?: number;
   /** Ids of the devices that are on; all, where absent. */
@@ -93,6 +101,8 @@ export interface OwnLock {
   readonly token: number;
   /** The first epoch in which it is no longer held. */
   readonly until: number;
+  /** Fires if the lock is lost before `release`: the lease expires, or the device is closed or removed. */
+  readonly signal: AbortSignal;
   readonly release: () => void;
 }
 

@@ -2,6 +2,7 @@
 import type { Authored } from "../../dsl/action.ts";
 import { accepted, rejected, uncounted } from "../../dsl/index.ts";
 import type { Verdict } from "../../dsl/index.ts";
+import type { Constitution } from "../../runtime/account/constitution.ts";
 import type { SignedEvent } from "../../runtime/event/envelope.ts";
 import { getOrMake } from "../../runtime/event/get-or-make.ts";
 import { show } from "../../runtime/event/show.ts";
@@ -53,17 +54,32 @@ export interface ShownVotes {
 
 export const shownVotes = record<ShownVotes>({ votes: list(bytesOfVote, { max: 64 }) });
 
+/** How many votes decide under a constitution. */
+export type VotesNeeded = (constitution: Constitution) => number;
+
+export const byQuorum: VotesNeeded = ({ quorum }) => quorum;
+
+/** Two majorities have a device in common, but it may be a Byzantine one. */
+export const byMajority: VotesNeeded = ({ voters }) => Math.floor(voters.length / 2) + 1;
+
 /** Shows the votes that decided on this in a place of the row; none where they have not. */
-export function showVotes(ledger: Ledger, row: Row, place: number, wanted: object): ShownVotes {
-  const votes = deciding(ledger, votesAt(ledger, row, place), wanted);
+export function showVotes(
+  ledger: Ledger,
+  row: Row,
+  place: number,
+  wanted: object,
+  needed: VotesNeeded = byQuorum,
+): ShownVotes {
+  const votes = deciding(ledger, votesAt(ledger, row, place), wanted, needed);
   return { votes: votes.map(({ bytes: vote }) => vote) };
 }
 
 /** Those of the votes that decided on it; nothing where they have not. */
-function deciding(
+export function deciding(
   { state }: Ledger,
   votes: readonly SignedEvent[],
   wanted: object,
+  needed: VotesNeeded,
 ): readonly SignedEvent[] {
   const groups = new Map<string, Map<string, SignedEvent>>();
   for (const vote of votes) {
@@ -72,18 +88,24 @@ function deciding(
     under.set(vote.author, vote);
   }
   for (const [constitution, group] of groups) {
-    const quorum = state.past(constitution)?.quorum ?? Infinity;
+    const under = state.past(constitution);
+    const quorum = under === undefined ? Infinity : needed(under);
     if (group.size >= quorum) return [...group.values()].slice(0, quorum);
   }
   return [];
 }
 
 /** Nobody says that it has what was not voted for. */
-export function decides({ votes }: ShownVotes, { keeper }: VotingDevice, wanted: object): Verdict {
+export function decides(
+  { votes }: ShownVotes,
+  { keeper }: VotingDevice,
+  wanted: object,
+  needed: VotesNeeded = byQuorum,
+): Verdict {
   const { ledger } = keeper;
   const admissions = votes.map((each) => ledger.append(each));
   const known = admissions.flatMap((each) => (each.status === "quarantined" ? [] : [each.event]));
-  if (deciding(ledger, known, wanted).length > 0) return accepted;
+  if (deciding(ledger, known, wanted, needed).length > 0) return accepted;
   // Some may be under a constitution that is not known here yet.
   if (known.length < votes.length) return uncounted;
   return rejected("NotVotedFor", "too few have voted for its author");

@@ -13,7 +13,7 @@ export type DkdRequest = Pick<DescribeDkdSession, "application" | "context">;
 export interface Derivation extends DkdRequest {
   /** Who asks. */
   readonly coordinator: string;
-  /** Device ids of all who will have the key. */
+  /** Every device that learns the key, including the one that is asked to help. Say so in the question. */
   readonly devices: readonly string[];
   /** Of the session, hex: the same where this device is asked again after a restart. */
   readonly session: string;

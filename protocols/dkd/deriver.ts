@@ -6,10 +6,12 @@
  */
 import { ProtocolError, accepted } from "../../dsl/index.ts";
 import type { Awaitable } from "../../dsl/action.ts";
+import { present } from "../../dsl/present.ts";
 import type { Protocol } from "../../dsl/protocol.ts";
 import type { DeviceAgent } from "../../runtime/session/agent.ts";
 import type { Invitation } from "../../runtime/session/invitations.ts";
 import type { TimeSource } from "../../runtime/time/time-source.ts";
+import { unlessAborted } from "../approval.ts";
 import { aboutKey, memberNumber } from "../shared-key.ts";
 import type { AboutKey, KeyShare } from "../shared-key.ts";
 import type { DerivedKey, DkdDevice, DkdRequest } from "./context.ts";
@@ -26,9 +28,9 @@ export interface DeriverOptions {
   readonly key: (about?: AboutKey) => Awaitable<KeyShare | undefined>;
   /**
    * Its epochs are as long as a message takes to the other devices, 200 ms say. Where one takes longer, two sessions
-   * may give the same key.
+   * may give the same key. Without `turns`, a device opens its session at once.
    */
-  readonly turns: TimeSource;
+  readonly turns?: TimeSource;
   /** Fires when the device is to help no more, and to give up what it is at. */
   readonly signal?: AbortSignal;
 }
@@ -37,6 +39,13 @@ type DkdInvitation =
   typeof dkd extends Protocol<infer Params, infer Who, infer Brought, infer Result>
     ? Invitation<Params, Who, Brought, Result>
     : never;
+
+interface SessionOptions {
+  /** Cancels this derivation. */
+  readonly signal?: AbortSignal;
+  /** As `Starting.pace`. */
+  readonly pace?: number;
+}
 
 /** A session in which this device takes part. */
 interface Part {
@@ -64,7 +73,11 @@ export class Deriver {
    * @param devices ids of those who are to have it, this one among them: at least the threshold, and all of them on
    * @throws ProtocolError `InvalidState` where this device has no share; as `start` and its `result`
    */
-  async derive(request: DkdRequest, devices: readonly string[]): Promise<DerivedKey> {
+  async derive(
+    request: DkdRequest,
+    devices: readonly string[],
+    options: SessionOptions = {},
+  ): Promise<DerivedKey> {
     const parts = new Set(this.#parts);
     this.#asking.add(parts);
     try {
@@ -73,11 +86,16 @@ export class Deriver {
       await this.#turn(key);
       // Those that come meanwhile are among them.
       for (const { purpose, result } of parts) {
-        if (!isSame(request, await purpose)) continue;
-        const derived = await result.catch(failed);
+        // Without turns, a stalled session whose purpose is still unknown does not delay this one.
+        const known =
+          this.#options.turns === undefined
+            ? Promise.race([purpose, Promise.resolve(undefined)])
+            : purpose;
+        if (!isSame(request, await unlessAborted(known, options.signal))) continue;
+        const derived = await unlessAborted(result.catch(failed), options.signal);
         if (derived !== undefined) return derived;
       }
-      return await this.#open(request, devices, key);
+      return await this.#open(request, devices, key, options);
     } finally {
       this.#asking.delete(parts);
     }
@@ -87,19 +105,25 @@ export class Deriver {
   async #turn({ publicPackage }: KeyShare): Promise<void> {
     const { agent, turns } = this.#options;
     const before = memberNumber(publicPackage, agent.device.id) - 1;
-    if (before <= 0) return;
+    if (before <= 0 || turns === undefined) return;
     // The epoch that has begun may end at once.
     await new Promise<void>((resolve) => turns.at(turns.epoch() + 1 + before, resolve));
   }
 
-  #open(request: DkdRequest, devices: readonly string[], key: KeyShare): Promise<DerivedKey> {
+  #open(
+    request: DkdRequest,
+    devices: readonly string[],
+    key: KeyShare,
+    { signal, pace }: SessionOptions,
+  ): Promise<DerivedKey> {
     const { agent } = this.#options;
     const { result } = agent.start(dkd, {
       params: aboutKey(key.publicPackage),
       participants: { coordinator: agent.device.id, participant: devices },
       // Whoever asks here need not be asked.
       inputs: { key, request, approve: () => accepted },
-      ...this.#stopping(),
+      signal: AbortSignal.any([this.#options.signal ?? [], signal ?? []].flat()),
+      ...present({ pace }),
     });
     this.#add({ purpose: Promise.resolve(request), result });
     return result;

@@ -3,6 +3,7 @@ import { ProtocolError } from "../../dsl/index.ts";
 import type { ActionContext, Collected, Verdict } from "../../dsl/index.ts";
 import type { Awaitable } from "../../dsl/action.ts";
 import type { Participants } from "../../dsl/role.ts";
+import type { Asking } from "../approval.ts";
 import { heldKey } from "../shared-key.ts";
 import type { AboutKey, KeyShare } from "../shared-key.ts";
 import type { AskForLink, DescribeLink, EvaluateLink } from "./events.ts";
@@ -40,7 +41,7 @@ export interface LinkDevice {
   readonly key: KeyShare;
   /** Unix time, in seconds. */
   readonly now: () => number;
-  readonly approve: (linking: Linking) => Awaitable<Verdict>;
+  readonly approve: (linking: Linking, asking: Asking) => Awaitable<Verdict>;
   /** Of the coordinator alone. */
   readonly request?: LinkRequest;
 }

@@ -4,7 +4,7 @@ import type { Verdict } from "../../dsl/index.ts";
 import { countsFor, decides } from "../ballot/shown-vote.ts";
 import type { ShownVote, ShownVotes } from "../ballot/shown-vote.ts";
 import type { Requested } from "./context.ts";
-import { grantOf } from "./rules.ts";
+import { grantOf, votesNeeded } from "./rules.ts";
 
 /** It is a vote for this session's holder. */
 export function isForHolder(shown: ShownVote, context: Requested & Authored): Verdict {
@@ -13,5 +13,5 @@ export function isForHolder(shown: ShownVote, context: Requested & Authored): Ve
 
 /** The account has granted this session's holder the lock. */
 export function isVotedFor(shown: ShownVotes, context: Requested): Verdict {
-  return decides(shown, context.device, grantOf(context));
+  return decides(shown, context.device, grantOf(context), votesNeeded(context.params));
 }

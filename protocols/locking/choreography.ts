@@ -72,7 +72,7 @@ export const takeLock = choreography("take-lock", {
           abort: (c) =>
             c.abort("abort", {
               by: "holder",
-              reason: "another device has the lock or comes before this one, or too few answer",
+              reason: "the lock was not granted",
               within: 20,
             }),
         },

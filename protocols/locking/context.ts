@@ -3,7 +3,7 @@ import type { TurnContext } from "../../dsl/action.ts";
 import type { ActionContext } from "../../dsl/index.ts";
 import type { Participants } from "../../dsl/role.ts";
 import type { VotingDevice } from "../ballot/shown-vote.ts";
-import { integer, record, text } from "../../runtime/schema.ts";
+import { boolean, integer, optional, record, text } from "../../runtime/schema.ts";
 import type { RequestOperationLock } from "./events.ts";
 
 /** What is agreed on when a lock is asked for. The quorum is that of the constitution: `ledger.state.constitution.quorum`. */
@@ -16,6 +16,8 @@ export interface LockParams {
   readonly quorum: number;
   /** How often the holder asks, before it gives up. */
   readonly tries: number;
+  /** A majority of the voters decides instead of the account's quorum. Set `quorum` to that majority. */
+  readonly majority?: boolean | undefined;
 }
 
 /** Three days, where an epoch is a second: devices that are seldom on together need as long. */
@@ -28,11 +30,12 @@ const terms = {
 };
 
 /** For a protocol that says itself what the lock is for. */
-export const lockTerms = record<Omit<LockParams, "operation">>(terms);
+export const lockTerms = record<Omit<LockParams, "operation" | "majority">>(terms);
 
 export const lockParams = record<LockParams>({
   operation: text({ matches: /^[A-Za-z][A-Za-z0-9_-]{0,63}$/ }),
   ...terms,
+  majority: optional(boolean()),
 });
 
 /** What is given back: what `takeLock` returned has the token. */

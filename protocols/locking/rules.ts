@@ -1,15 +1,23 @@
 /** What an honest device votes for, whoever asks it: so that no two have a lock at once. */
-import { readFact } from "../../runtime/account/events.ts";
+import { isPayloadOf } from "../../runtime/account/events.ts";
 import type { AccountPayload } from "../../runtime/account/events.ts";
+import type { SignedEvent } from "../../runtime/event/envelope.ts";
+import { show } from "../../runtime/event/show.ts";
 import type { Ledger } from "../../runtime/ledger/ledger.ts";
-import { isAhead, votesOf } from "../ballot/places.ts";
+import { isAhead, votesAt, votesOf } from "../ballot/places.ts";
 import type { Row } from "../ballot/places.ts";
-import type { Requested } from "./context.ts";
+import { byMajority, byQuorum, deciding } from "../ballot/shown-vote.ts";
+import type { VotesNeeded } from "../ballot/shown-vote.ts";
+import type { LockParams, Requested } from "./context.ts";
 
 export type Grant = AccountPayload<"GrantOperationLock">;
 
-/** How wrong the clock of whoever asks may be, in epochs. */
-const MOST_EARLY = 10;
+/** The largest difference between two clocks that locks tolerate, in epochs. */
+export const MAX_SKEW = 300;
+
+export function votesNeeded({ majority }: Pick<LockParams, "majority">): VotesNeeded {
+  return majority === true ? byMajority : byQuorum;
+}
 
 /** What a session's holder asks the account for. */
 export function grantOf({ params, participants, session, Request }: Requested): Grant {
@@ -28,24 +36,49 @@ export function rowOf({ state }: Ledger, operation: string): Row {
 export function canGrant(
   ledger: Ledger,
   { device, epoch }: { readonly device: string; readonly epoch: number },
-  { operation, token, holder, from, lease }: Grant,
+  grant: Grant,
 ): boolean {
+  const { operation, token, from, lease } = grant;
+  const isNow = from <= epoch + MAX_SKEW && epoch < from + lease;
+  if (!isNow || isVoid(ledger, grant)) return false;
+  const isOver = (other: Grant, lag: number): boolean =>
+    other.from + other.lease <= Math.min(from, epoch - lag) || isVoid(ledger, other);
+  const latest = latestGrant(ledger, operation);
+  if (latest !== undefined && show(latest) !== show(grant) && !isOver(latest, 0)) return false;
   const row = rowOf(ledger, operation);
-  const isNow = from <= epoch + MOST_EARLY && epoch < from + lease;
-  if (!isNow || hasReturned(ledger, { operation, token, holder })) return false;
-  const lock = ledger.state.lock(operation);
-  if (lock !== undefined && !lock.isReleased && from < lock.until) return false;
-  const isOver = (grant: Grant): boolean =>
-    grant.from + grant.lease <= from || hasReturned(ledger, grant);
-  return isAhead(ledger, row, device, token) && grantsBy(ledger, operation, device).every(isOver);
+  // A voter times a lease from its own vote, so the lease ends on the holder's clock first, even if that is behind.
+  const hasExpired = (vote: SignedEvent): boolean =>
+    grantsIn([vote]).every((other) =>
+      isOver(other, Math.min(Math.max(vote.epoch - other.from, 0), MAX_SKEW)),
+    );
+  return isAhead(ledger, row, device, token) && votesOf(ledger, row, device).every(hasExpired);
 }
 
 /** What the device has voted for. */
 export function grantsBy(ledger: Ledger, operation: string, device: string): readonly Grant[] {
-  return votesOf(ledger, rowOf(ledger, operation), device).flatMap(({ payload }) => {
-    const fact = readFact("GrantOperationLock", payload);
-    return typeof fact === "string" || fact.type !== "GrantOperationLock" ? [] : [fact.payload];
-  });
+  return grantsIn(votesOf(ledger, rowOf(ledger, operation), device));
+}
+
+function grantsIn(votes: readonly SignedEvent[]): readonly Grant[] {
+  return votes.flatMap(({ payload }) =>
+    isPayloadOf("GrantOperationLock", payload) ? [payload] : [],
+  );
+}
+
+/** The grant of this token that at least a majority has voted for. */
+export function grantAt(ledger: Ledger, operation: string, token: number): Grant | undefined {
+  const votes = votesAt(ledger, rowOf(ledger, operation), token);
+  return grantsIn(votes).find((grant) => deciding(ledger, votes, grant, byMajority).length > 0);
+}
+
+/** The last grant that at least a majority has voted for. `state.lock` shows only those of a quorum. */
+export function latestGrant(ledger: Ledger, operation: string): Grant | undefined {
+  const votes = ledger.events({ session: ledger.account, step: rowOf(ledger, operation).step });
+  for (const token of new Set(votes.map(({ iteration }) => iteration).toSorted((a, b) => b - a))) {
+    const grant = grantAt(ledger, operation, token);
+    if (grant !== undefined) return grant;
+  }
+  return undefined;
 }
 
 /** The last token that the device gave back, or did without: it does not ask for it again. */
@@ -55,11 +88,12 @@ export function lastReturned(ledger: Ledger, operation: string, device: string):
   return returned.reduce((last, { iteration }) => Math.max(last, iteration), 0);
 }
 
-/** Whoever is not granted a token says so, too: nobody waits for the rest of the votes for it. */
-function hasReturned(
+/** Whether the holder has released the token, granted or not, or was removed from the account. */
+export function isVoid(
   ledger: Ledger,
   { operation, token, holder }: Pick<Grant, "operation" | "token" | "holder">,
 ): boolean {
+  if (ledger.state.constitution.former.some(({ id }) => id === holder)) return true;
   const step = `ReleaseOperationLock.${operation}`;
   const slot = { session: ledger.account, step, iteration: token };
   return ledger.events({ ...slot, authors: [holder] }).length > 0;

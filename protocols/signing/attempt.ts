@@ -53,10 +53,10 @@ export function signingOf(context: SigningContext): Signing {
 }
 
 /** What a session is to sign: a statement, or an event whose author asks for it. */
-export function askedIn({ params, participants }: SigningContext, account: string): Asked {
+export function askedIn({ params, participants, device }: SigningContext, account: string): Asked {
   return "event" in params
     ? { event: { ...params.event, account, author: participants.coordinator } }
-    : { statement: { ...params, account } };
+    : { statement: { ...(device.unsealed ?? params), account } };
 }
 
 type Asked = { readonly event: GroupEvent } | { readonly statement: Statement };

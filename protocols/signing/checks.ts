@@ -13,6 +13,7 @@ import type {
   RetrySigning,
   ShareSignature,
 } from "./events.ts";
+import { maskShare, maskSignature } from "./sealed-statement.ts";
 
 /** The author has a share of the key, is not left out, and committed to points of prime order. */
 export function commitsWell({ commitment }: CommitNonces, context: Attempting & Authored): Verdict {
@@ -57,7 +58,7 @@ export function verifiesShare({ share }: ShareSignature, context: Pinned & Autho
   }
   const signing = signingOf(context);
   const { frostKey, message, numberOf } = signing;
-  const own = { identifier: numberOf(author), share };
+  const own = { identifier: numberOf(author), share: maskShare(context, author, share) };
   const holds = verifyFrostShare(frostKey, commitmentsOf(context, signing), message, own);
   return holds ? accepted : rejected("BadShare", "it is not its author's share of the signature");
 }
@@ -65,7 +66,7 @@ export function verifiesShare({ share }: ShareSignature, context: Pinned & Autho
 /** The signature holds, by the rule that admits events to the ledger. */
 export function holdsForKey({ signature }: FinalizeSignature, context: SigningContext): Verdict {
   const { frostKey, message } = signingOf(context);
-  const holds = signatures.verify(frostKey.groupKey, message, signature);
+  const holds = signatures.verify(frostKey.groupKey, message, maskSignature(context, signature));
   return holds ? accepted : rejected("BadSignature", "it does not hold for the group's key");
 }
 

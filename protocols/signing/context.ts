@@ -6,6 +6,7 @@ import type { GroupEvent } from "../../runtime/event/group-signed.ts";
 import type { AboutKey, KeyShare } from "../shared-key.ts";
 import type { CommitNonces, PinSigners, RetrySigning, ShareSignature } from "./events.ts";
 import type { NonceVault } from "./nonce-vault.ts";
+import type { UnsealedStatement } from "./sealed-statement.ts";
 import type { Statement } from "./statement.ts";
 import type { Asking } from "../approval.ts";
 
@@ -33,6 +34,8 @@ export interface SigningDevice {
   readonly nonces: NonceVault;
   /** Whether this device signs that. Asked again when it restarts in the midst of a session. */
   readonly approve: (asked: StatementAsked, asking: Asking) => Awaitable<Verdict>;
+  /** The statement to sign, when the parameters carry it encrypted. */
+  readonly unsealed?: UnsealedStatement;
   /** Whether this device signs the event; it signs none where not given. */
   readonly approveEvent?: (event: GroupEvent, signal: AbortSignal) => Awaitable<Verdict>;
 }

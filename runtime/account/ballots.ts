@@ -11,11 +11,12 @@ export interface Ballot {
   /** Hex hash of the content and the constitution. */
   readonly hash: string;
   readonly fact: AccountFact;
+  /** Hex hash of the constitution under which it was voted on. */
+  readonly constitution: string;
   readonly isDecided: boolean;
 }
 
 interface Open extends Ballot {
-  readonly constitution: string;
   /** Device → how many events say so. */
   readonly votes: Map<string, number>;
   isDecided: boolean;

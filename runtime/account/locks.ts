@@ -1,6 +1,6 @@
 /**
  * The operation lock: held by one device at a time, for a lease, under a token that only rises. A
- * grant counts if the one before it was released or has run out when it begins.
+ * grant counts if the one before it was released, has run out when it begins, or belongs to a removed device.
  */
 import { present } from "../../dsl/present.ts";
 import type { AccountFact, AccountPayload } from "./events.ts";
@@ -28,6 +28,8 @@ export type LockFact = Extract<
 
 interface LockStep extends Ordered {
   readonly author: string;
+  /** The members that had been removed when a grant was voted on. */
+  readonly removed: readonly string[];
   readonly fact: LockFact;
 }
 
@@ -60,13 +62,13 @@ export class LockBook {
   }
 
   change(
-    by: { readonly author: string; readonly hash: string },
+    by: { readonly author: string; readonly hash: string; readonly removed?: readonly string[] },
     fact: LockFact,
     isHere: boolean,
   ): void {
     const isGrant = fact.type === "GrantOperationLock";
     const position = 2 * fact.payload.token + (isGrant ? 0 : 1);
-    const step = { position, hash: by.hash, author: by.author, fact };
+    const step = { position, hash: by.hash, author: by.author, removed: by.removed ?? [], fact };
     if (isHere) this.#steps.add(step);
     else this.#steps.remove(step);
   }
@@ -77,15 +79,16 @@ export function isHeld(lock: OperationLock | undefined, epoch: number): boolean 
   return lock !== undefined && !lock.isReleased && lock.from <= epoch && epoch < lock.until;
 }
 
-function follow(state: LockState, { hash, author, fact }: LockStep): LockState {
+function follow(state: LockState, step: LockStep): LockState {
+  const { author, fact } = step;
   return fact.type === "GrantOperationLock"
-    ? grant(state, hash, fact.payload)
+    ? grant(state, step, fact.payload)
     : release(state, author, fact.payload.token);
 }
 
 function grant(
   state: LockState,
-  event: string,
+  { hash: event, removed }: LockStep,
   payload: AccountPayload<"GrantOperationLock">,
 ): LockState {
   const { token, holder, session, from, lease } = payload;
@@ -97,7 +100,8 @@ function grant(
       : withLock({ token, content: "" }, state.before, state.before);
   }
   const { lock } = state;
-  const isFree = lock === undefined || lock.isReleased || from >= lock.until;
+  const isFree =
+    lock === undefined || lock.isReleased || from >= lock.until || removed.includes(lock.holder);
   if (!isFree) return withLock({ token, content }, lock, lock);
   const until = from + lease;
   const next = { token, holder, session, from, until, isReleased: false, event };

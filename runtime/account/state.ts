@@ -174,7 +174,7 @@ export class AccountState implements AccountView {
       return this.#record([{ fact, by: event, isHere }]);
     }
     if (fact.type !== "AdoptConstitution") {
-      return this.#record(this.#ballots.change(event, fact, isHere).map(decided));
+      return this.#record(this.#ballots.change(event, fact, isHere).map(this.#decided));
     }
     const { author: by, authorization } = event;
     const vote = {
@@ -184,7 +184,7 @@ export class AccountState implements AccountView {
     };
     const vouchers = this.authority.change(vote, isHere);
     this.#hashes.delete("constitution");
-    return { ...this.#record(this.#ballots.countAgain().map(decided)), vouchers };
+    return { ...this.#record(this.#ballots.countAgain().map(this.#decided)), vouchers };
   }
 
   hash(): Uint8Array {
@@ -218,6 +218,11 @@ export class AccountState implements AccountView {
       else roots.delete(hash);
     }
   }
+
+  readonly #decided = ({ fact, hash, constitution, isDecided }: Ballot): Said => {
+    const removed = this.past(constitution)?.former.map(({ id }) => id) ?? [];
+    return { fact, by: { author: "", hash, removed }, isHere: isDecided };
+  };
 
   /** Each fact changes the part that it is about. */
   #record(changes: readonly Said[]): AccountChange {
@@ -286,6 +291,8 @@ interface Author {
   readonly author: string;
   /** Hex hash of the event, or of the ballot. */
   readonly hash: string;
+  /** Of a ballot: the members that had been removed when it was voted on. */
+  readonly removed?: readonly string[];
 }
 
 interface Said {
@@ -300,10 +307,6 @@ interface AccountChange {
   readonly vouchers: readonly string[];
   /** Sessions of which the account says something else than before. */
   readonly closed: readonly string[];
-}
-
-function decided({ fact, hash, isDecided }: Ballot): Said {
-  return { fact, by: { author: "", hash }, isHere: isDecided };
 }
 
 function latestTicket(): OrderedFold<Ticket, PresenceTicket | undefined> {

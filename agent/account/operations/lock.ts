@@ -1,63 +1,98 @@
 /** Operation locks. */
+import { ProtocolError } from "../../../dsl/index.ts";
+import { byMajority, byQuorum } from "../../../protocols/ballot/shown-vote.ts";
 import { takeLockProtocol } from "../../../protocols/index.ts";
-import { AbandonedLocks } from "../abandoned-locks.ts";
+import type { LockParams } from "../../../protocols/index.ts";
+import { Call, voterIds } from "../calls.ts";
 import { respondTo } from "../context.ts";
 import type { AccountContext } from "../context.ts";
+import { AbandonedLocks } from "../locks/abandoned.ts";
+import { HeldLocks } from "../locks/held.ts";
+import { lockRefusal } from "../locks/refusal.ts";
 import type { OwnLock, OwnLockOptions } from "../options.ts";
+import { upgradedVoters } from "../voting.ts";
 
 export class Locks {
   readonly #context: AccountContext;
+  readonly #held: HeldLocks;
 
   constructor(context: AccountContext) {
     this.#context = context;
+    this.#held = new HeldLocks(context);
   }
 
   respond(): void {
     const { agent, keeper, device, signal, onError } = this.#context;
     respondTo(this.#context, takeLockProtocol, async (invitation) => {
-      const isOwn = invitation.session.participants.holder === agent.device.id;
-      if (isOwn) agent.decline(invitation, "this device does not go on with that");
-      else agent.join(invitation, this.locking);
+      const isOwn = invitation.session.participants.holder === device.id;
+      if (isOwn) agent.decline(invitation, "the caller is gone");
+      else agent.join(invitation, { inputs: { keeper } });
     });
     new AbandonedLocks(keeper, device.id).watch(signal, onError);
   }
 
-  lock(operation: string, { lease, present }: OwnLockOptions = {}): Promise<OwnLock> {
-    return this.acquire(operation, this.votersOn([], present), lease);
+  async lock(operation: string, options: OwnLockOptions = {}): Promise<OwnLock> {
+    const context = this.#context;
+    const call = new Call(context, `the lock "${operation}"`, options);
+    return call.retryIfStale(async () => {
+      call.requireVoter();
+      const { constitution } = context.ledger.state;
+      const needed = (options.majority === true ? byMajority : byQuorum)(constitution);
+      const voters = this.votersOn([], options.present, needed);
+      const params = { operation, ...this.terms(options.lease), quorum: needed };
+      if (needed < constitution.quorum) {
+        const upgraded = await upgradedVoters(context, call, {
+          feature: "a majority lock",
+          voters,
+          needed,
+        });
+        return this.#take(call, upgraded, { ...params, majority: true });
+      }
+      await call.findOnline(voters, needed, "Aborted");
+      return this.#take(call, voters, params);
+    });
   }
 
-  votersOn(remove: readonly string[], present?: readonly string[]): readonly string[] {
-    const { voters, quorum } = this.#context.ledger.state.constitution;
-    const on = voters
-      .map(({ id }) => id)
-      .filter((id) => present?.includes(id) ?? !remove.includes(id));
-    if (on.length >= quorum) return on;
-    const todo =
-      "Switch more of them on, and name all that are on; what is lost for good leaves by hand";
-    throw this.#context.keys.refused(
-      `it takes ${quorum} devices with a vote, and ${on.length} are on`,
-      todo,
-    );
+  /** The voters in `present`, or all but those in `remove`. Throws if they are too few. */
+  votersOn(
+    remove: readonly string[],
+    present?: readonly string[],
+    needed: number = this.terms().quorum,
+  ): readonly string[] {
+    const all = voterIds(this.#context);
+    const voters = all.filter((id) => present?.includes(id) ?? !remove.includes(id));
+    if (voters.length >= needed) return voters;
+    const missing = all.filter((id) => !voters.includes(id));
+    throw new ProtocolError({
+      code: "InvalidState",
+      what: `it takes ${needed} devices with a vote, and ${voters.length} are online without ${missing.join(", ")}`,
+      todo: "Bring more devices online and list them in `present`. If a device is lost for good, remove it with Home.lost or a recovery",
+      where: { device: this.#context.device.id },
+      missing,
+    });
   }
 
-  terms(lease = 600) {
+  terms(lease: number = 600): Pick<LockParams, "lease" | "quorum" | "tries"> {
     return { lease, quorum: this.#context.ledger.state.constitution.quorum, tries: 3 };
   }
 
-  async acquire(operation: string, voter: readonly string[], lease?: number): Promise<OwnLock> {
-    const { token, until } = await this.#context.agent.start(takeLockProtocol, {
-      params: { operation, ...this.terms(lease) },
-      participants: { holder: this.#context.agent.device.id, voter },
-      ...this.locking,
-    }).result;
-    const release = (): void => {
-      // A device that comes back gives up the locks that it had.
-      if (!this.#context.signal.aborted) this.#context.keeper.release(operation, token);
-    };
-    return { token, until, release };
+  acquire(operation: string, present: readonly string[], lease: number = 600): Promise<OwnLock> {
+    return this.lock(operation, { present, lease });
   }
 
-  get locking() {
-    return { inputs: { keeper: this.#context.keeper } };
+  async #take(call: Call, voter: readonly string[], params: LockParams): Promise<OwnLock> {
+    const { agent, keeper, device } = this.#context;
+    const { session, result } = agent.start(takeLockProtocol, {
+      params,
+      participants: { holder: device.id, voter },
+      inputs: { keeper },
+      signal: call.signal,
+    });
+    const { token, until } = await result.catch((error: unknown) => {
+      const isRefusal =
+        error instanceof ProtocolError && error.what.includes("the lock was not granted");
+      throw isRefusal ? lockRefusal(this.#context, call, session.id, params) : error;
+    });
+    return this.#held.add({ operation: params.operation, token, until });
   }
 }

@@ -1,7 +1,6 @@
-/** Threshold signatures on statements. */
-import { accepted, rejected } from "../../../dsl/index.ts";
-import type { Verdict } from "../../../dsl/index.ts";
-import type { Awaitable } from "../../../dsl/action.ts";
+/** Threshold signatures on statements, sealed from guardians. */
+import { ProtocolError, accepted, rejected } from "../../../dsl/index.ts";
+import { present } from "../../../dsl/present.ts";
 import {
   aboutKey,
   attemptsOf,
@@ -10,81 +9,154 @@ import {
   signingProtocol,
   statementBytes,
 } from "../../../protocols/index.ts";
-import type {
-  Asking,
-  KeyShare,
-  NonceVault,
-  SigningDevice,
-  StatementAsked,
-} from "../../../protocols/index.ts";
+import type { KeyShare, NonceVault, SigningDevice } from "../../../protocols/index.ts";
+import { maskSignature } from "../../../protocols/signing/sealed-statement.ts";
+import type { UnsealedStatement } from "../../../protocols/signing/sealed-statement.ts";
+import { EVENT_LIMITS } from "../../../runtime/event/envelope.ts";
+import { encode, readCbor } from "../../../runtime/event/cbor.ts";
 import type { SessionRun } from "../../../runtime/index.ts";
-import { declineIfImpersonated, respondTo } from "../context.ts";
+import { bytes, fits, integer, record, text } from "../../../runtime/schema.ts";
+import { requireParams } from "../../../runtime/session/beginning.ts";
+import { Call, isDeviceList } from "../calls.ts";
+import type { ApprovalOptions } from "../calls.ts";
+import { declineIfImpersonated, onlineMembers, respondTo } from "../context.ts";
 import type { AccountContext } from "../context.ts";
 import type { NewStatement, SignedStatement } from "../options.ts";
+import { recipientKeys } from "../secrets/recipients.ts";
+import { ownShare, remainingHolders } from "../share-holders.ts";
+import type { Encryption } from "./encrypt.ts";
+
+export interface SignOptions extends ApprovalOptions {
+  /** The devices to ask. By default, all share holders: the first to approve sign. */
+  readonly present?: readonly string[];
+}
+
+/** Marks parameters whose message is an encrypted statement. Read as a plain statement, it has always expired. */
+const SEALED = { purpose: "aura/sealed/v2", until: 0 };
+
+const unsealedStatement = record<UnsealedStatement>({
+  purpose: text({ max: 1 << 8 }),
+  message: bytes(),
+  until: integer({ min: 0 }),
+  mask: bytes(32),
+});
 
 export class Signing {
   readonly #context: AccountContext;
   readonly #nonces: NonceVault;
+  readonly #encryption: Encryption;
 
-  constructor(context: AccountContext, nonces: NonceVault) {
+  constructor(context: AccountContext, nonces: NonceVault, encryption: Encryption) {
     this.#context = context;
     this.#nonces = nonces;
+    this.#encryption = encryption;
   }
 
   respond(): void {
-    const { agent, keys } = this.#context;
-    respondTo(this.#context, signingProtocol, async (invitation) => {
-      if (
-        declineIfImpersonated(
-          this.#context,
-          invitation,
-          invitation.session.participants.coordinator,
-        )
-      )
-        return;
-      const key = await keys.shareOf(invitation.session.params);
-      if (key === undefined) agent.decline(invitation, "this device has no share of the key");
-      else this.forgetNonces(agent.join(invitation, this.signing(key)));
+    const context = this.#context;
+    const { agent, keys, policy, signal } = context;
+    const approve: SigningDevice["approve"] = (...asked) =>
+      policy.sign?.(...asked) ??
+      rejected("NoStatements", "this device signs no statements for others");
+    respondTo(context, signingProtocol, async (invitation) => {
+      const { params, participants } = invitation.session;
+      if (declineIfImpersonated(context, invitation, participants.coordinator)) return;
+      const key = await keys.shareOf(params);
+      const isSealed =
+        "purpose" in params && params.purpose === SEALED.purpose && params.until === SEALED.until;
+      const unsealed = isSealed ? await this.#unseal(params.message) : undefined;
+      if (signal.aborted) return;
+      if (key === undefined)
+        return agent.decline(invitation, "this device has no share of the key");
+      if (isSealed && unsealed === undefined)
+        return agent.decline(invitation, "this device cannot decrypt the statement");
+      const inputs = { key, nonces: this.#nonces, approve, ...present({ unsealed }) };
+      this.#forgetNonces(agent.join(invitation, { inputs }));
     });
   }
 
-  async sign(statement: NewStatement, present?: readonly string[]): Promise<SignedStatement> {
-    const key = await this.#context.keys.need("sig");
-    const { publicPackage } = key;
-    const { purpose, message, until } = statement;
-    const asked = { account: publicPackage.account, purpose, message, until };
-    const publicKey = signingPackage(publicPackage).groupKey;
-    const { device } = this.#context.agent;
-    if (publicPackage.threshold === 1) {
-      const signature = signByOne(statementBytes(asked), key, device.random);
-      return { statement: asked, signature, publicKey };
-    }
-    const signer = publicPackage.members.filter((id) => present?.includes(id) ?? true);
-    const attempts = attemptsOf(publicPackage, signer);
-    const run = this.#context.agent.start(signingProtocol, {
-      participants: { coordinator: device.id, signer },
-      params: { ...aboutKey(publicPackage), attempts, purpose, message, until },
-      ...this.signing(key, () => accepted),
+  async sign(
+    { purpose, message, until }: NewStatement,
+    given: readonly string[] | SignOptions = {},
+  ): Promise<SignedStatement> {
+    const options: SignOptions = isDeviceList(given) ? { present: given } : given;
+    const call = new Call(this.#context, "signing", options);
+    return call.retryIfStale(async () => {
+      const key = await ownShare(this.#context, call, "sig");
+      const { account, threshold } = key.publicPackage;
+      const statement = { account, purpose, message, until };
+      const signature =
+        threshold === 1
+          ? signByOne(statementBytes(statement), key, this.#context.device.random)
+          : await this.#coordinate(call, key, { purpose, message, until }, options);
+      return { statement, signature, publicKey: signingPackage(key.publicPackage).groupKey };
     });
-    this.forgetNonces(run);
-    const { signature } = await run.result;
-    return { statement: asked, signature, publicKey };
   }
 
-  signing(
+  async #coordinate(
+    call: Call,
     key: KeyShare,
-    approve: SigningDevice["approve"] = (...asked) => this.#approveOf(...asked),
-  ) {
-    return { inputs: { key, nonces: this.#nonces, approve } };
+    statement: NewStatement,
+    options: SignOptions,
+  ): Promise<Uint8Array> {
+    const { agent, device } = this.#context;
+    const { publicPackage } = key;
+    const asked = remainingHolders(this.#context, call, key).filter(
+      (id) => options.present?.includes(id) ?? true,
+    );
+    const sealedTo = await this.#sealableSigners(call, asked, publicPackage.threshold);
+    const signer = sealedTo ?? asked;
+    const params = {
+      ...aboutKey(publicPackage),
+      attempts: attemptsOf(publicPackage, signer),
+      ...statement,
+    };
+    requireParams(signingProtocol, params);
+    const unsealed = sealedTo && { ...statement, mask: device.random(32) };
+    const sealed = unsealed && {
+      ...SEALED,
+      message: await this.#encryption.encrypt(encode(unsealed)),
+    };
+    const inputs = { key, nonces: this.#nonces, approve: () => accepted, ...present({ unsealed }) };
+    const run = agent.start(signingProtocol, {
+      participants: { coordinator: device.id, signer },
+      params: { ...params, ...sealed },
+      inputs,
+      signal: call.signal,
+      ...present({ pace: options.pace }),
+    });
+    this.#forgetNonces(run);
+    return maskSignature({ session: run.session.id, device: inputs }, (await run.result).signature);
   }
 
-  forgetNonces({ session, result }: SessionRun<unknown>): void {
+  /** The signers for a sealed session, or nothing if the signature needs a device that has not been upgraded. */
+  async #sealableSigners(
+    call: Call,
+    asked: readonly string[],
+    threshold: number,
+  ): Promise<readonly string[] | undefined> {
+    const context = this.#context;
+    const recipients = recipientKeys(context);
+    const upgraded = asked.filter((id) => id === context.device.id || recipients.has(id));
+    if (upgraded.length === asked.length) return asked;
+    if (upgraded.length < threshold) return undefined;
+    const areEnough = (): boolean =>
+      upgraded.filter((id) => onlineMembers(context).includes(id)).length >= threshold;
+    return (await call.waitFor(areEnough, 3)) ? upgraded : undefined;
+  }
+
+  async #unseal(ciphertext: Uint8Array): Promise<UnsealedStatement | undefined> {
+    try {
+      const reading = readCbor(await this.#encryption.decrypt(ciphertext), EVENT_LIMITS);
+      return reading.ok && fits(unsealedStatement, reading.value) ? reading.value : undefined;
+    } catch (error) {
+      if (error instanceof ProtocolError && error.code !== "Storage") return undefined;
+      throw error;
+    }
+  }
+
+  #forgetNonces({ session, result }: SessionRun<unknown>): void {
     const forget = (): void => this.#nonces.forget(session.id);
     result.then(forget, forget);
-  }
-
-  #approveOf(asked: StatementAsked, asking: Asking): Awaitable<Verdict> {
-    const silent = rejected("NoStatements", "this device signs no statements for others");
-    return this.#context.policy.sign?.(asked, asking) ?? silent;
   }
 }

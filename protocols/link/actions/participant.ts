@@ -1,7 +1,7 @@
 /** What each participant decides and says. */
 import { rejected } from "../../../dsl/index.ts";
 import type { Verdict } from "../../../dsl/index.ts";
-import { requireApproval } from "../../approval.ts";
+import { askingIn, requireApproval } from "../../approval.ts";
 import { evaluate } from "../../evaluation.ts";
 import { verifyingShareOf } from "../../shared-key.ts";
 import { linkKey } from "../context.ts";
@@ -14,12 +14,15 @@ export async function approve(context: Described): Promise<true> {
   return true;
 }
 
-async function judge({ Describe, device, participants, ...about }: Described): Promise<Verdict> {
+async function judge(context: Described): Promise<Verdict> {
+  const { Describe, device, participants, session, epoch } = context;
   const { offer, groupKey } = Describe;
   const { coordinator } = participants;
-  const { session, epoch } = about;
   if (device.now() >= offer.until) return rejected("Expired", "the offer has run out");
-  return device.approve({ peer: offer.account, groupKey, coordinator, session, epoch });
+  return device.approve(
+    { peer: offer.account, groupKey, coordinator, session, epoch },
+    askingIn(context),
+  );
 }
 
 /** Uses this device's share of the link key on the other account's. */

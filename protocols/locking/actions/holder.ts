@@ -5,13 +5,24 @@ import { showVotes } from "../../ballot/shown-vote.ts";
 import type { ShownVotes } from "../../ballot/shown-vote.ts";
 import type { GiveContext, LockContext, Requested } from "../context.ts";
 import type { RequestOperationLock, ReturnOperationLock } from "../events.ts";
-import { grantOf, lastReturned, rowOf } from "../rules.ts";
+import {
+  grantAt,
+  grantOf,
+  isVoid,
+  lastReturned,
+  latestGrant,
+  rowOf,
+  votesNeeded,
+} from "../rules.ts";
 
 /** Asks for the next token, from now on. */
 export function request({ device, params, self, epoch }: LockContext): RequestOperationLock {
   const { ledger } = device.keeper;
-  const next = nextPlace(ledger, rowOf(ledger, params.operation));
-  return { token: Math.max(next, lastReturned(ledger, params.operation, self) + 1), from: epoch };
+  const { operation } = params;
+  const next = nextPlace(ledger, rowOf(ledger, operation));
+  const granted = latestGrant(ledger, operation)?.token ?? 0;
+  const token = Math.max(next, granted + 1, lastReturned(ledger, operation, self) + 1);
+  return { token, from: epoch };
 }
 
 /**
@@ -23,11 +34,16 @@ export function isGranted(context: Requested): boolean {
   const { operation, tries } = params;
   const { token, from } = Request;
   const { ledger } = device.keeper;
-  const lock = ledger.state.lock(operation);
-  if (lock?.holder === self && lock.token === token && isHeld(lock, epoch)) {
+  const grant = grantAt(ledger, operation, token);
+  if (grant?.holder === self && !isVoid(ledger, grant)) {
     // Another session of this device has asked for the same token, and keeps what it was granted.
-    if (lock.session !== session) return false;
-    if (lock.from === from) return true;
+    if (grant.session !== session) return false;
+    const lock = ledger.state.lock(operation);
+    const isDecided =
+      params.majority === true
+        ? epoch < from + params.lease
+        : lock?.token === token && isHeld(lock, epoch);
+    if (isDecided && grant.from === from) return true;
   }
   const isLast = turn + 1 === tries;
   if (isLast || votesAt(ledger, rowOf(ledger, operation), token).length > 0)
@@ -39,7 +55,13 @@ export function isGranted(context: Requested): boolean {
 export function hold(context: Requested): ShownVotes {
   const { ledger } = context.device.keeper;
   const row = rowOf(ledger, context.params.operation);
-  return showVotes(ledger, row, context.Request.token, grantOf(context));
+  return showVotes(
+    ledger,
+    row,
+    context.Request.token,
+    grantOf(context),
+    votesNeeded(context.params),
+  );
 }
 
 /** Tells the account, and then those who wait for it. */

@@ -79,7 +79,7 @@ export const holder = {
               {
                 instruction: "Abort",
                 label: "abort",
-                reason: "another device has the lock or comes before this one, or too few answer",
+                reason: "the lock was not granted",
               },
             ],
           },

@@ -4,6 +4,7 @@ import { frostAggregate } from "../../../runtime/crypto/frost.ts";
 import { commitmentsOf, leftOut, signingOf } from "../attempt.ts";
 import type { Attempted, Attempting, Committed, Shared } from "../context.ts";
 import type { FinalizeSignature, PinSigners, RetrySigning } from "../events.ts";
+import { maskShare, maskSignature } from "../sealed-statement.ts";
 
 /** Pins as many as it takes, of those who committed in time. */
 export function pin(context: Committed): PinSigners {
@@ -26,12 +27,13 @@ export function aggregate(context: Shared): Attempted {
   const shares = Attempt.signers.map(({ device }) => ({
     device,
     identifier: signing.numberOf(device),
-    share: given.get(device) ?? new Uint8Array(0),
+    share: maskShare(context, device, given.get(device) ?? new Uint8Array(0)),
   }));
   const failed = shares.filter(({ share }) => share.length === 0).map(({ device }) => device);
   if (failed.length > 0) return { failed };
   const { frostKey, message } = signing;
-  return { signature: frostAggregate(frostKey, commitmentsOf(context, signing), message, shares) };
+  const signature = frostAggregate(frostKey, commitmentsOf(context, signing), message, shares);
+  return { signature: maskSignature(context, signature) };
 }
 
 interface Ended extends Attempting {

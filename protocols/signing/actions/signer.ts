@@ -9,6 +9,7 @@ import { heldKey } from "../../shared-key.ts";
 import { askedIn, commitmentsOf, leftOut, signingOf } from "../attempt.ts";
 import type { Attempting, SigningContext, Pinned } from "../context.ts";
 import type { CommitNonces, ShareSignature } from "../events.ts";
+import { maskShare } from "../sealed-statement.ts";
 
 /** Shows this device what it is to sign. One that does not approve leaves, and the others go on. */
 export async function approve(context: SigningContext): Promise<true> {
@@ -66,7 +67,8 @@ export async function share(context: Pinned): Promise<ShareSignature> {
   const signing = signingOf(context);
   const { frostKey, message } = signing;
   const commitments = commitmentsOf(context, signing);
-  return { share: frostShare(frostKey, secretOf(context), nonces, commitments, message) };
+  const made = frostShare(frostKey, secretOf(context), nonces, commitments, message);
+  return { share: maskShare(context, self, made) };
 }
 
 function secretOf(context: SigningContext): FrostSecret {

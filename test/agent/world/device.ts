@@ -90,6 +90,7 @@ export class SimulatedDevice {
       change: (about, asking) => asked("change", about).change?.(about, asking) ?? true,
       derive: (about, asking) => asked("derive", about).derive?.(about, asking) ?? accepted,
       reshare: (about, asking) => asked("reshare", about).reshare?.(about, asking) ?? accepted,
+      link: (about, asking) => asked("link", about).link?.(about, asking) ?? accepted,
       sign: (about, asking) => asked("sign", about).sign?.(about, asking) ?? accepted,
       recovery: {
         cooldown: this.#environment.cooldown,

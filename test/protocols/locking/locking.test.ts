@@ -32,7 +32,7 @@ describe("the operation lock", () => {
     const ends = await at.world.run(await at.take("bob", { tries: 2 }));
     expect(ends).toHaveLength(5);
     for (const { error } of ends) expect(error).toMatchObject({ code: "Aborted", blamed: [] });
-    expect(ends[0]?.error?.message).toMatch(/another device has the lock/);
+    expect(ends[0]?.error?.message).toMatch(/the lock was not granted/);
   });
 
   it("is free again when its time is over, though nobody gives it back", async () => {

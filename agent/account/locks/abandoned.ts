@@ -2,15 +2,16 @@
  * Gives back the lock tokens that a device has asked for and has no use for. A voter that has voted for a token votes for
  * no other until it is given back: else one kill or cancellation would lock everybody out for a whole lease.
  */
-import { lockParams, takeLockProtocol } from "../../protocols/index.ts";
-import { RequestOperationLock, lockRequest } from "../../protocols/locking/events.ts";
-import { isOver } from "../../runtime/account/sessions.ts";
-import type { SessionState } from "../../runtime/account/sessions.ts";
-import { openedStep, readRecord, recordStep } from "../../runtime/event/record.ts";
-import { callerOf, rolesPlayedBy } from "../../runtime/event/session.ts";
-import type { AccountKeeper } from "../../runtime/index.ts";
-import { fits } from "../../runtime/schema.ts";
-import { hasEnded } from "../../runtime/session/secret.ts";
+import { lockParams, takeLockProtocol } from "../../../protocols/index.ts";
+import { RequestOperationLock, lockRequest } from "../../../protocols/locking/events.ts";
+import { grantAt, isVoid } from "../../../protocols/locking/rules.ts";
+import { isOver } from "../../../runtime/account/sessions.ts";
+import type { SessionState } from "../../../runtime/account/sessions.ts";
+import { openedStep, readRecord, recordStep } from "../../../runtime/event/record.ts";
+import { callerOf, rolesPlayedBy } from "../../../runtime/event/session.ts";
+import type { AccountKeeper } from "../../../runtime/index.ts";
+import { fits } from "../../../runtime/schema.ts";
+import { hasEnded } from "../../../runtime/session/secret.ts";
 
 export class AbandonedLocks {
   readonly #keeper: AccountKeeper;
@@ -39,6 +40,7 @@ export class AbandonedLocks {
 
   #sweep(isStarting: boolean): void {
     const { ledger } = this.#keeper;
+    if (ledger.state.member(this.#device)?.kind !== "device") return;
     for (const state of ledger.state.sessions()) {
       const { id, protocol, participants } = state;
       const isOwn = protocol === takeLockProtocol.name && participants["holder"] === this.#device;
@@ -67,11 +69,15 @@ export class AbandonedLocks {
     const tokens = ledger
       .events({ session, type: RequestOperationLock.name, authors: [this.#device] })
       .flatMap(({ payload }) => (fits(lockRequest, payload) ? [payload.token] : []));
-    const lock = ledger.state.lock(operation);
-    // Another session of this device may have been granted the same token.
-    const isInUse = lock?.holder === this.#device && (isWanted || lock.session !== session);
-    const unused = tokens.filter((token) => !isInUse || token !== lock.token);
+    const unused = tokens.filter((token) => {
+      const grant = grantAt(ledger, operation, token);
+      if (grant?.holder !== this.#device) return true;
+      // Another session of this device may have been granted the same token.
+      return grant.session === session && !(isWanted && token === tokens.at(-1));
+    });
     for (const token of unused) this.#keeper.release(operation, token);
-    if (unused.length === tokens.length) this.#settled.add(session);
+    const holder = this.#device;
+    if (tokens.every((token) => isVoid(ledger, { operation, token, holder })))
+      this.#settled.add(session);
   }
 }

@@ -1,0 +1,155 @@
+/** Shared by the everyday operations: cancellation, finding online devices, and retrying after a stale view. */
+import type { Awaitable } from "../../dsl/action.ts";
+import { ProtocolError } from "../../dsl/index.ts";
+import type { ProtocolErrorCode } from "../../dsl/errors.ts";
+import { unlessAborted } from "../../protocols/approval.ts";
+import { onlineMembers } from "./context.ts";
+import type { AccountContext } from "./context.ts";
+
+export interface CallOptions {
+  /** Cancels the call, which then rejects with `Aborted`. */
+  readonly signal?: AbortSignal;
+}
+
+export interface ApprovalOptions extends CallOptions {
+  /** Multiplies the 30 epochs that users have to answer. Above 1, offline devices are asked too. */
+  readonly pace?: number;
+}
+
+/** Epochs to wait for a peer that may be connecting or synchronizing. */
+export const PEER_WAIT = 30;
+const ATTEMPTS = 3;
+
+/** One call of an operation. */
+export class Call {
+  /** Fires when the caller cancels. */
+  readonly signal: AbortSignal;
+  readonly #context: AccountContext;
+  readonly #name: string;
+
+  /** @param name the subject of error messages, for example "signing" */
+  constructor(context: AccountContext, name: string, { signal }: CallOptions = {}) {
+    this.#context = context;
+    this.#name = name;
+    this.signal = signal ?? new AbortController().signal;
+    this.#requireActive();
+  }
+
+  /** @param what continues a sentence that starts with the call's name */
+  error(
+    code: ProtocolErrorCode,
+    what: string,
+    todo: string,
+    missing: readonly string[] = [],
+  ): ProtocolError {
+    const where = { device: this.#context.device.id };
+    return new ProtocolError({ code, what: `${this.#name} ${what}`, todo, where, missing });
+  }
+
+  /** @throws ProtocolError `InvalidState` on a guardian, a removed device, or one whose recovery is not complete */
+  requireVoter(): void {
+    const { ledger, device } = this.#context;
+    if (voterIds(this.#context).includes(device.id)) return;
+    const kind = ledger.state.member(device.id)?.kind ?? "removed";
+    const state = { guardian: "is a guardian", device: "has no vote yet", removed: "was removed" };
+    const todo = `Use one of the account's devices: ${voterIds(this.#context).join(", ")}`;
+    throw this.error("InvalidState", `is not possible here: ${device.id} ${state[kind]}`, todo);
+  }
+
+  /** Checks the condition after each ledger event and each epoch. Returns whether it held in time. */
+  async waitFor(condition: () => Awaitable<boolean>, epochs: number = PEER_WAIT): Promise<boolean> {
+    const { ledger, time, signal: closing } = this.#context;
+    const end = time.epoch() + epochs;
+    const stopped = AbortSignal.any([closing, this.signal]);
+    let wake = (): void => undefined;
+    const hear = (): void => wake();
+    const unsubscribe = ledger.subscribe(hear);
+    stopped.addEventListener("abort", hear);
+    try {
+      for (;;) {
+        this.#requireActive();
+        const woken = new Promise<void>((resolve) => (wake = resolve));
+        if (await condition()) return true;
+        if (time.epoch() >= end) return false;
+        const cancel = time.at(time.epoch() + 1, hear);
+        await woken;
+        cancel();
+      }
+    } finally {
+      unsubscribe();
+      stopped.removeEventListener("abort", hear);
+    }
+  }
+
+  /** Waits for earlier work, unless the caller cancels first. */
+  async after(earlier: Promise<unknown>): Promise<void> {
+    await unlessAborted(earlier, this.signal);
+    this.#requireActive();
+  }
+
+  /** Waits until `needed` of the devices are online, and returns those that are. */
+  async findOnline(
+    devices: readonly string[],
+    needed: number,
+    code: ProtocolErrorCode = "Timeout",
+  ): Promise<readonly string[]> {
+    const online = (): string[] =>
+      devices.filter((id) => onlineMembers(this.#context).includes(id));
+    if (await this.waitFor(() => online().length >= needed)) return online();
+    throw this.unanswered(
+      code,
+      devices.filter((id) => !online().includes(id)),
+      needed,
+    );
+  }
+
+  /** The error for devices that were needed and stayed silent. */
+  unanswered(code: ProtocolErrorCode, missing: readonly string[], needed: number): ProtocolError {
+    const online = onlineMembers(this.#context);
+    const causes = missing.map(
+      (id) => `${id} ${online.includes(id) ? "did not answer" : "is offline"}`,
+    );
+    const todo = `Try again when ${missing.join(", ")} can answer. If a device is lost for good, remove it with Home.lost or a recovery`;
+    return this.error(code, `needs ${needed} devices, but ${causes.join(" and ")}`, todo, missing);
+  }
+
+  /**
+   * Repeats an attempt that failed because this device's view was out of date, as it is just after connecting: the
+   * session named an earlier key package, membership or one-time sealing key.
+   */
+  async retryIfStale<Result>(attempt: () => Promise<Result>): Promise<Result> {
+    const { ledger, signal: closing } = this.#context;
+    for (let attempts = 1; ; attempts += 1) {
+      const { hash } = ledger.state.constitution;
+      try {
+        return await attempt();
+      } catch (error) {
+        if (!(error instanceof ProtocolError) || error.blamed.length > 0) throw error;
+        const isStale =
+          hash !== ledger.state.constitution.hash || /sealing key|"Outdated/.test(error.what);
+        if (!isStale || attempts === ATTEMPTS || closing.aborted || this.signal.aborted)
+          throw error;
+      }
+    }
+  }
+
+  #requireActive(): void {
+    if (this.#context.signal.aborted)
+      throw this.error(
+        "Aborted",
+        "stopped because the device was closed",
+        "Try again on the open device",
+      );
+    if (this.signal.aborted)
+      throw this.error("Aborted", "was cancelled", "Call it again if it is still needed");
+  }
+}
+
+export function voterIds({ ledger }: Pick<AccountContext, "ledger">): readonly string[] {
+  return ledger.state.constitution.voters.map(({ id }) => id);
+}
+
+/** `derive` and `sign` take a list of devices or an options object. */
+export function isDeviceList(value: readonly string[] | CallOptions): value is readonly string[] {
+  return Array.isArray(value);
+}

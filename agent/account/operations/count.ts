@@ -1,0 +1,89 @@
+/** Counters whose values are each given to one device, once. */
+import { ProtocolError } from "../../../dsl/index.ts";
+import { present } from "../../../dsl/present.ts";
+import { ShowCount, countProtocol } from "../../../protocols/index.ts";
+import type { CountedValues } from "../../../protocols/index.ts";
+import { labelled, toHex } from "../../../runtime/crypto/hash.ts";
+import { Call, voterIds } from "../calls.ts";
+import type { CallOptions } from "../calls.ts";
+import { respondTo } from "../context.ts";
+import type { AccountContext } from "../context.ts";
+import { silentVoters, upgradedVoters } from "../voting.ts";
+
+export interface CountOptions extends CallOptions {
+  /** Reserves this many consecutive values, at most 2^20. */
+  readonly size?: number;
+  /** Epochs for which the reserved values may be used. At most 2^20, which is the default for a range. */
+  readonly lifetime?: number;
+}
+
+/** Marks the counters of this operation. An application that starts `countProtocol` itself also answers it itself. */
+const PREFIX = "61757261636e7472";
+const MAX_LIFETIME = 2 ** 20;
+
+export class Counters {
+  readonly #context: AccountContext;
+  /** The last call for each counter. Voters remember one request per device, so calls take turns. */
+  readonly #queues = new Map<string, Promise<unknown>>();
+
+  constructor(context: AccountContext) {
+    this.#context = context;
+  }
+
+  respond(): void {
+    const { agent, keeper, device } = this.#context;
+    respondTo(this.#context, countProtocol, async (invitation) => {
+      const { params, participants } = invitation.session;
+      if (!params.relationship.startsWith(PREFIX)) return;
+      if (participants.counter === device.id) agent.decline(invitation, "the caller is gone");
+      else agent.join(invitation, { inputs: { keeper } });
+    });
+  }
+
+  async count(name: string, options: CountOptions = {}): Promise<CountedValues> {
+    const call = new Call(this.#context, `the counter ${JSON.stringify(name)}`, options);
+    if (typeof name !== "string") throw call.error("InvalidInput", "has no name", "Pass a string");
+    const earlier = Promise.allSettled([this.#queues.get(name)]);
+    const result = call
+      .after(earlier)
+      .then(() => call.retryIfStale(() => this.#take(call, name, options)));
+    const queue = Promise.allSettled([earlier, result]).then(
+      (): unknown => this.#queues.get(name) === queue && this.#queues.delete(name),
+    );
+    this.#queues.set(name, queue);
+    return result;
+  }
+
+  async #take(call: Call, name: string, { size, lifetime }: CountOptions): Promise<CountedValues> {
+    const context = this.#context;
+    const { agent, keeper, device, ledger } = context;
+    call.requireVoter();
+    const { quorum } = ledger.state.constitution;
+    const voter = await upgradedVoters(context, call, {
+      feature: "counting",
+      voters: voterIds(context),
+      needed: quorum,
+    });
+    const relationship = PREFIX + toHex(labelled("aura/counter/v1", name).subarray(0, 24));
+    const range =
+      (size ?? lifetime) === undefined
+        ? undefined
+        : { size: size ?? 1, epochs: lifetime ?? MAX_LIFETIME };
+    const { session, result } = agent.start(countProtocol, {
+      participants: { counter: device.id, voter },
+      params: { relationship, quorum, tries: 4 * voter.length, ...present({ range }) },
+      inputs: { keeper },
+      signal: call.signal,
+    });
+    return result.catch((error: unknown) => {
+      if (!(error instanceof ProtocolError) || !error.what.includes("too few answer")) throw error;
+      const silent = silentVoters(ledger, session.id, ShowCount.name);
+      if (voter.length - silent.length < quorum) throw call.unanswered("Aborted", silent, quorum);
+      throw call.error(
+        "Aborted",
+        `did not get ${quorum} votes from ${voter.join(", ")}`,
+        "Try again. If devices count at the same time, reserve ranges with size",
+      );
+    });
+  }
+}

@@ -1,0 +1,188 @@
+/** Pairwise secrets with other accounts, stored for all devices of this one. */
+import { ProtocolError, accepted, rejected } from "../../../dsl/index.ts";
+import { present } from "../../../dsl/present.ts";
+import {
+  aboutKey,
+  drawEphemeral,
+  encodeOffer,
+  linkProtocol,
+  linkStatement,
+  readOffer,
+  sideOf,
+} from "../../../protocols/index.ts";
+import type { Link, LinkDevice, LinkSide } from "../../../protocols/index.ts";
+import { offerFault } from "../../../protocols/link/checks.ts";
+import { equalBytes, toHex } from "../../../runtime/crypto/hash.ts";
+import { encode, readCbor } from "../../../runtime/event/cbor.ts";
+import { EVENT_LIMITS } from "../../../runtime/event/envelope.ts";
+import { wallClock } from "../../../runtime/index.ts";
+import { bytes, fits, record, text } from "../../../runtime/schema.ts";
+import { Call, voterIds } from "../calls.ts";
+import type { ApprovalOptions, CallOptions } from "../calls.ts";
+import { respondTo } from "../context.ts";
+import type { AccountContext } from "../context.ts";
+import { readRecords, writeRecord } from "../secrets/records.ts";
+import { helpersFor, ownShare } from "../share-holders.ts";
+import { formatOf, requireFormat } from "../../../runtime/format/support.ts";
+import type { Encryption } from "./encrypt.ts";
+import type { Signing } from "./sign.ts";
+
+export interface LinkOfferOptions extends ApprovalOptions {
+  /** When the offer expires, in Unix seconds; in a day by default. */
+  readonly until?: number;
+}
+
+/** Send this to the other account. It holds no secret. */
+export interface OfferedLink {
+  readonly offer: Uint8Array;
+  /** The account's signing key. The other side must check that it is yours, for example by scanning it in person. */
+  readonly publicKey: Uint8Array;
+}
+
+/** The other account's offer and key, with this account's offer. */
+export interface LinkOffers extends OfferedLink {
+  /** The `offer` that `offerLink` returned on this device. */
+  readonly own: Uint8Array;
+}
+
+const storedLink = record<Link>({
+  peer: text(),
+  secret: bytes(32),
+  shown: bytes(16),
+  expected: bytes(16),
+});
+
+/** Offers travel between accounts, whose epochs may differ in length, so they expire in Unix time. */
+const now = (): number => wallClock({ epochMs: 1000 }).epoch();
+
+export class Links {
+  readonly #context: AccountContext;
+  readonly #signing: Signing;
+  readonly #encryption: Encryption;
+
+  constructor(context: AccountContext, signing: Signing, encryption: Encryption) {
+    this.#context = context;
+    this.#signing = signing;
+    this.#encryption = encryption;
+  }
+
+  respond(): void {
+    const { agent, keys, policy, device, signal } = this.#context;
+    const approve: LinkDevice["approve"] = (...asked) =>
+      policy.link?.(...asked) ?? rejected("NoLinkPolicy", "this device has no policy.link");
+    respondTo(this.#context, linkProtocol, async (invitation) => {
+      const {
+        params,
+        participants: { coordinator },
+      } = invitation.session;
+      // An application that starts `linkProtocol` itself also answers it itself.
+      if (!("managed" in params)) return;
+      if (coordinator === device.id) return agent.decline(invitation, "the caller is gone");
+      if (!voterIds(this.#context).includes(coordinator))
+        return agent.decline(invitation, "only the account's devices can link it");
+      const key = await keys.shareOf(params);
+      if (signal.aborted) return;
+      if (key === undefined) agent.decline(invitation, "this device has no share of the key");
+      else agent.join(invitation, { inputs: { key, now, approve } });
+    });
+  }
+
+  async offer({ until = now() + 86_400, ...options }: LinkOfferOptions = {}): Promise<OfferedLink> {
+    const { device } = this.#context;
+    const key = await ownShare(
+      this.#context,
+      new Call(this.#context, "offering a link", options),
+      "link",
+    );
+    const ephemeral = drawEphemeral(device.random);
+    const offer = { ...sideOf(key.publicPackage, ephemeral), until };
+    const { signature, publicKey } = await this.#signing.sign(linkStatement(offer), options);
+    await device.erasable.save(secretName(offer), ephemeral);
+    return { offer: encodeOffer({ ...offer, signature }), publicKey };
+  }
+
+  async link(offers: LinkOffers, options: ApprovalOptions = {}): Promise<Link> {
+    const { device, ledger, keys } = this.#context;
+    const call = new Call(this.#context, "linking", options);
+    if (![offers.own, offers.offer, offers.publicKey].every((field) => field instanceof Uint8Array))
+      throw call.error(
+        "InvalidInput",
+        "takes own, offer and publicKey as bytes",
+        "Pass { own: mine.offer, ...theirs }",
+      );
+    const [own, offer] = [readOffer(offers.own), readOffer(offers.offer)];
+    const refuse = (fault: string): never => {
+      throw call.error(
+        "InvalidInput",
+        `failed: ${fault}`,
+        "Exchange new offers, and call link on the device that called offerLink",
+      );
+    };
+    const fault = offerFault(offer, offers.publicKey, ledger);
+    if (fault !== undefined) refuse(fault);
+    if (now() >= offer.until) refuse("the other account's offer has expired");
+    const ephemeral =
+      (await device.erasable.load(secretName(own))) ??
+      refuse("this account's offer was already used, or made on another device");
+    if (!equalBytes(own.linkKey, keys.require("link").groupKey))
+      refuse("the link key was replaced after the offer");
+    const link = await call.retryIfStale(() =>
+      this.#coordinate(call, { ephemeral, offer, groupKey: offers.publicKey }, options),
+    );
+    writeRecord(this.#context, "StoredLink", {
+      ciphertext: await this.#encryption.encrypt(encode({ ...link })),
+    });
+    await device.erasable.erase(secretName(own));
+    return link;
+  }
+
+  /** The latest link with each account. */
+  async all(options: CallOptions = {}): Promise<readonly Link[]> {
+    new Call(this.#context, "reading links", options).requireVoter();
+    const links = new Map<string, Link>();
+    for (const { ciphertext, isByVoter } of readRecords(this.#context, "StoredLink")) {
+      const plaintext = await this.#encryption
+        .decrypt(ciphertext, options)
+        .catch((error: unknown) => {
+          // A malformed record, or one whose key a removed device never shared, must not hide the other links.
+          if (!(error instanceof ProtocolError)) throw error;
+          const isOrphan =
+            error.code === "InvalidState" && !isByVoter && error.missing.length === 0;
+          if (error.code !== "InvalidInput" && !isOrphan) throw error;
+          return new Uint8Array();
+        });
+      const reading = readCbor(plaintext, EVENT_LIMITS);
+      if (reading.ok && fits(storedLink, reading.value))
+        links.set(reading.value.peer, reading.value);
+    }
+    return [...links.values()];
+  }
+
+  async #coordinate(
+    call: Call,
+    request: Omit<NonNullable<LinkDevice["request"]>, "save">,
+    { pace }: ApprovalOptions,
+  ): Promise<Link> {
+    const { agent, device, ledger } = this.#context;
+    const key = await ownShare(this.#context, call, "link");
+    const helpers = await helpersFor(this.#context, call, key, pace);
+    const participant = helpers.filter((id) => formatOf(ledger, id) >= 2);
+    if (participant.length < key.publicPackage.threshold)
+      requireFormat(ledger, helpers, 2, "linking");
+    const params = { ...aboutKey(key.publicPackage), managed: true };
+    let save: (link: Link) => void = () => undefined;
+    const made = new Promise<Link>((resolve) => (save = resolve));
+    await agent.start(linkProtocol, {
+      participants: { coordinator: device.id, participant },
+      params,
+      inputs: { key, now, approve: () => accepted, request: { ...request, save } },
+      signal: call.signal,
+      ...present({ pace }),
+    }).result;
+    return made;
+  }
+}
+
+function secretName({ ephemeral }: LinkSide): string {
+  return `link-offer-${toHex(ephemeral)}`;
+}

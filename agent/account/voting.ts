@@ -1,0 +1,38 @@
+/** Choosing the voters for a lock, counter or revocation, and finding those that did not vote. */
+import { formatOf, requireFormat } from "../../runtime/format/support.ts";
+import type { Ledger } from "../../runtime/index.ts";
+import type { Call } from "./calls.ts";
+import { onlineMembers } from "./context.ts";
+import type { AccountContext } from "./context.ts";
+
+interface Election {
+  /** The subject of the error that names the devices to upgrade. */
+  readonly feature: string;
+  readonly voters: readonly string[];
+  readonly needed: number;
+}
+
+/** The voters that support format 2, once enough of them are online. */
+export async function upgradedVoters(
+  context: AccountContext,
+  call: Call,
+  { feature, voters, needed }: Election,
+): Promise<readonly string[]> {
+  const { ledger, device } = context;
+  const isUpgraded = (id: string): boolean => formatOf(ledger, id) >= 2;
+  const online = (): string[] => voters.filter((id) => onlineMembers(context).includes(id));
+  await call.findOnline(voters, needed, "Aborted");
+  if (!(await call.waitFor(() => online().filter(isUpgraded).length >= needed, 10)))
+    requireFormat(ledger, online(), 2, feature, { device: device.id });
+  return voters.filter(isUpgraded);
+}
+
+/** The voters of a session that wrote no event of this type in its last round. */
+export function silentVoters(ledger: Ledger, session: string, type: string): readonly string[] {
+  const voters = [ledger.state.session(session)?.participants["voter"] ?? []].flat();
+  const events = ledger.events({ session, type });
+  const last = Math.max(...events.map(({ iteration }) => iteration));
+  return voters.filter(
+    (id) => !events.some(({ author, iteration }) => author === id && iteration === last),
+  );
+}

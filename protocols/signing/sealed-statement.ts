@@ -1,0 +1,39 @@
+/**
+ * Signing without showing the statement to ledger readers. The session's parameters carry the encrypted statement, and
+ * the signature and its shares are masked: otherwise a reader could test guesses of the statement against them.
+ */
+import { hkdf, lengthPrefixed } from "../../runtime/crypto/hash.ts";
+import type { Statement } from "./statement.ts";
+
+/** The decrypted parameters of a sealed session. */
+export interface UnsealedStatement extends Omit<Statement, "account"> {
+  /** 32 random bytes, from which the masks are derived. */
+  readonly mask: Uint8Array;
+}
+
+interface Masking {
+  readonly session: string;
+  readonly device: { readonly unsealed?: UnsealedStatement };
+}
+
+/** Masks or unmasks the share of one signer in one attempt. */
+export function maskShare(
+  context: Masking & { readonly turn: number },
+  signer: string,
+  share: Uint8Array,
+): Uint8Array {
+  return masked(context, `share ${context.turn} ${signer}`, share);
+}
+
+/** Masks or unmasks the signature. */
+export function maskSignature(context: Masking, signature: Uint8Array): Uint8Array {
+  return masked(context, "signature", signature);
+}
+
+/** Each slot is written once per session, so its pad is used once. The event's signature authenticates the result. */
+function masked({ session, device }: Masking, slot: string, value: Uint8Array): Uint8Array {
+  if (device.unsealed === undefined || value.length === 0) return value;
+  const info = lengthPrefixed(session, slot);
+  const pad = hkdf(device.unsealed.mask, "aura/signing/mask/v1", info, value.length);
+  return value.map((byte, index) => byte ^ (pad[index] ?? 0));
+}
