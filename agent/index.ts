@@ -29,6 +29,8 @@ export type { OpenHomeOptions } from "./home/parts.ts";
 export type { DeviceInvitation } from "./network/invitation.ts";
 export { DeviceNetwork } from "./network/network.ts";
 export type { DeviceNetworkOptions, Way } from "./network/network.ts";
+export { deriveFormat0Key, evaluateFormat0Share, format0Account } from "./format0-derivation.ts";
+export type { Format0Evaluation, Format0Request } from "./format0-derivation.ts";
 export { keptDevice } from "./disk/kept-device.ts";
 export { KeyStore } from "./disk/key-store.ts";
 export type { KeyStoreOptions } from "./disk/key-store.ts";

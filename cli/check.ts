@@ -36,7 +36,7 @@ export const addCheck: AddCommand = (program, host, exit) => {
     .addOption(new Option("--format <format>", "output format").choices(formats).default("text"))
     .option("--json", "print one JSON array: short for --format json")
     .option("--watch", "check again after each change, until you press Ctrl+C")
-    .action(async (files: readonly string[], { format, json, watch }: CheckOptions) => {
+    .action((files: readonly string[], { format, json, watch }: CheckOptions) => {
       const reports = checkFiles(files, host.cwd);
       for (const line of printed(reports, json === true ? "json" : format)) host.out(line);
       if (watch === true) {
@@ -51,6 +51,7 @@ export const addCheck: AddCommand = (program, host, exit) => {
       if (reports.length === 0) throw noneFound("check");
       if (reports.some(({ problems }) => problems.length > 0)) exit(1);
       if (reports.some(({ problems }) => problems.some(({ code }) => code === noText))) exit(2);
+      return undefined;
     });
 };
 

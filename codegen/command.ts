@@ -5,6 +5,7 @@
 import { createRequire } from "node:module";
 import { Command, CommanderError } from "commander";
 import { ProtocolError } from "../dsl/errors.ts";
+import type { GenerateReport } from "./generate.ts";
 
 /** Where the command line runs and prints; injected, so that tests can watch it. */
 export interface CommandHost {
@@ -78,13 +79,22 @@ export const addGenerate: AddCommand = (program, host, exit) => {
       const { generate, noneFound } = await import("./generate.ts");
       const { outcomes, refused } = generate({ files, check, cwd: host.cwd });
       if (outcomes.length === 0 && refused.length === 0) throw noneFound("generate");
-      for (const { path, status } of outcomes) {
-        if (status === "outdated" || status === "stray") {
-          host.error(`${path} is ${status}: run "aura generate".`);
-          exit(1);
-        } else if (!check) host.out(`${status} ${path}`);
-      }
-      for (const error of refused) host.error(error.message);
-      if (refused.length > 0) exit(1);
+      printGenerated({ outcomes, refused }, check, host, exit);
     });
 };
+
+export function printGenerated(
+  { outcomes, refused }: GenerateReport,
+  check: boolean,
+  host: CommandHost,
+  exit: (code: number) => void,
+): void {
+  for (const { path, status } of outcomes) {
+    if (status === "outdated" || status === "stray") {
+      host.error(`${path} is ${status}: run "aura generate".`);
+      exit(1);
+    } else if (!check) host.out(`${status} ${path}`);
+  }
+  for (const error of refused) host.error(error.message);
+  if (refused.length > 0) exit(1);
+}

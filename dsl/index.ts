@@ -27,3 +27,5 @@ export type { LocalScript, Project } from "./types.ts";
 // What generated files are written with, and judged by.
 export { Pinned } from "./pinned.ts";
 export type { ActionsOf, ChangeIn, ProtocolOf, ScriptOf, Unchanged } from "./types.ts";
+
+export * from "./deprecated.ts";

@@ -39,7 +39,8 @@ export type { GroupEvent, GroupSigned } from "./event/group-signed.ts";
 export { sealingKeysFor } from "./session/offers.ts";
 export { runScript } from "./session/run.ts";
 
-export { childSession, openSession } from "./event/session.ts";
+export { childSession } from "./event/session.ts";
+export { openSession } from "./deprecated/open-session.ts";
 export type { Participants } from "../dsl/role.ts";
 export type { Calling, Session, SessionOrigin, SessionSpec } from "./event/session.ts";
 export { sessionOutcome } from "./account/outcome.ts";
@@ -111,3 +112,5 @@ export { replicate } from "./sync/replicator.ts";
 export type { Replicator, ReplicatorOptions } from "./sync/replicator.ts";
 export { inProcessChannel } from "./sync/channel.ts";
 export type { Channel, InProcessOptions } from "./sync/channel.ts";
+
+export * from "./deprecated/index.ts";

@@ -11,3 +11,7 @@ export { openLedger } from "./store/node-files.ts";
 export { socketChannel } from "./sync/socket.ts";
 export type { ByteSocket } from "./sync/socket.ts";
 export type { OpenLedger, OpenLedgerOptions, OpenReport } from "./store/open.ts";
+export { readFormat0Ledger } from "./store/format0-ledger.ts";
+export type { Format0Event, Format0Ledger } from "./store/format0-ledger.ts";
+
+export * from "./deprecated/node.ts";

@@ -6,6 +6,7 @@
 import type { Files } from "../../runtime/store/files.ts";
 import { nodeFiles } from "../../runtime/store/node-files.ts";
 import { stored } from "./storage.ts";
+import { refuseNewerFolder } from "../../runtime/store/folder-format.ts";
 
 export class BurnFolder {
   readonly #folder: string;
@@ -20,6 +21,8 @@ export class BurnFolder {
     [this.#folder, this.#files] = [folder, files];
     stored(`no mark can be kept in ${folder}`, () => {
       files.makeFolder(folder);
+      // Marks in another layout would look unset, and a nonce would be used twice.
+      refuseNewerFolder(files, folder);
       // Whoever made it may have been killed before it was on the disk.
       files.syncFolder(`${folder}/..`);
     });

@@ -2,6 +2,10 @@
 import { ProtocolError } from "../../dsl/errors.ts";
 import { counted, printable } from "../../runtime/event/show.ts";
 import type { OpenReport } from "../../runtime/store/open.ts";
+import type { Files } from "../../runtime/store/files.ts";
+
+const todo =
+  "Check the disk, and connect to the account's other devices before starting anything: they resend the events that they have";
 
 /**
  * Reports damaged files and lost events as one `Storage` error, whose `cause` is the report. A write that a crash
@@ -21,7 +25,22 @@ export function reportDamage(
     ...(lost > 0 ? [`${counted(lost, "event")} lost`] : []),
   ];
   const what = `the ledger in ${folder} was damaged: ${findings.join(", ")}`;
-  const todo =
-    "Check the disk, and connect to the account's other devices before starting anything: they resend the events that they have";
+  onError(new ProtocolError({ code: "Storage", what, todo, cause: report }));
+}
+
+/** Reports a ledger folder that is new, though the key store shows that the device has run before. */
+export function reportMissingLedger(
+  files: Files,
+  home: string,
+  report: OpenReport,
+  onError: (error: unknown) => void,
+): void {
+  // A device makes a sealing key when it first runs.
+  if (
+    report.incarnation > 1 ||
+    !files.list(`${home}/keys`).some((file) => file.startsWith("sealing-"))
+  )
+    return;
+  const what = `the ledger in ${home}/ledger is missing: all its events are lost`;
   onError(new ProtocolError({ code: "Storage", what, todo, cause: report }));
 }

@@ -4,16 +4,22 @@ import { ProtocolError } from "../../dsl/errors.ts";
 import { systemEntropy } from "../../runtime/crypto/system-entropy.ts";
 import { deviceOf, drawDeviceSecrets } from "../../runtime/event/device.ts";
 import type { Device, DeviceSecrets } from "../../runtime/event/device.ts";
-import { bytes, fits, record, text } from "../../runtime/schema.ts";
+import { bytes, fits, optional, record, text } from "../../runtime/schema.ts";
 import type { KeyStore } from "./key-store.ts";
+import { refuseNewer } from "../../runtime/format/version.ts";
 
 interface StoredDevice extends DeviceSecrets {
   readonly id: string;
+  /** Unused secrets of format 0. */
+  readonly sealing?: Uint8Array | undefined;
+  readonly entropy?: Uint8Array | undefined;
 }
 
 const storedDevice = record<StoredDevice>({
   id: text(),
   signing: bytes(),
+  sealing: optional(bytes()),
+  entropy: optional(bytes()),
 });
 
 /**
@@ -27,6 +33,7 @@ export function keptDevice(
   random: RandomBytes = systemEntropy,
 ): Device {
   const stored = store.loadOrMake("device", () => ({ id, ...drawDeviceSecrets(random) }));
+  refuseNewer("the device record", stored, 1);
   if (fits(storedDevice, stored) && stored.id === id)
     return deviceOf(id, stored, store.erasable, random);
   throw new ProtocolError({

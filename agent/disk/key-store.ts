@@ -15,6 +15,7 @@ import { nodeFiles } from "../../runtime/store/node-files.ts";
 import { stored } from "./storage.ts";
 import { SEALED, vaultKey } from "./vault-key.ts";
 import type { Protected } from "./vault-key.ts";
+import { refuseNewerKeyStore } from "./key-store-format.ts";
 
 export interface KeyStoreOptions extends Protected {
   /** Folder of the files; made where it is not there. */
@@ -33,6 +34,7 @@ export class KeyStore {
   readonly #options: KeyStoreOptions;
   readonly #files: Files;
   #key: Uint8Array | undefined;
+  #isFormatChecked = false;
 
   /**
    * Touches no file: the key is made when something is saved.
@@ -150,6 +152,8 @@ export class KeyStore {
   #do<T>(what: string, use: () => T): T {
     return stored(what, () => {
       this.#files.makeFolder(this.#options.folder);
+      if (!this.#isFormatChecked) refuseNewerKeyStore(this.#files, this.#options.folder);
+      this.#isFormatChecked = true;
       return use();
     });
   }

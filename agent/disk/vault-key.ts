@@ -10,6 +10,7 @@ import { openAtRest, passphraseKey, sealAtRest } from "../../runtime/crypto/vaul
 import { encode, readCbor } from "../../runtime/event/cbor.ts";
 import { createWhole } from "../../runtime/store/files.ts";
 import type { Files } from "../../runtime/store/files.ts";
+import { format0Key } from "./format0-key.ts";
 
 export interface Protected {
   readonly folder: string;
@@ -45,6 +46,8 @@ export function vaultKey(files: Files, options: Protected): Uint8Array {
   // In this order: whoever saved something had the key first.
   const isUsed = files.list(folder).some((name) => name.endsWith(SEALED));
   if (!files.list(folder).includes(FILE)) {
+    const old = format0Key(files, folder, passphrase);
+    if (old !== undefined) return old;
     if (isUsed) throw refused(options, "is missing", "Put it back: nothing opens without it");
     const by = passphrase === undefined ? "machine" : "passphrase";
     const value = random(by === "machine" ? 32 : 16);

@@ -4,12 +4,13 @@ import { present } from "../../dsl/present.ts";
 import { encodeRoster, readRoster } from "../../runtime/index.ts";
 import type { AccountRoster } from "../../runtime/index.ts";
 import type { Files } from "../../runtime/store/files.ts";
-import { bytes, fits, optional, record, text } from "../../runtime/schema.ts";
+import { bytes, fits, integer, optional, record, text } from "../../runtime/schema.ts";
 import { KeyStore } from "../disk/key-store.ts";
 import { roomFields } from "../network/place.ts";
 import type { AccountPlace } from "../network/relay.ts";
 import { platformOf } from "./platform.ts";
 import type { PlatformOptions } from "./platform.ts";
+import { FORMAT, refuseNewer, versionOf } from "../../runtime/format/version.ts";
 
 export interface HomeFolder extends PlatformOptions {
   /** Of this device alone. In a browser, a name: the tab keeps the device under it, and must have come over https. */
@@ -26,11 +27,14 @@ export interface Belonging {
 }
 
 interface StoredAccount extends Pick<Belonging, "place"> {
+  /** Absent in format 1, which refuses a record that has it. */
+  readonly version?: number | undefined;
   readonly id: string;
   readonly roster: Uint8Array;
 }
 
 const stored = record<StoredAccount>({
+  version: optional(integer()),
   id: text(),
   roster: bytes(),
   place: optional(record<AccountPlace>({ url: text(), ...roomFields })),
@@ -39,7 +43,7 @@ const NAME = "account";
 
 /** @param id of the device */
 export function saveAccount(store: KeyStore, id: string, { roster, place }: Belonging): void {
-  const account = { id, roster: encodeRoster(roster) };
+  const account = { version: FORMAT, id, roster: encodeRoster(roster) };
   store.save(NAME, place === undefined ? account : { ...account, place: present({ ...place }) });
 }
 
@@ -52,6 +56,7 @@ export function readAccount(store: KeyStore, folder: string): Belonging & { read
     });
   }
   const kept = store.load(NAME);
+  refuseNewer(`the account in ${folder}`, kept);
   if (fits(stored, kept)) {
     const { id, roster, place } = kept;
     return { id, roster: readRoster(roster), place };
@@ -61,6 +66,13 @@ export function readAccount(store: KeyStore, folder: string): Belonging & { read
     what: `what ${folder} has is no account of this version`,
     todo: "Use the version that wrote it",
   });
+}
+
+/** Makes earlier releases refuse the folder. Call it before the device advertises its format. */
+export function upgradeAccount(store: KeyStore, folder: string): void {
+  if (versionOf(store.load(NAME)) === FORMAT) return;
+  const account = readAccount(store, folder);
+  saveAccount(store, account.id, account);
 }
 
 export function storeOf(home: HomeFolder, files: Files): KeyStore {

@@ -5,7 +5,7 @@ import { openFolder } from "../../runtime/store/open.ts";
 import { AccountDevice } from "../account/device.ts";
 import { BurnFolder } from "../disk/burn-folder.ts";
 import { keptDevice } from "../disk/kept-device.ts";
-import { readAccount, saveAccount, storeOf } from "./folder.ts";
+import { readAccount, saveAccount, storeOf, upgradeAccount } from "./folder.ts";
 import type { HomeFolder } from "./folder.ts";
 import { openDataChannel } from "../network/data-channel.ts";
 import { DeviceNetwork } from "../network/network.ts";
@@ -14,6 +14,7 @@ import { connectRelay } from "../network/relay.ts";
 import type { AccountPlace } from "../network/relay.ts";
 import { dialDevice, listenForDevices } from "../network/web-socket.ts";
 import type { Policy } from "../account/options.ts";
+import { reportDamage, reportMissingLedger } from "../disk/damage.ts";
 
 export interface OpenHomeOptions extends HomeFolder {
   readonly time: TimeSource;
@@ -59,9 +60,12 @@ export async function switchOn(
     const roster = moved ?? before;
     if (moved !== undefined) saveAccount(store, id, { roster, place });
     const device = keptDevice(store, id, random);
-    const { ledger, close } = openFolder(files, `${folder}/ledger`, { roster, device: id });
-    closers.unshift(close);
     const marks = new BurnFolder(`${folder}/burnt`, files);
+    const { ledger, report, close } = openFolder(files, `${folder}/ledger`, { roster, device: id });
+    closers.unshift(close);
+    upgradeAccount(store, folder);
+    reportDamage(`${folder}/ledger`, report, onError);
+    reportMissingLedger(files, folder, report, onError);
     const account = new AccountDevice({ ...options, device, ledger, marks, onRoster });
     closers.unshift(() => account.close());
     const direct = (channel: Channel): void => network.add(channel, "direct");

@@ -22,6 +22,7 @@ import { ROOM_KEY_BYTES, relayPlace, roomFields } from "./place.ts";
 import type { RelayAccess, RelayPlace, RoomSecret } from "./place.ts";
 import type { AccountPlace } from "./relay.ts";
 import { Room } from "./room/room.ts";
+import { refuseNewerMessage } from "../../runtime/format/encoded.ts";
 
 /** What whoever has the code is told. */
 interface Welcome {
@@ -271,6 +272,7 @@ function signed(key: Uint8Array, { card, secret }: Omit<Request, "signature">): 
 function read<Value>(encoded: Uint8Array | undefined, schema: Schema<Value>): Value {
   const reading = encoded && readCbor(encoded, LIMITS);
   if (reading?.ok === true && fits(schema, reading.value)) return reading.value;
+  refuseNewerMessage("the other device's message", encoded);
   throw refused("the two devices do not understand each other: one may need an update");
 }
 
@@ -286,6 +288,7 @@ function readCode(code: string): RelayPlace {
     const encoded = Uint8Array.from(atob(base64), (letter) => letter.charCodeAt(0));
     const reading = readCbor(encoded, { maxBytes: 1024, maxDepth: 1 });
     if (reading.ok && fits(relayPlace, reading.value)) return reading.value;
+    refuseNewerMessage("the invitation code", encoded);
   }
   throw new ProtocolError({
     code: "InvalidInput",

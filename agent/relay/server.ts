@@ -17,6 +17,7 @@ import { RelayDoor } from "./door.ts";
 import { RelayStorage } from "./storage.ts";
 import { wallClock } from "../../runtime/time/wall-clock.ts";
 import { unreachable } from "../network/web-socket.ts";
+import { FORMAT_FILE, refuseNewerFolder } from "../../runtime/store/folder-format.ts";
 
 export interface RelayServerOptions {
   readonly host: string;
@@ -40,6 +41,7 @@ const maxPayload = 4 * MAX_FRAME_BYTES;
 /** @throws ProtocolError `InvalidInput` where it cannot listen there */
 export async function startRelay(options: RelayServerOptions): Promise<RelayServer> {
   const { host, port, folder, onError = (error) => process.emitWarning(error) } = options;
+  if (existsSync(join(folder, FORMAT_FILE))) refuseNewerFolder(nodeFiles, folder);
   const token = tokenIn(folder);
   const expected = sha256(utf8ToBytes(`/${token}`));
   const verifyClient = ({

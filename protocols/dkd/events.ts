@@ -22,6 +22,7 @@ const blindedInput = record<BlindedInput>({
 
 /** Opens the session, with the coordinator's own input. */
 export const InitiateDkdSession = event("InitiateDkdSession", blindedInput, "device");
+export type InitiateDkdSession = BlindedInput;
 
 /** What the key is for: sealed to each participant. */
 export interface DescribeDkdSession {
@@ -41,6 +42,7 @@ export const DescribeDkdSession = event(
 
 /** Commits a participant to the input that it wants to have evaluated. */
 export const RecordDkdCommitment = event("RecordDkdCommitment", blindedInput, "device");
+export type RecordDkdCommitment = BlindedInput;
 
 /** What a participant's share of the key makes of the inputs. */
 export interface RevealDkdPoint {

@@ -11,6 +11,7 @@ import { bytes, fits, integer, record, text } from "../../runtime/schema.ts";
 import type { Schema } from "../../runtime/schema.ts";
 import type { PublicPackage } from "../shared-key.ts";
 import type { Statement } from "../signing/statement.ts";
+import { refuseNewerMessage } from "../../runtime/format/encoded.ts";
 
 /** The keys that an account brings to a link. */
 export interface LinkSide {
@@ -73,6 +74,7 @@ export function encodeOffer({ signature, ...offer }: SignedOffer): Uint8Array {
 export function readOffer(encoded: Uint8Array): SignedOffer {
   const reading = readCbor(encoded, { maxBytes: 1024, maxDepth: 2 });
   if (reading.ok && fits(signedOffer, reading.value)) return reading.value;
+  refuseNewerMessage("the link offer", encoded);
   throw new ProtocolError({
     code: "NotAdmitted",
     what: "these bytes are no offer of a link",

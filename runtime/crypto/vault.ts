@@ -7,6 +7,7 @@ import type { RandomBytes } from "../../dsl/action.ts";
 import { ProtocolError } from "../../dsl/errors.ts";
 import { concatBytes, equalBytes, lengthPrefixed, utf8ToBytes } from "./hash.ts";
 import { nodeModule } from "../node-module.ts";
+import { newerFormat } from "../format/version.ts";
 
 const KEY_BYTES = 32;
 const NONCE_BYTES = 24;
@@ -69,6 +70,13 @@ export function openAtRest(sealed: Uint8Array, key: Uint8Array, aad: Uint8Array)
       "check the passphrase, or restore it from a backup",
     );
   }
+}
+
+/** @throws ProtocolError `Outdated` if the header of sealed bytes has a later version */
+export function refuseNewerSealed(subject: string, sealed: Uint8Array): void {
+  const version = sealed[4] ?? 0;
+  if (version > 1 && equalBytes(sealed.subarray(0, 4), HEADER.subarray(0, 4)))
+    throw newerFormat(subject, version);
 }
 
 /**

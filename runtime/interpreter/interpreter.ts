@@ -70,7 +70,7 @@ export function proceed(state: InterpreterState, result: InstructionResult): Ste
 }
 
 /** The answer that each kind of instruction takes, beside `Failed`. */
-const answers = Object.freeze({
+export const answers = Object.freeze({
   Compute: "Computed",
   WriteToLedger: "Written",
   AwaitEvent: "Event",

@@ -11,6 +11,7 @@ import type { ConstitutionChange, Member } from "../account/constitution.ts";
 import { labelled, toHex } from "../crypto/hash.ts";
 import { encode, readCbor } from "../event/cbor.ts";
 import type { Ledger } from "../ledger/ledger.ts";
+import { refuseNewerMessage } from "../format/encoded.ts";
 
 /**
  * The account after a change on which its holder decides alone. Open the ledger of each remaining device with it.
@@ -88,6 +89,7 @@ export function readRoster(bytes: Uint8Array): AccountRoster {
       return Object.freeze({ account: first.hash, constitution, earlier });
     }
   }
+  refuseNewerMessage("the roster", bytes);
   throw new ProtocolError({
     code: "NotAdmitted",
     what: "these bytes do not say where an account stands",

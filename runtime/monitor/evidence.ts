@@ -15,6 +15,7 @@ import { SessionMonitor } from "./monitor.ts";
 import { rules } from "./rules.ts";
 import type { Rule } from "./rules.ts";
 import { slotKey } from "./seen.ts";
+import { newerMessage } from "../format/encoded.ts";
 
 const MAX_PAST = 4096;
 const limits = Object.freeze({ maxBytes: 4 * 1024 * 1024, maxDepth: 4 });
@@ -85,7 +86,9 @@ export function readEvidence(input: Uint8Array): EvidenceReading {
   const parsed = v.safeParse(shape, reading.value, { abortEarly: true });
   if (parsed.success) return { ok: true, evidence: parsed.output };
   const [issue] = parsed.issues;
-  const detail = `${v.getDotPath(issue) ?? "evidence"}: ${issue.message}`;
+  const detail =
+    newerMessage("the evidence", input)?.message ??
+    `${v.getDotPath(issue) ?? "evidence"}: ${issue.message}`;
   return { ok: false, fault: "Malformed", detail };
 }
 

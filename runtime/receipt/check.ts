@@ -7,6 +7,7 @@ import type { SignedEvent } from "../event/envelope.ts";
 import { readRoster } from "../membership/by-hand.ts";
 import { doesNotHold, receiptOf } from "./receipt.ts";
 import type { Receipt } from "./receipt.ts";
+import { refuseNewer } from "../format/version.ts";
 
 const hex = v.string();
 const shape = v.object({
@@ -19,10 +20,11 @@ const shape = v.object({
  *
  * @param text what the file holds
  * @returns what it says, and rightly so
- * @throws ProtocolError `NotAdmitted` for the first thing that does not hold
+ * @throws ProtocolError `NotAdmitted` for the first thing that does not hold; `Outdated` for a newer format
  */
 export function checkReceipt(text: string): Receipt {
   const given = parsed(text);
+  refuseNewer("the receipt", given, 1);
   const reading = v.safeParse(shape, given);
   if (!reading.success) throw doesNotHold("it is no receipt, or of another version");
   const { roster, votes, events } = reading.output.proof;

@@ -5,8 +5,17 @@ import { EVENT_LIMITS, readEvent } from "../event/envelope.ts";
 import { beginsDocument, readDocument } from "../sync/document.ts";
 import type { Files } from "./files.ts";
 import { STATE_FILE, eventsFile, incarnationOf, kindOf, sessionOf } from "./names.ts";
-import { type RecordReading, type StoredRecord, beginsRecord, readRecords } from "./record.ts";
+import {
+  type RecordReading,
+  type StoredRecord,
+  beginsRecord,
+  hasNewerRecord,
+  readRecords,
+} from "./record.ts";
 import { type Origin, type StoredState, readClosed, readLogOrigin, readState } from "./schema.ts";
+import { newerFormat } from "../format/version.ts";
+import { refuseNewerFolder } from "./folder-format.ts";
+import { unknownRecord } from "./other-formats.ts";
 
 /**
  * What is wrong with a file. `Torn`: it ends in the middle of a record. `Damaged`: some of its bytes
@@ -56,7 +65,9 @@ interface FileReading {
   readonly problem?: Omit<FileProblem, "file"> | undefined;
 }
 
+/** @throws ProtocolError `Outdated` for a folder of another format */
 export function readFolder(files: Files, folder: string): FolderContents {
+  refuseNewerFolder(files, folder);
   const names = [...files.list(folder)].sort();
   const problems: FileProblem[] = [];
   const whole = new Map(names.map((file) => [file, readFile(files, folder, file)]));
@@ -127,7 +138,8 @@ function readFile(files: Files, folder: string, file: string, most?: number): Fi
   const isDocument = kind === "document" ? !beginsRecord(bytes) : beginsDocument(bytes);
   if (isDocument) return documentIn(file, bytes);
   const reading = readRecords(bytes);
-  const content = contentOf(file, reading, bytes.length);
+  if (reading.damaged > 0 && hasNewerRecord(bytes)) throw newerFormat(`${folder}/${file}`);
+  const content = contentOf(folder, file, reading, bytes.length);
   return { ...content, problem: damageOf(reading, bytes) ?? misplacementOf(file, content) };
 }
 
@@ -138,11 +150,25 @@ function damageOf({ damaged, torn }: RecordReading, bytes: Uint8Array): FileRead
 }
 
 /** Everything readable, whatever the name of the file promises. */
-function contentOf(file: string, { records }: RecordReading, bytes: number): FileReading {
-  const [state] = payloads(records, "state").flatMap((payload) => readState(payload) ?? []);
-  const [origin] = payloads(records, "origin").flatMap((payload) => readLogOrigin(payload) ?? []);
+function contentOf(
+  folder: string,
+  file: string,
+  { records }: RecordReading,
+  bytes: number,
+): FileReading {
+  const all = <Value>(
+    kind: StoredRecord["kind"],
+    read: (payload: Uint8Array) => Value | undefined,
+  ): Value[] =>
+    payloads(records, kind).map((payload) => {
+      const value = read(payload);
+      if (value === undefined) throw unknownRecord(`${folder}/${file}`, payload);
+      return value;
+    });
+  const [state] = all("state", readState);
+  const [origin] = all("origin", readLogOrigin);
   const events = payloads(records, "event");
-  const closed = payloads(records, "closed").flatMap((payload) => readClosed(payload) ?? []);
+  const closed = all("closed", readClosed);
   const isOfEvents = kindOf(file) === "events" || origin !== undefined || events.length > 0;
   return {
     ...(state === undefined ? {} : { state }),

@@ -14,6 +14,8 @@ import type { Files } from "./files.ts";
 import { nodeFiles } from "./node-files.ts";
 import { recover } from "./recover.ts";
 import type { Origin } from "./schema.ts";
+import { withFormat0Events } from "./format0-inspection.ts";
+import { format0LedgerIn, replayFormat0 } from "./format0-ledger.ts";
 
 /** Two events that fill one place with different content. */
 export interface Equivocation {
@@ -69,10 +71,20 @@ export interface LedgerInspection {
  * Reads the ledger in a folder. Signatures are checked against the roster that the folder itself
  * names; whether that is the account's, its id tells.
  *
- * @throws ProtocolError `Storage` where the folder cannot be read or holds no ledger
+ * @throws ProtocolError `Storage` where the folder cannot be read or holds no ledger; `Outdated` for a newer format
  */
 export function inspectLedger(folder: string, files: Files = nodeFiles): LedgerInspection {
-  const { ledger, contents, device, found } = readLedger(folder, files);
+  const old = readable(folder, () => format0LedgerIn(folder, files));
+  if (old !== undefined) return withFormat0Events(inspectionOf(replayFormat0(old)), old);
+  return inspectionOf(replay(folder, files));
+}
+
+function inspectionOf({
+  ledger,
+  contents,
+  device,
+  found,
+}: ReturnType<typeof replay>): LedgerInspection {
   const { state, problems, incarnation } = contents;
   const closed = new Set(contents.events.flatMap((file) => file.closed.map((one) => one.session)));
   return {
@@ -101,10 +113,15 @@ export function inspectLedger(folder: string, files: Files = nodeFiles): LedgerI
  * @throws ProtocolError as {@link inspectLedger}
  */
 export function readLedger(folder: string, files: Files = nodeFiles) {
-  const contents = readable(folder, files);
+  const old = readable(folder, () => format0LedgerIn(folder, files));
+  return old === undefined ? replay(folder, files) : replayFormat0(old);
+}
+
+function replay(folder: string, files: Files) {
+  const contents = readable(folder, () => readFolder(files, folder));
   const { roster, device } = identity(folder, contents);
   const ledger = new MemoryLedger(roster);
-  const found = recover(contents, (bytes) => ledger.append(bytes));
+  const found = recover(folder, contents, (bytes) => ledger.append(bytes));
   return { ledger, contents, device, found };
 }
 
@@ -131,10 +148,11 @@ function inspectSession(ledger: MemoryLedger, session: string): SessionInspectio
   };
 }
 
-function readable(folder: string, files: Files): FolderContents {
+function readable<Value>(folder: string, read: () => Value): Value {
   try {
-    return readFolder(files, folder);
+    return read();
   } catch (error) {
+    if (error instanceof ProtocolError) throw error;
     throw new ProtocolError({
       code: "Storage",
       what: `${folder} cannot be read (${error instanceof Error ? error.message : "unknown"})`,

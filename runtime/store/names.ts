@@ -1,6 +1,7 @@
 /** The names of a store's files, which say what each holds. */
 
 import { TEMPORARY } from "./files.ts";
+import { FORMAT_FILE } from "./folder-format.ts";
 
 export const STATE_FILE = "state";
 
@@ -12,6 +13,7 @@ export function kindOf(file: string): FileKind {
   if (/^events-\d{1,15}-\d{1,15}$/.test(file)) return "events";
   if (sessionOf(file) !== undefined) return "document";
   const known =
+    file === FORMAT_FILE ||
     file === "lock" ||
     file === "lock.db" ||
     file.endsWith(TEMPORARY) ||

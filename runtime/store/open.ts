@@ -13,6 +13,7 @@ import { STATE_FILE, asideName, documentFile, kindOf, sessionOf } from "./names.
 import { encodeRecord } from "./record.ts";
 import { recover } from "./recover.ts";
 import { type FileLength, encodeState, storedRefusal } from "./schema.ts";
+import { refuseDowngrade } from "./other-formats.ts";
 
 export interface OpenLedgerOptions {
   readonly roster: AccountRoster;
@@ -63,7 +64,8 @@ const MANY_FILES = 16;
  * reported and set aside under a name that ends in `.corrupt-N`; everything else loads.
  *
  * @throws ProtocolError `Storage` where another process has the folder open, or it belongs to another
- *   account or device, or it cannot be read or written to; `InvalidInput` for a malformed device id
+ *   account or device, or it cannot be read or written to; `InvalidInput` for a malformed device id;
+ *   `Outdated` for a ledger of another format, which is left untouched
  */
 export function openFolder(files: Files, folder: string, options: OpenLedgerOptions): OpenLedger {
   const { device } = options;
@@ -133,7 +135,8 @@ class FolderLedger {
     for (const { reason, detail, bytes } of contents.state?.refusals ?? []) {
       this.ledger.refuse(reason, detail, bytes);
     }
-    const found = recover(contents, (bytes) => this.ledger.restore(bytes));
+    const found = recover(folder, contents, (bytes) => this.ledger.restore(bytes));
+    refuseDowngrade(folder, this.ledger, device);
     const closed = contents.events.flatMap((file) => file.closed);
     for (const session of closed) this.ledger.restoreClosed(session);
     this.#dropped = new Set(
@@ -199,6 +202,11 @@ class FolderLedger {
     for (const bytes of [...going.flatMap((file) => file.events), ...recovered]) {
       const event = this.ledger.find(eventHash(bytes));
       if (event !== undefined) events.set(event.hash, bytes);
+    }
+    // Merging intact files loses no record, not even one that this release does not admit.
+    for (const bytes of going.flatMap((file) => (leaves.has(file.file) ? [] : file.events))) {
+      const hash = eventHash(bytes);
+      if (this.ledger.lacks(hash)) events.set(hash, bytes);
     }
     this.#log.appendClosed(going.flatMap(({ closed }) => closed));
     this.#log.append([...events.values()]);

@@ -23,6 +23,7 @@ export interface RecordReading {
   readonly torn: boolean;
 }
 
+/** "aur", then 0xa0 plus the version of the framing. Later versions keep the size of the header and its length field. */
 const MAGIC = Uint8Array.of(0x61, 0x75, 0x72, 0xa1);
 const CHECK_BYTES = 16;
 /** Magic, kind, length, checksum. */
@@ -63,6 +64,29 @@ export function readRecords(bytes: Uint8Array): RecordReading {
     at = next ?? bytes.length;
   }
   return { records, damaged, torn: false };
+}
+
+/** Whether the file has a record of a later version or an unknown kind, as opposed to one with a damaged header. */
+export function hasNewerRecord(bytes: Uint8Array): boolean {
+  const versionAt = (at: number): number => {
+    const isHeader =
+      at + HEADER_BYTES <= bytes.length &&
+      equalBytes(bytes.subarray(at, at + 3), MAGIC.subarray(0, 3));
+    return isHeader ? (bytes[at + 3] ?? 0) - 0xa0 : 0;
+  };
+  for (let at = 0, end = 0; versionAt(at) > 0; at = end) {
+    end = at + HEADER_BYTES + lengthAt(bytes, at);
+    if (end !== bytes.length && versionAt(end) <= 0) return false;
+    if (versionAt(at) === 1 && (bytes[at + 4] ?? 0) < RECORD_KINDS.length) continue;
+    if (versionAt(at) > 1 && versionAt(end) === versionAt(at)) return true;
+    // After a flipped bit in the header, the checksum still fits a known kind.
+    const [check, payload] = [
+      bytes.subarray(at + 9, at + HEADER_BYTES),
+      bytes.subarray(at + HEADER_BYTES, end),
+    ];
+    if (!RECORD_KINDS.some((kind) => equalBytes(check, checksum(kind, payload)))) return true;
+  }
+  return false;
 }
 
 function recordAt(bytes: Uint8Array, at: number): StoredRecord | undefined {

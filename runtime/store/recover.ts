@@ -2,6 +2,7 @@
 
 import type { Admission } from "../ledger/admission.ts";
 import type { FolderContents } from "./contents.ts";
+import { refuseNewerEvent } from "./other-formats.ts";
 
 export interface Recovered {
   readonly events: number;
@@ -11,8 +12,12 @@ export interface Recovered {
   readonly refused: number;
 }
 
-/** @param admit offers stored bytes to the ledger */
+/**
+ * @param admit offers stored bytes to the ledger
+ * @throws ProtocolError `Outdated` for an event of a newer format
+ */
 export function recover(
+  folder: string,
   { state, events, documents, problems }: FolderContents,
   admit: (bytes: Uint8Array) => Admission,
 ): Recovered {
@@ -24,7 +29,8 @@ export function recover(
   };
   const stored = events.flatMap((file) => file.events);
   // An event can stand before the one that vouches for its author.
-  const refused = stored.filter(isRefused).filter(isRefused).length;
+  const refused = stored.filter(isRefused).filter(isRefused);
+  for (const bytes of refused) refuseNewerEvent(`an event in ${folder}`, bytes);
   const isWhole = problems.length === 0 && held.size >= (state?.events ?? 0);
   const copies = isWhole ? [] : documents.flatMap((document) => document.events);
   const recovered = copies.filter((bytes) => {
@@ -32,5 +38,5 @@ export function recover(
     return !isRefused(bytes) && held.size > before;
   });
   for (const bytes of state?.waiting ?? []) isRefused(bytes);
-  return { recovered, refused, events: held.size };
+  return { recovered, refused: refused.length, events: held.size };
 }

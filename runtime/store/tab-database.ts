@@ -1,6 +1,7 @@
 /** What a browser keeps for a device: parts of files, in a database that one tab has open at a time. */
 import { ProtocolError } from "../../dsl/errors.ts";
 import { bytes, fits, integer, list, record, text } from "../schema.ts";
+import { newerFormat } from "../format/version.ts";
 
 /** What is appended to a file is a part of its own: nothing is written twice. */
 export interface FilePart {
@@ -36,14 +37,17 @@ export function openDatabase(name: string): Promise<IDBDatabase> {
   opening.addEventListener("upgradeneeded", () =>
     opening.result.createObjectStore(PARTS, { keyPath: ["path", "number"] }),
   );
-  return done(opening);
+  return done(opening).catch((error: unknown) => {
+    const isNewer = error instanceof Error && error.name === "VersionError";
+    throw isNewer ? newerFormat(`the browser database "${name}"`) : error;
+  });
 }
 
 /** In the order of their numbers. */
 export async function readParts(database: IDBDatabase): Promise<readonly FilePart[]> {
   const all: unknown = await done(database.transaction(PARTS).objectStore(PARTS).getAll());
   if (fits(kept, all)) return all;
-  throw unkept("what it has kept is of another version");
+  throw newerFormat(`the browser database "${database.name}"`);
 }
 
 function done<Result>(request: IDBRequest<Result>): Promise<Result> {

@@ -27,6 +27,7 @@ import {
   unpackHashes,
   unpackLeaves,
 } from "./frames.ts";
+import { newerMessage } from "../format/encoded.ts";
 
 export interface ReplicatorOptions {
   /** Repeats the comparison, which is what finds events that were lost on the way. */
@@ -126,7 +127,9 @@ class PeerReplicator implements Replicator {
   #receive(bytes: Uint8Array): void {
     const reading = readFrame(bytes);
     if (!reading.ok) {
-      this.#ledger.refuse("BadFrame", `${this.#peer}: ${reading.detail}`, bytes);
+      const newer = newerMessage(`a frame from ${this.#peer}`, bytes);
+      if (newer !== undefined) this.#ledger.refuse("UnknownVersion", newer.message, bytes);
+      else this.#ledger.refuse("BadFrame", `${this.#peer}: ${reading.detail}`, bytes);
       return;
     }
     try {

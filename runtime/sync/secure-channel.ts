@@ -18,6 +18,7 @@ import type { Ledger } from "../ledger/ledger.ts";
 import { bytes, fits, record, text } from "../schema.ts";
 import type { Channel } from "./channel.ts";
 import { Inbox } from "./inbox.ts";
+import { newerMessage } from "../format/encoded.ts";
 
 /** A connection to a device that has proved to be it. */
 export interface Link {
@@ -43,6 +44,7 @@ interface Proof {
 const proof = record<Proof>({ id: text({ max: 64 }), secret: bytes(32), signature: bytes(64) });
 const LIMITS = { maxBytes: 512, maxDepth: 2 };
 const INFO = "aura/link/v1";
+const HANDSHAKE = "the peer's handshake";
 const NONCE_BYTES = 12;
 /** In the nonce, the number of the message stands so far from the beginning. */
 const NUMBER_AT = 4;
@@ -80,7 +82,8 @@ async function greet(
   const own = await sealingKeyOf(opening);
   channel.send(own);
   const other = await inbox.next();
-  if (other.length !== SEALING_KEY_BYTES || equalBytes(own, other)) throw stranger("says no hello");
+  if (other.length !== SEALING_KEY_BYTES || equalBytes(own, other))
+    throw newerMessage(HANDSHAKE, other) ?? stranger("says no hello");
   const { account } = ledger;
 
   const unsigned = { id: device.id, secret: device.random(32) };
@@ -90,9 +93,11 @@ async function greet(
   channel.send(await seal({ ...letter, plaintext: encode(mine), entropy: device.random(64) }));
 
   const sealed = { info: INFO, aad: lengthPrefixed(other, own), sealed: await inbox.next() };
-  const reading = readCbor(await open(opening, sealed), LIMITS);
+  const opened = await open(opening, sealed);
+  const reading = readCbor(opened, LIMITS);
   opening.fill(0);
-  if (!reading.ok || !fits(proof, reading.value)) throw stranger("gives no proof");
+  if (!reading.ok || !fits(proof, reading.value))
+    throw newerMessage(HANDSHAKE, opened) ?? stranger("gives no proof");
   const theirs = reading.value;
   // Somebody in between can connect a device with itself, and a thief's copy of it knows its keys.
   if (theirs.id === device.id) throw stranger("is this very device, or a copy of it");

@@ -28,6 +28,9 @@ const reaches: ReadonlyMap<string, Reach> = new Map([
   ],
 ] satisfies readonly (readonly [(typeof publishedFolders)[number] | "cli", Reach])[]);
 
+/** Deprecated aliases of code that has moved to a higher layer. */
+const reachUpwards = new Set(["codegen/deprecated.ts", "runtime/deprecated/node.ts"]);
+
 const freeFolders = new Set(["examples", "test", ""]);
 
 /** `dependencies` are the packages that a user's installation brings. */
@@ -35,6 +38,7 @@ export function wrongImports(
   source: Source,
   dependencies: ReadonlySet<string>,
 ): readonly Finding[] {
+  if (reachUpwards.has(source.path)) return [];
   const folder = folderOf(source.path);
   const reach = reaches.get(folder);
   if (reach === undefined) return freeFolders.has(folder) ? [] : [strayFile(source)];

@@ -13,6 +13,7 @@ import { bytes, fits, list } from "../../../runtime/schema.ts";
 import type { TimeSource } from "../../../runtime/time/time-source.ts";
 import type { RelayClient, RelayLog } from "../relay-client.ts";
 import type { Room } from "./room.ts";
+import { newerReporter } from "../../../runtime/format/encoded.ts";
 
 export interface MailboxOptions {
   readonly relay: RelayClient;
@@ -21,6 +22,8 @@ export interface MailboxOptions {
   /** Device id. */
   readonly device: string;
   readonly time: TimeSource;
+  /** Told of the first message in a newer format. */
+  readonly onError?: (error: unknown) => void;
 }
 
 /** A document with so many letters, beside the one that it begins with, is full. */
@@ -37,6 +40,9 @@ const LIMITS = { maxBytes: 2 * MOST_BYTES, maxDepth: 1 };
 
 export class Mailbox {
   readonly #options: MailboxOptions;
+  readonly #reportNewer = newerReporter("a message stored at the relay", (error) =>
+    this.#options.onError?.(error),
+  );
   readonly #documents: RelayLog[] = [];
   /** Hashes of all events in the letters. */
   readonly #posted = new Set<string>();
@@ -118,7 +124,7 @@ export class Mailbox {
   #read(sealed: Uint8Array): void {
     const opened = this.#options.room.open(sealed);
     const reading = opened && readCbor(opened, LIMITS);
-    if (reading?.ok !== true || !fits(letter, reading.value)) return;
+    if (reading?.ok !== true || !fits(letter, reading.value)) return this.#reportNewer(opened);
     for (const hash of reading.value.map(eventHash)) {
       if (!this.#posted.has(hash)) this.#readAt = this.#in(0);
       this.#markPosted(hash);

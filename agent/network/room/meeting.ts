@@ -12,11 +12,14 @@ import { Inbox } from "../../../runtime/sync/inbox.ts";
 import type { TimeSource } from "../../../runtime/time/time-source.ts";
 import type { RelayClient, RelayTopic } from "../relay-client.ts";
 import type { Room } from "./room.ts";
+import { newerReporter } from "../../../runtime/format/encoded.ts";
 
 export interface MeetingOptions {
   readonly relay: RelayClient;
   readonly room: Room;
   readonly time: TimeSource;
+  /** Told of the first message in a newer format. */
+  readonly onError?: (error: unknown) => void;
   readonly random: RandomBytes;
   /** Is given a channel to each device that comes. Nobody has proved yet who that is. */
   readonly found: (channel: Channel) => void;
@@ -57,6 +60,9 @@ interface Other {
 
 export class Meeting {
   readonly #options: MeetingOptions;
+  readonly #reportNewer = newerReporter("a message from another device", (error) =>
+    this.#options.onError?.(error),
+  );
   readonly #own: Uint8Array;
   readonly #topic: RelayTopic;
   readonly #others = new Map<string, Other>();
@@ -97,7 +103,7 @@ export class Meeting {
   readonly #hear = (sealed: Uint8Array): void => {
     const opened = this.#options.room.open(sealed);
     const reading = opened && readCbor(opened, LIMITS);
-    if (reading?.ok !== true || !fits(call, reading.value)) return;
+    if (reading?.ok !== true || !fits(call, reading.value)) return this.#reportNewer(opened);
     const { from, to, message, isOver } = reading.value;
     const own = toHex(this.#own);
     if (toHex(from) === own || (to !== undefined && toHex(to) !== own)) return;

@@ -46,6 +46,16 @@ it("do what those of Node do, and are there when the tab comes back", async () =
   expect(await page.evaluate(() => disk.found("device"))).toEqual(onNode.slice(1));
 });
 
+it("are refused when a newer version has upgraded the database", async () => {
+  const page = await openPage();
+  await page.evaluate(async () => {
+    const opening = indexedDB.open("aura/device", 2);
+    await new Promise((resolve) => opening.addEventListener("success", resolve));
+    opening.result.close();
+  });
+  await expect(page.evaluate(() => disk.open("device"))).rejects.toThrow("newer version of aura");
+});
+
 it("are of one tab at a time", async () => {
   const [page, other] = [await openPage(), await openPage()];
   await page.evaluate(() => disk.open("device"));

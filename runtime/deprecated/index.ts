@@ -1,0 +1,26 @@
+/** Names that this entry point exported in format 0. See `docs/upgrading.md`. */
+export { sealEvent, signedMessage, writeFact } from "./events.ts";
+export { watch } from "./watch.ts";
+export type { Watcher } from "./watch.ts";
+export type {
+  /** @deprecated Use `Participants`. */
+  Participants as SessionCast,
+} from "../../dsl/role.ts";
+export type {
+  /** @deprecated Use `DeviceMember`. */
+  DeviceMember as RosterDevice,
+} from "../account/constitution.ts";
+export type {
+  /** @deprecated Use `StackFrame`. */
+  StackFrame as Frame,
+} from "../interpreter/instruction.ts";
+export type {
+  /** @deprecated Use `Knowledge`. */
+  Knowledge as Standing,
+} from "../interpreter/instruction.ts";
+export type {
+  /** @deprecated Use the types `InstructionResult` and `Ending`. */
+  answers,
+  /** @deprecated Use the types `InstructionResult` and `Ending`. */
+  isEnding,
+} from "../interpreter/interpreter.ts";

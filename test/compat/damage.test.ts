@@ -1,0 +1,49 @@
+/** `Home` tells the application what is wrong with its ledger. */
+import { expect, it } from "vitest";
+import { World } from "../agent/world/world.ts";
+
+type Accident = (path: string, bytes: Uint8Array) => readonly (readonly [string, Uint8Array])[];
+
+async function errorsAfter(accident: Accident): Promise<readonly string[]> {
+  const world = new World();
+  await world.account(["laptop"]);
+  await world.settle();
+  await world.close("laptop");
+  const folders = [...world.backup("laptop")].map(([folder, files]) => {
+    const changed = folder.endsWith("ledger")
+      ? new Map([...files].flatMap((file) => accident(...file)))
+      : files;
+    return [folder, changed] as const;
+  });
+  world.restore("laptop", new Map(folders));
+  await world.open("laptop");
+  await world.close("laptop");
+  return world.errors;
+}
+
+it("reports a damaged file", async () => {
+  const errors = await errorsAfter((path, bytes) => [
+    [path, path.includes("events-") ? bytes.slice().fill(0, -20) : bytes],
+  ]);
+  expect(errors).toEqual([expect.stringContaining("events-1-0 is damaged, 1 event recovered")]);
+});
+
+it("reports lost events", async () => {
+  const errors = await errorsAfter((path, bytes) =>
+    path.endsWith("state") ? [[path, bytes]] : [],
+  );
+  expect(errors).toEqual([expect.stringMatching(/events-1-0 is missing.* \d+ events lost/)]);
+});
+
+it("reports a ledger that is gone", async () => {
+  expect(await errorsAfter(() => [])).toEqual([expect.stringContaining("all its events are lost")]);
+});
+
+it("does not report files that are not the ledger's", async () => {
+  expect(
+    await errorsAfter((path, bytes) => [
+      [path, bytes],
+      [`${path}.bak`, bytes],
+    ]),
+  ).toEqual([]);
+});
