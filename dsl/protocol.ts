@@ -16,6 +16,8 @@ export interface Protocol<Params, Who extends Participants, Device, Result> {
   readonly scripts: Readonly<Record<string, Script>>;
   /** By it each device checks the parameters of a session; absent where the choreography has their type alone. */
   readonly params?: PayloadSchema<Params>;
+  /** Earlier versions whose sessions this one also serves; set by `withVersions`. */
+  readonly earlier?: readonly Protocol<Params, Who, Device, Result>[];
   /** Type level: what a session is about, who takes part, what a device brings, and what comes of it. */
   readonly "~types"?: {
     readonly params: Params;

@@ -8,6 +8,7 @@ export type {
   Starting,
 } from "./session/agent.ts";
 export { localAgents } from "./session/local.ts";
+export { withVersions } from "./session/versions.ts";
 export type { Invitation, Invitations } from "./session/invitations.ts";
 export { ProtocolContext } from "./session/context.ts";
 export type { ContextOptions } from "./session/context.ts";

@@ -293,6 +293,8 @@ export interface Script {
   readonly role: string;
   /** Digest of the choreography, hex: devices with different ones do not share a session. */
   readonly digest: string;
+  /** The digest as format 1 computed it, to finish sessions that were opened under it. */
+  readonly legacyDigest?: string;
   readonly abort: AbortEvent;
   readonly steps: readonly ScriptNode[];
   /** The recursions in which the role takes a step, as they are written, the outer ones first. */

@@ -28,6 +28,7 @@ import {
 import { readSigned } from "../event/group-signed.ts";
 import { sealedEvent } from "../event/sealed.ts";
 import type { Session } from "../event/session.ts";
+import { isUnknownVersionRecord } from "../event/unknown-version.ts";
 import { explain } from "./explain.ts";
 import { localTypes } from "./local-types.ts";
 import type { LocalTypes, ScriptsByRole, WriteStep } from "./local-types.ts";
@@ -266,7 +267,7 @@ export class SessionMonitor {
       aborted: script?.abort,
     };
     const type = types[kind];
-    if (type === undefined) return { role };
+    if (type === undefined || isUnknownVersionRecord(event)) return { role };
     if (event.type !== type.name) {
       return { code: "WrongEvent", what: `it is a ${event.type}, not a ${type.name}` };
     }

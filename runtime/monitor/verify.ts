@@ -85,7 +85,8 @@ function verifyOrder(order: Order, { roster, scripts = {} }: Judging): EvidenceV
   if (session === undefined) return refused("WrongSession", "its origin is that of no session");
   const isKnown = Object.keys(session.participants).every((role) => {
     const script = Object.hasOwn(scripts, role) ? scripts[role] : undefined;
-    return script?.digest === session.digest && script.protocol === session.protocol;
+    const digests = [script?.digest, script?.legacyDigest];
+    return digests.includes(session.digest) && script?.protocol === session.protocol;
   });
   if (!isKnown) return refused("NoScripts", `of ${session.protocol}, ${session.digest}`);
   const { ledger, admitted, refusal } = admit([...order.past, order.event], roster);

@@ -20,12 +20,14 @@ import {
   requireProtocol,
   requireRoles,
 } from "./beginning.ts";
+import { declineUnknownVersion } from "./decline.ts";
 import { Drafts } from "./drafts.ts";
 import { Feed } from "./feed.ts";
 import { groupKeyFault, groupKeyFor } from "./group.ts";
 import type { Group } from "./group.ts";
 import { Invitations } from "./invitations.ts";
 import type { Invitation } from "./invitations.ts";
+import { scriptsUnder } from "./legacy-digest.ts";
 import type { Notice, Observer } from "./notices.ts";
 import type { Outcome } from "./outcome-type.ts";
 import { offeredBy, sealingKeysFor } from "./offers.ts";
@@ -33,6 +35,7 @@ import { offerKey } from "./one-time-keys.ts";
 import { forgetPart, roleTask } from "./run.ts";
 import { broughtTo } from "./secret.ts";
 import { drive } from "./task.ts";
+import { ServedVersions, versionsOf } from "./versions.ts";
 import { announce } from "./write.ts";
 
 export interface AgentOptions {
@@ -105,8 +108,7 @@ export class DeviceAgent {
   readonly #drafts = new Drafts();
   /** By the sessions' ids. */
   readonly #playing = new Map<string, SessionRun<unknown>>();
-  /** Digests of the choreographies by which it is invited. */
-  readonly #versions = new Set<string>();
+  readonly #versions = new ServedVersions();
 
   constructor(options: AgentOptions) {
     this.#options = options;
@@ -195,12 +197,13 @@ export class DeviceAgent {
     protocol: Protocol<Params, Who, Brought, Result>,
   ): Invitations<Params, Who, Brought, Result> {
     const { ledger, device } = this.#options;
-    this.#versions.add(protocol.digest);
+    const versions = versionsOf(protocol);
+    this.#versions.add(versions);
     return new Invitations(protocol, {
       ledger,
       device: device.id,
       isPlaying: (session) => this.#playing.has(session),
-      isKnown: (digest) => this.#versions.has(digest),
+      isServedElsewhere: (digest) => this.#versions.isServedElsewhere(digest, versions),
       broughtTo: (session) => drive(broughtTo(device, session)),
       refuse: (invitation, reason) => {
         try {
@@ -223,6 +226,7 @@ export class DeviceAgent {
     invitation: Invitation<Params, Who, Brought, Result>,
     joining: NoInfer<Joining<Brought, Result>>,
   ): SessionRun<Result> {
+    requireAwaited(invitation, this.device.id);
     requireSameVersion(invitation, this.device.id);
     const { protocol, session } = invitation;
     requireParams(protocol, session.params);
@@ -230,19 +234,25 @@ export class DeviceAgent {
   }
 
   /**
-   * Says no to an invitation, so that nobody waits for this device: as if it joined and cancelled.
+   * Says no to an invitation, so that nobody waits for this device: as if it joined and cancelled. This also works for
+   * a version that the device does not have.
    *
    * @param reason stands on the ledger, for all to read
-   * @throws ProtocolError as `join`
+   * @throws ProtocolError `InvalidState` where this device takes part already
    */
   decline<Params, Who extends Participants, Brought, Result>(
     invitation: Invitation<Params, Who, Brought, Result>,
-    reason = "it declined the invitation",
+    reason?: string,
   ): void {
-    requireSameVersion(invitation, this.device.id);
+    requireAwaited(invitation, this.device.id);
     const { protocol, session } = invitation;
+    const [script] = Object.values(protocol.scripts);
+    if (session.digest !== protocol.digest && script !== undefined) {
+      this.#requirePart(session);
+      return declineUnknownVersion({ ...this.#options, session }, script, reason);
+    }
     this.#play<Params, Who, Brought, Result>(protocol, session, {
-      signal: AbortSignal.abort(reason),
+      signal: AbortSignal.abort(reason ?? "it declined the invitation"),
     });
   }
 
@@ -262,7 +272,8 @@ export class DeviceAgent {
     inputs: unknown,
     signal?: AbortSignal,
   ): Promise<OutcomesByRole<Scripts>> {
-    return this.#run(session, scripts, inputs, signal === undefined ? {} : { signal });
+    const matching = scriptsUnder(scripts, session.digest);
+    return this.#run(session, matching, inputs, signal === undefined ? {} : { signal });
   }
 
   async #run<const Scripts extends ScriptsByRole>(
@@ -370,14 +381,7 @@ export class DeviceAgent {
   }
 }
 
-function requireSameVersion(
-  invitation: {
-    readonly protocol: { readonly name: string; readonly digest: string };
-    readonly session: Session;
-    readonly from: string;
-  },
-  device: string,
-): void {
+function requireAwaited(invitation: object, device: string): void {
   if ("then" in invitation) {
     throw new ProtocolError({
       code: "InvalidInput",
@@ -386,12 +390,22 @@ function requireSameVersion(
       where: { device },
     });
   }
+}
+
+function requireSameVersion(
+  invitation: {
+    readonly protocol: { readonly name: string; readonly digest: string };
+    readonly session: Session;
+    readonly from: string;
+  },
+  device: string,
+): void {
   const { protocol, session, from } = invitation;
   if (session.digest === protocol.digest) return;
   throw new ProtocolError({
     code: "Outdated",
     what: `${from} has another version of ${protocol.name}: ${session.digest}, and this device has ${protocol.digest}`,
-    todo: "Update the older of the two devices, and start a new session",
+    todo: "Decline the invitation and update the older device, or serve that version too with aura freeze and withVersions",
     where: { protocol: protocol.name, device },
   });
 }

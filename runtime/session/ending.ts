@@ -10,6 +10,7 @@ import type { Agreement } from "./agreement.ts";
 import type { CausalPast } from "./causal-past.ts";
 import { SessionCompleted, abortedStep, completedStep, recordStep } from "../event/record.ts";
 import type { Session } from "../event/session.ts";
+import { isUnknownVersionRecord } from "../event/unknown-version.ts";
 import { abortPayload, fits } from "../schema.ts";
 import { restart } from "./wait.ts";
 import type { Aborts } from "./wait.ts";
@@ -36,9 +37,10 @@ export class EndRecords {
   }
 
   /** An event of the session is here. */
-  take({ type }: SignedEvent): void {
-    const { script } = this.#options;
-    if (type === script.abort.name || type === SessionCompleted.name) this.rebuild();
+  take({ type, step }: SignedEvent): void {
+    const isAbort =
+      type === this.#options.script.abort.name || recordStep(step)?.kind === "aborted";
+    if (isAbort || type === SessionCompleted.name) this.rebuild();
   }
 
   /** Which aborts count is to be found out anew, from the ledger. */
@@ -84,7 +86,8 @@ export class EndRecords {
   #given(): readonly SignedEvent[] {
     const { ledger, session, script } = this.#options;
     this.#counting ??= ledger
-      .events({ session: session.id, type: script.abort.name })
+      .events({ session: session.id })
+      .filter((event) => event.type === script.abort.name || isUnknownVersionRecord(event))
       .filter((event) => this.#players.has(event.author) && this.#counts(event));
     return this.#counting;
   }

@@ -11,9 +11,11 @@ import type { Ledger } from "../ledger/ledger.ts";
 import { paramsFault } from "./beginning.ts";
 import type { PlainPart } from "./brought.ts";
 import { hasEnded } from "./secret.ts";
+import { versionFor } from "./versions.ts";
 
 /** A session that waits for this device. */
 export interface Invitation<Params, Who extends Participants, Device, Result> {
+  /** The version that the session runs, if this device serves it. */
   readonly protocol: Protocol<Params, Who, Device, Result>;
   /** Device id of who opened the session. */
   readonly from: string;
@@ -26,6 +28,10 @@ export interface Invitation<Params, Who extends Participants, Device, Result> {
    * Once the device has said something, this counts whatever it brings.
    */
   readonly brought?: Device;
+  /** This device does not serve the session's version: its params are unchecked, and it can only be declined. */
+  readonly outdated?: true;
+  /** This device took part before a restart. */
+  readonly resumed?: true;
 }
 
 export interface InvitationsOptions<Params, Who extends Participants, Device, Result> {
@@ -34,8 +40,8 @@ export interface InvitationsOptions<Params, Who extends Participants, Device, Re
   readonly device: string;
   /** Whether it takes part in the session now. */
   readonly isPlaying: (session: string) => boolean;
-  /** Whether it is invited by this version of a choreography, too. */
-  readonly isKnown: (digest: string) => boolean;
+  /** Whether another listener of the agent serves this version. */
+  readonly isServedElsewhere: (digest: string) => boolean;
   /** What it brought to a session that it was in when it went off. */
   readonly broughtTo: (
     session: Pick<Session, "id" | "participants">,
@@ -123,14 +129,15 @@ export class Invitations<Params, Who extends Participants, Device, Result> {
       const brought = await broughtTo(session);
       if (isPlaying(id) || (brought === undefined && isOver(session))) continue;
       const invitation = this.#invitationTo(session, brought?.isWhole === true ? brought : {});
-      if (invitation !== undefined && !this.#isOfOther(invitation)) return invitation;
+      if (invitation === undefined || this.#isOfOther(invitation)) continue;
+      return brought === undefined ? invitation : { ...invitation, resumed: true };
     }
     return undefined;
   }
 
   /** Whether it comes by another version of the choreography, which this device has, too. */
   #isOfOther({ session: { digest } }: { readonly session: Session }): boolean {
-    return digest !== this.#protocol.digest && this.#options.isKnown(digest);
+    return this.#options.isServedElsewhere(digest);
   }
 
   /** Another device wrote the parameters. Of another version of the choreography, `join` says that it is one. */
@@ -159,7 +166,11 @@ export class Invitations<Params, Who extends Participants, Device, Result> {
       const { session, origin } = record;
       const from = event.author;
       const about = { from, roles, session: { ...session, account, origin } };
-      return { protocol: this.#protocol, ...about, ...present({ brought }) };
+      const version = versionFor(this.#protocol, session.digest);
+      const outdated = version === undefined || undefined;
+      const resumed = ledger.events({ session: id, authors: [device] }).length > 0 || undefined;
+      const marks = present({ brought, outdated, resumed });
+      return { protocol: version ?? this.#protocol, ...about, ...marks };
     }
     return undefined;
   }

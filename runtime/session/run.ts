@@ -15,6 +15,7 @@ import type {
 } from "../interpreter/instruction.ts";
 import { isEnding, proceed, start } from "../interpreter/interpreter.ts";
 import { calledScripts } from "../monitor/local-types.ts";
+import { scriptUnder, scriptsUnder } from "./legacy-digest.ts";
 import { eraseKeys, renewKey, unsealable } from "./one-time-keys.ts";
 import { beginSecret, eraseSecret, nestedSecret } from "./secret.ts";
 import { announce } from "./write.ts";
@@ -42,7 +43,10 @@ export function runScript<const S extends Script>(
 export function* scriptTask<const S extends Script>(
   options: ContextOptions & { readonly script: S },
 ): Task<Outcome<S>> {
-  const ending = yield* ended(roleTask(options));
+  const { digest } = options.session;
+  const script = scriptUnder<S>(options.script, digest);
+  const all = options.scripts && { scripts: scriptsUnder(options.scripts, digest) };
+  const ending = yield* ended(roleTask<S>({ ...options, ...all, script }));
   yield* forgetPart(options);
   return ending();
 }
