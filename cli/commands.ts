@@ -10,6 +10,11 @@ export const commands: readonly AddCommand[] = [
   ),
   addGenerate,
   onDemand(
+    "freeze",
+    "copy the current version of a protocol, to serve it after an upgrade",
+    async () => (await import("./freeze.ts")).addFreeze,
+  ),
+  onDemand(
     "check",
     "check choreographies and Scribble protocols against the AURA rules",
     async () => (await import("./check.ts")).addCheck,

@@ -1,5 +1,4 @@
 /** The rule that only the source shows: what everyone computes is the same everywhere. */
-import { posix } from "node:path";
 import type { SourceFile } from "ts-morph";
 import { allSteps, ownerOf } from "../dsl/global.ts";
 import type { GlobalStep } from "../dsl/global.ts";
@@ -8,8 +7,9 @@ import type { KnownFacts } from "../dsl/knowledge.ts";
 import { everyone } from "../dsl/role.ts";
 import type { SourceProblem } from "./problem.ts";
 import type { SourceChoreography } from "./read/choreography.ts";
-import { EverywhereReader } from "./read/everywhere.ts";
-import type { Difference } from "./read/everywhere.ts";
+import { differenceIn } from "./reach/determinism.ts";
+import type { Difference } from "./reach/determinism.ts";
+import { graphOf } from "./reach/graph.ts";
 import { readsOf } from "./read/reads.ts";
 import { expressionOf, placeOfNode } from "./read/source.ts";
 import type { SourceCode } from "./read/source.ts";
@@ -32,7 +32,6 @@ export function checkActions(
   file: SourceFile,
 ): readonly SourceProblem[] {
   const { before } = knowledgeIn(global);
-  const reader = new EverywhereReader(file);
   return allSteps(global.steps).flatMap((step) => {
     const given = givenTo(step, before.get(step) ?? new Map(), Object.keys(global.roles));
     const all = [
@@ -40,7 +39,7 @@ export function checkActions(
       ...amountsIn(step).map((code) => ({ code, given: ofAmounts, todo: todoOfAmount })),
     ];
     return all.flatMap(({ code, given: known, todo: remedy }): readonly SourceProblem[] => {
-      const fault = faultOf(code, known, reader, exportName);
+      const fault = faultOf(code, known, file, exportName);
       if (fault === undefined) return [];
       const place = placeOfNode(fault.node);
       const ofStep = places.get(step);
@@ -101,20 +100,19 @@ function givenTo(
 function faultOf(
   code: SourceCode,
   given: ReadonlySet<string>,
-  reader: EverywhereReader,
+  file: SourceFile,
   exportName: string,
 ): Pick<Difference, "node" | "what"> | undefined {
   const expression = expressionOf(code);
   if (expression === undefined) return undefined;
-  const folder = posix.dirname(code.place.file);
-  const unknown = [...readsOf(code, folder).names].find(([name]) => !given.has(name));
+  const unknown = [...readsOf(code).names].find(([name]) => !given.has(name));
   if (unknown !== undefined) {
     const [name, node] = unknown;
     const isOwn = own.includes(name);
     const why = isOwn ? "is another on each device" : "is nothing that all agree on here";
     return { node, what: `'${name}' ${why}` };
   }
-  const found = reader.differenceIn(expression);
+  const found = differenceIn(expression.compilerNode, graphOf(file));
   if (found === undefined) return undefined;
   const { user, node, what } = found;
   return {

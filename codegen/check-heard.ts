@@ -2,7 +2,6 @@
  * The rule that only the source shows: what everyone computes from a branch of a recursion, all have of the same
  * turn. Who cannot tell the turns apart may still know that branch from an earlier one, or have forgotten it.
  */
-import { posix } from "node:path";
 import { allSteps } from "../dsl/global.ts";
 import { agreedBy, knowledgeIn } from "../dsl/knowledge.ts";
 import type { KnownFacts } from "../dsl/knowledge.ts";
@@ -47,7 +46,7 @@ export function checkHeard(
 
 /** What `code` can read of branches that may not have been taken. */
 function optionalIn(code: SourceCode, who: readonly string[], known: KnownFacts) {
-  const { names, whole } = readsOf(code, posix.dirname(code.place.file));
+  const { names, whole } = readsOf(code);
   return agreedBy(who, known).flatMap((name) => {
     const read = names.get(name);
     if (known.get(name)?.inBranch !== true || (read === undefined && !whole)) return [];

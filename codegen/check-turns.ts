@@ -1,5 +1,4 @@
 /** The rule that only the source shows: a role counts the turns that it is told of, and no others. */
-import { posix } from "node:path";
 import type { ProjectedNode } from "../dsl/projection/local.ts";
 import type { SourceLocation } from "../dsl/errors.ts";
 import { knowledgeIn, knownTo } from "../dsl/knowledge.ts";
@@ -78,7 +77,7 @@ function countingIn(node: ProjectedNode<SourceCode>): readonly Counting[] {
   return Object.entries<unknown>({ ...node }).flatMap(([option, code]) => {
     if (!isCode(code) || option === "event" || option === "choreography") return [];
     // A check is given the payload first.
-    const reads = readsOf(code, posix.dirname(code.place.file), option === "accept" ? 1 : 0);
+    const reads = readsOf(code, option === "accept" ? 1 : 0);
     return ["turn", "last"].flatMap((name) => {
       const found = reads.names.get(name);
       const isCommon = option === "only" || ("given" in node && commonOptions.has(option));

@@ -142,10 +142,14 @@ export function extensionProblem(path: string): Pick<SourceProblem, "what" | "to
   };
 }
 
+/** Marks the folder of a frozen version, which is never regenerated. */
+export const frozenManifest = "aura-frozen.json";
+
 const skippedFolders = new Set(["node_modules", "dist", ".git", generatedFolder]);
 
 /** Every `choreography.ts` below `folder`, and every other file that scripts were generated of. */
 export function findChoreographies(folder: string): readonly string[] {
+  if (existsSync(join(folder, frozenManifest))) return [];
   const entries = readdirSync(folder, { withFileTypes: true }).sort((a, b) =>
     a.name < b.name ? -1 : 1,
   );

@@ -61,6 +61,7 @@ export function readCallee(expression: Expression, readChain: ReadChain): Source
     scripts: {
       name,
       roles: Object.keys(callee.roles),
+      file: opening.getSourceFile().getFilePath(),
       folder: posix.join(folder, generatedFolder),
       ...rest,
     },

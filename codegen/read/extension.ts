@@ -1,6 +1,7 @@
 /** How a project's files may name its modules: by their source, or by what they are compiled to. */
 import { posix } from "node:path";
 import { ts } from "ts-morph";
+import { readConfig } from "../reach/resolve.ts";
 
 /**
  * The ending by which a file beside `path` names a TypeScript module: `.js`, unless the options of
@@ -9,18 +10,8 @@ import { ts } from "ts-morph";
 export function moduleExtension(path: string): ".ts" | ".js" {
   const config = ts.findConfigFile(posix.dirname(path), (file) => ts.sys.fileExists(file));
   if (config === undefined) return ".ts";
-  const { allowImportingTsExtensions, rewriteRelativeImportExtensions } = optionsIn(config);
+  const { allowImportingTsExtensions, rewriteRelativeImportExtensions } =
+    readConfig(config)?.options ?? {};
   const isAllowed = allowImportingTsExtensions === true || rewriteRelativeImportExtensions === true;
   return isAllowed ? ".ts" : ".js";
-}
-
-/** The compiler options of `config` and of those that it extends. */
-function optionsIn(config: string): ts.CompilerOptions {
-  // Only the options are asked for: no folder is searched for sources, and tsc tells of mistakes.
-  const host = {
-    ...ts.sys,
-    readDirectory: () => [],
-    onUnRecoverableConfigFileDiagnostic: () => undefined,
-  };
-  return ts.getParsedCommandLineOfConfigFile(config, {}, host)?.options ?? {};
 }

@@ -1,108 +1,99 @@
-/** What an author's function reads of what it is given. */
-import { Node } from "ts-morph";
-import type { ArrowFunction, FunctionDeclaration, FunctionExpression, Identifier } from "ts-morph";
-import { meaningOf } from "./reach.ts";
-import { declarationOf, expressionOf, identifiersIn } from "./source.ts";
+/** Which fields of its context an author's function reads. */
+import { ts } from "ts-morph";
+import { graphOf } from "../reach/graph.ts";
+import type { ModuleGraph } from "../reach/graph.ts";
+import { bindingsOf, scopeOf } from "../reach/scope.ts";
+import { accessOn, isReference, keyOf, nodesIn, unwrapped, wrapped } from "../reach/syntax.ts";
+import { targetsOf, valueOf } from "../reach/targets.ts";
+import { expressionOf } from "./source.ts";
 import type { SourceCode } from "./source.ts";
 
-/** Names of what is read, each with a place where it is; `whole` where all of it may be. */
 export interface Reads {
-  readonly names: ReadonlyMap<string, Node>;
-  /** The context is handed to code that is not looked into, or to `JSON.stringify`, or spread. */
+  /** Each field, with one place that reads it. */
+  readonly names: ReadonlyMap<string, ts.Node>;
+  /** The context escapes to code that is not analysed, so any field may be read. */
   readonly whole: boolean;
 }
 
-/**
- * What the function `code` reads of its context, by source: does this action read `turn`?
- *
- * @param folder that of the choreography: functions in it are looked into
- * @param parameter which of the function's parameters the context is: 1 of an `accept`
- */
-export function readsOf(code: SourceCode, folder: string, parameter = 0): Reads {
-  const names = new Map<string, Node>();
+/** @param parameter the position of the context: 1 for an `accept` */
+export function readsOf(code: SourceCode, parameter = 0): Reads {
   const expression = expressionOf(code);
-  const whole = expression === undefined || !new Reader(folder, names).of(expression, parameter);
-  return { names, whole };
+  if (expression === undefined) return { names: new Map(), whole: true };
+  const reader = new Reader(graphOf(expression.getSourceFile()));
+  const whole = !reader.of(expression.compilerNode, parameter);
+  return { names: reader.names, whole };
 }
 
+/** Each method adds to `names`, and returns whether it found every read. */
 class Reader {
-  readonly #folder: string;
-  readonly #names: Map<string, Node>;
-  readonly #seen = new Set<Node>();
+  readonly names = new Map<string, ts.Node>();
+  readonly #graph: ModuleGraph;
+  readonly #seen = new Set<ts.Node>();
 
-  constructor(folder: string, names: Map<string, Node>) {
-    this.#folder = folder;
-    this.#names = names;
+  constructor(graph: ModuleGraph) {
+    this.#graph = graph;
   }
 
-  /** Adds what the function `node` reads of a parameter; whether that is all it can read. */
-  of(node: Node | undefined, index: number): boolean {
-    const found = functionAt(node, this.#folder);
+  of(callee: ts.Node, index: number): boolean {
+    const found = this.#functionAt(callee, []);
     if (found === undefined) return false;
-    const parameter = found.getParameters()[index];
+    const parameter = found.parameters[index];
     if (parameter === undefined || this.#seen.has(parameter)) return true;
+    if (parameter.dotDotDotToken !== undefined) return false;
     this.#seen.add(parameter);
-    return this.#bound(parameter.getNameNode(), found);
+    return this.#bound(parameter.name);
   }
 
-  /** What is read by way of a pattern, or of a name within `scope`. */
-  #bound(name: Node, scope: Node): boolean {
-    if (Node.isIdentifier(name)) {
-      const uses = identifiersIn(scope).filter((each) => each !== name && isOf(each, name));
-      return uses.map((use) => this.#used(use, scope)).every(Boolean);
+  #bound(name: ts.BindingName): boolean {
+    if (ts.isIdentifier(name)) {
+      const scope = scopeOf(name) ?? name;
+      return nodesIn(scope)
+        .filter((use) => isReference(use) && use.text === name.text && scopeOf(use) === scope)
+        .map((use) => this.#used(wrapped(use)))
+        .every(Boolean);
     }
-    if (!Node.isObjectBindingPattern(name)) return false;
-    const elements = name.getElements();
-    return elements
-      .map((element) => {
-        if (element.getDotDotDotToken() !== undefined) {
-          return this.#bound(element.getNameNode(), scope);
-        }
-        const key = element.getPropertyNameNode() ?? element.getNameNode();
-        this.#names.set(key.getText().replaceAll(/["']/g, ""), key);
-        return true;
-      })
+    if (!ts.isObjectBindingPattern(name)) return false;
+    return name.elements
+      .map(({ dotDotDotToken, name: bound, propertyName = bound }) =>
+        dotDotDotToken === undefined
+          ? this.#read(keyOf(propertyName), propertyName)
+          : this.#bound(bound),
+      )
       .every(Boolean);
   }
 
-  #used(use: Identifier, scope: Node): boolean {
-    const parent = use.getParent();
-    if (Node.isPropertyAccessExpression(parent)) {
-      this.#names.set(parent.getName(), parent.getNameNode());
-      return true;
-    }
-    if (Node.isElementAccessExpression(parent)) {
-      const key = parent.getArgumentExpression();
-      if (!Node.isStringLiteral(key)) return false;
-      this.#names.set(key.getLiteralValue(), key);
-      return true;
-    }
-    if (Node.isVariableDeclaration(parent)) return this.#bound(parent.getNameNode(), scope);
-    // Handed on as it is, or with more beside: `open({ ...context, Ask })`.
-    const literal = Node.isSpreadAssignment(parent) ? parent.getParent() : use;
-    const call = literal.getParent();
-    if (!Node.isCallExpression(call)) return false;
-    const index = call.getArguments().findIndex((argument) => argument === literal);
-    return this.of(call.getExpression(), index);
+  #read(key: string | undefined, node: ts.Node): boolean {
+    if (key !== undefined) this.names.set(key, node);
+    return key !== undefined;
   }
-}
 
-function isOf(use: Identifier, name: Identifier): boolean {
-  return use.getText() === name.getText() && declarationOf(use) === name.getParent();
-}
+  #used(use: ts.Node): boolean {
+    const { parent } = use;
+    if (ts.isPropertyAccessExpression(parent)) return this.#read(parent.name.text, parent.name);
+    if (ts.isElementAccessExpression(parent))
+      return this.#read(accessOn(use)?.key, parent.argumentExpression);
+    if (ts.isVariableDeclaration(parent)) return this.#bound(parent.name);
+    // Passed on as it is, or extended: `open({ ...context, Ask })`.
+    const argument = ts.isSpreadAssignment(parent) ? parent.parent : use;
+    const call = argument.parent;
+    if (!ts.isCallExpression(call)) return false;
+    return this.of(
+      call.expression,
+      call.arguments.findIndex((each) => each === argument),
+    );
+  }
 
-type AnyFunction = ArrowFunction | FunctionExpression | FunctionDeclaration;
-
-/** The function that `node` is, or is the name of. */
-export function functionAt(node: Node | undefined, folder: string): AnyFunction | undefined {
-  if (node === undefined) return undefined;
-  if (Node.isArrowFunction(node) || Node.isFunctionExpression(node)) return node;
-  if (Node.isFunctionDeclaration(node)) return node;
-  if (Node.isVariableDeclaration(node)) return functionAt(node.getInitializer(), folder);
-  const name = Node.isPropertyAccessExpression(node) ? node.getExpression() : node;
-  if (!Node.isIdentifier(name)) return undefined;
-  const meaning = meaningOf(name, folder);
-  return meaning?.kind === "own" && meaning.declaration !== node
-    ? functionAt(meaning.declaration, folder)
-    : undefined;
+  /** The function that `code` is or names. */
+  #functionAt(code: ts.Node, aliases: readonly ts.Node[]): ts.SignatureDeclaration | undefined {
+    const node = valueOf(code) ?? unwrapped(code);
+    if (ts.isFunctionLike(node)) return node;
+    let name = node;
+    while (ts.isPropertyAccessExpression(name)) name = name.expression;
+    if (!ts.isIdentifier(name) || aliases.includes(name)) return undefined;
+    const [target] = targetsOf(name, this.#graph);
+    const scope = scopeOf(name);
+    const declaration =
+      target?.kind === "code" ? target.part : scope && bindingsOf(scope).get(name.text)?.[0];
+    return declaration && this.#functionAt(declaration, [...aliases, name]);
+  }
 }

@@ -3,7 +3,7 @@
  * from elsewhere, so that it can be written again into a generated script.
  */
 import { Node, SymbolFlags, SyntaxKind } from "ts-morph";
-import type { Expression, Identifier, ImportDeclaration } from "ts-morph";
+import type { Expression, Identifier, ImportDeclaration, ts } from "ts-morph";
 import type { DiagnosticCode } from "../../dsl/check/diagnostics.ts";
 import type { SourceLocation } from "../../dsl/errors.ts";
 import type { GlobalType } from "../../dsl/global.ts";
@@ -39,6 +39,8 @@ export interface CalleeScripts {
   /** The nested choreography's name. */
   readonly name: string;
   readonly roles: readonly string[];
+  /** The path of its source. */
+  readonly file: string;
   /** Their folder, as the folder of the calling choreography's file names it. */
   readonly folder: string;
   /** How the calling file ends the names of modules: `.ts`, or `.js`. */
@@ -66,10 +68,10 @@ export interface ProjectedRole<Choreography = PlacedChoreography> {
 }
 
 /** Where `node` starts; lines and columns count from 1. */
-export function placeOfNode(node: Node): SourceLocation {
-  const file = node.getSourceFile();
-  const { line, column } = file.getLineAndColumnAtPos(node.getStart());
-  return { file: file.getFilePath(), line, column };
+export function placeOfNode(node: Node | ts.Node): SourceLocation {
+  const file = (node instanceof Node ? node.compilerNode : node).getSourceFile();
+  const { line, character } = file.getLineAndCharacterOfPosition(node.getStart());
+  return { file: file.fileName, line: line + 1, column: character + 1 };
 }
 
 /** What the generator cannot read, or what breaks a rule that is seen while reading. */

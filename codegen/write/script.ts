@@ -1,10 +1,11 @@
 /** A role's local script: data that reads from top to bottom, checked by its local type. */
 import { posix } from "node:path";
 import { recursionsOf } from "../../dsl/projection/turns.ts";
+import { digestOf } from "../digest/digest.ts";
+import { carriedLegacyDigest } from "../digest/legacy.ts";
 import type { SourceChoreography } from "../read/choreography.ts";
 import type { ProjectedRole } from "../read/source.ts";
 import { stepsByLabel } from "./describe.ts";
-import { digestOf } from "./digest.ts";
 import {
   expected,
   nameScripts,
@@ -30,6 +31,7 @@ export function printScript(script: ProjectedRole<SourceChoreography>): string {
   const scripts = nameScripts(runsOf(body), taken);
   const steps = writeBody(body, stepsByLabel(global.steps), scripts.nameOf);
   const recursions = writeRecursions(recursionsOf(global, body));
+  const legacy = carriedLegacyDigest(choreography);
   return [
     `${generatedMark} from ../${posix.basename(file)}: do not edit, run "aura generate".`,
     `// ${global.name}: ${global.session.trim().split(/\s+/).join(" ")}`,
@@ -41,7 +43,8 @@ export function printScript(script: ProjectedRole<SourceChoreography>): string {
     `${binding === role ? "export " : ""}const ${binding} = {`,
     `  protocol: "${global.name}",`,
     `  role: "${role}",`,
-    `  digest: "${digestOf(global)}",`,
+    `  digest: "${digestOf(choreography).digest}",`,
+    ...(legacy === undefined ? [] : [`  legacyDigest: "${legacy}",`]),
     `  abort: ${indented(global.abort.text, "  ")},`,
     `  steps: ${printValue(steps, "  ", "steps: ,".length)},`,
     ...(recursions.items.length === 0

@@ -107,6 +107,8 @@ const longest = 9;`;
     ["what it names from another module", ["most = 5", "most = 6"]],
     ["a function that it names", ["text.length < longest", "text.length <= longest"]],
     ["the abort event's schema", ['"AbortPoll", abortPayload', '"AbortPoll", record({})']],
+    ["what everyone's function uses", ["all.length", "all.length * 2"]],
+    ["a constant of a schema's function", ["longest = 9", "longest = 8"]],
     ["what everyone computes", ["return total(Answer)", "return total(Answer) + 1"]],
   ])("changes with %s", async (_, change) => {
     expect(await digestWith(change)).not.toBe(await digestWith());
@@ -114,7 +116,6 @@ const longest = 9;`;
 
   it.each<[string, readonly [string, string]]>([
     ["an action of one role", ["reply = () => 1", "reply = () => 2"]],
-    ["what everyone's function uses", ["all.length", "all.length * 2"]],
     ["layout and comments", ["{ text: line, most }", "{\n  text: line, // one\n  most,\n}"]],
   ])("stays with %s", async (_, change) => {
     expect(await digestWith(change)).toBe(await digestWith());

@@ -21,7 +21,12 @@ export function writeTrip(
   ...edits: readonly (readonly [from: string, to: string])[]
 ): void {
   // What a script's digest covers stands in the modules beside.
-  for (const path of ["trip/parts.ts", "locking/parts.ts"]) bench.write(path, fixture(path));
+  for (const path of ["trip/parts.ts", "locking/parts.ts"]) {
+    bench.write(
+      path,
+      fixture(path).replaceAll(/(?:\.\.\/){5}(.+?)(?:\/index)?\.ts/g, "aura-choreography/$1"),
+    );
+  }
   bench.write(lockingPath, lockingSource);
   bench.write(tripPath, changed(tripSource, edits));
 }

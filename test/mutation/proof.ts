@@ -5,7 +5,7 @@
 import { posix } from "node:path";
 import { Node } from "ts-morph";
 import type { Project } from "ts-morph";
-import { digestOf } from "../../codegen/write/digest.ts";
+import { digestOf } from "../../codegen/digest/digest.ts";
 import { openProject } from "../../codegen/compile.ts";
 import { readChoreographies } from "../../codegen/read/choreography.ts";
 import { cases } from "./judge.ts";
@@ -30,7 +30,7 @@ export function sameStructure({ controls, mutants, source }: Specimen): Readonly
 
 function structureOf(project: Project, program: string): string {
   const file = project.addSourceFileAtPath(`${cases}/${program}.ts`);
-  const digests = readChoreographies(file, []).map(({ global }) => digestOf(global));
+  const digests = readChoreographies(file, []).map((each) => digestOf(each).digest);
   project.removeSourceFile(file);
   if (digests.length === 0) throw new Error(`${program} has no structure`);
   return digests.join();

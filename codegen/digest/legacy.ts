@@ -1,0 +1,114 @@
+/** The digest as format 1 computed it: over tokens, within the choreography's folder. Its results must not change. */
+import { posix } from "node:path";
+import { Node, ts } from "ts-morph";
+import type { ArrowFunction, FunctionDeclaration, FunctionExpression } from "ts-morph";
+import type { GlobalType } from "../../dsl/global.ts";
+import { isBuiltIn } from "../reach/resolve.ts";
+import type { SourceChoreography } from "../read/choreography.ts";
+import { meaningOf } from "../read/reach.ts";
+import { expressionOf, generatedFolder, identifiersIn } from "../read/source.ts";
+import type { SourceCode } from "../read/source.ts";
+import { sourceOf } from "../write/instructions.ts";
+import { scriptFile } from "../write/script-names.ts";
+import { digestOf } from "./digest.ts";
+import { hashOf, structureOf } from "./structure.ts";
+
+const carried = new WeakMap<SourceChoreography, string | undefined>();
+
+/**
+ * The legacy digest to write into scripts. It sees layout and misses helpers, so the existing scripts decide: it
+ * survives reformatting, and is dropped after a change that it cannot see.
+ */
+export function carriedLegacyDigest(choreography: SourceChoreography): string | undefined {
+  if (isBuiltIn(choreography.file)) return undefined;
+  if (!carried.has(choreography)) carried.set(choreography, nextLegacyDigest(choreography));
+  return carried.get(choreography);
+}
+
+function nextLegacyDigest(choreography: SourceChoreography): string | undefined {
+  const before = generatedDigests(choreography);
+  if (before.digest === digestOf(choreography).digest) return before.legacy;
+  const legacy = legacyDigestOf(choreography.global);
+  if (before.digest === undefined || before.digest === legacy) return legacy;
+  return before.legacy === undefined || before.legacy === legacy ? undefined : legacy;
+}
+
+/** Whether the existing scripts are those that format 1 generates from this choreography. */
+export function hasLegacyScripts(choreography: SourceChoreography): boolean {
+  return generatedDigests(choreography).digest === legacyDigestOf(choreography.global);
+}
+
+function generatedDigests({
+  file,
+  global,
+}: SourceChoreography): Record<"digest" | "legacy", string | undefined> {
+  const roles = Object.keys(global.roles);
+  const name = `${scriptFile(global.name, roles[0] ?? "", roles)}.ts`;
+  const script = ts.sys.readFile(posix.join(posix.dirname(file), generatedFolder, name)) ?? "";
+  return {
+    digest: /\bdigest:\s*["'](\w{64})/.exec(script)?.[1],
+    legacy: /\blegacyDigest:\s*["'](\w{64})/.exec(script)?.[1],
+  };
+}
+
+function legacyDigestOf(global: GlobalType<SourceCode>): string {
+  return hashOf(
+    structureOf(global, {
+      event: (event) => [event.text, ...eventSource(event)],
+      action: functionSource,
+      option: sourceOf,
+      callee: (name) => name,
+    }),
+  );
+}
+
+/** The function itself, and nothing that it uses; `""` where its module is not in the folder. */
+function functionSource(code: SourceCode): string {
+  const found = functionAt(expressionOf(code), posix.dirname(code.place.file));
+  return found === undefined ? "" : tokensOf(found);
+}
+
+/**
+ * What an event is declared to be: its schema, and what that names in the folder. A function that a
+ * schema names enters as it is, without what it uses.
+ */
+function eventSource(code: SourceCode): readonly string[] {
+  const folder = posix.dirname(code.place.file);
+  const expression = expressionOf(code);
+  const found = new Set<Node>(expression === undefined ? [] : [expression]);
+  for (const node of found) {
+    if (functionAt(node, folder) !== undefined && node !== expression) continue;
+    for (const name of identifiersIn(node)) {
+      const meaning = meaningOf(name, folder);
+      if (meaning?.kind === "own" && !meaning.declaration.getAncestors().includes(node)) {
+        found.add(meaning.declaration);
+      }
+    }
+  }
+  return [...found].filter((node) => node !== expression).map(tokensOf);
+}
+
+function tokensOf(node: Node): string {
+  const scanner = ts.createScanner(ts.ScriptTarget.Latest, true);
+  scanner.setText(node.getText());
+  const tokens: string[] = [];
+  while (scanner.scan() !== ts.SyntaxKind.EndOfFileToken) tokens.push(scanner.getTokenText());
+  // A comma at the end is layout.
+  return tokens.join(" ").replaceAll(/ , (?=[)\]}])/g, " ");
+}
+
+type AnyFunction = ArrowFunction | FunctionExpression | FunctionDeclaration;
+
+/** The function that `node` is, or is the name of. */
+function functionAt(node: Node | undefined, folder: string): AnyFunction | undefined {
+  if (node === undefined) return undefined;
+  if (Node.isArrowFunction(node) || Node.isFunctionExpression(node)) return node;
+  if (Node.isFunctionDeclaration(node)) return node;
+  if (Node.isVariableDeclaration(node)) return functionAt(node.getInitializer(), folder);
+  const name = Node.isPropertyAccessExpression(node) ? node.getExpression() : node;
+  if (!Node.isIdentifier(name)) return undefined;
+  const meaning = meaningOf(name, folder);
+  return meaning?.kind === "own" && meaning.declaration !== node
+    ? functionAt(meaning.declaration, folder)
+    : undefined;
+}

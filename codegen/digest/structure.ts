@@ -1,0 +1,136 @@
+/** The steps of a choreography as data to hash. A new option may only add to it where the option is used. */
+import { createHash } from "node:crypto";
+import type { EventStep, GlobalStep, GlobalType, Wait } from "../../dsl/global.ts";
+import { everyone } from "../../dsl/role.ts";
+import type { SourceCode } from "../read/source.ts";
+import type { Tree } from "./canonical.ts";
+
+/** How one kind of digest represents the author's code. */
+interface CodeForms {
+  readonly event: (event: SourceCode) => Tree;
+  /** A function that everyone computes. */
+  readonly action: (action: SourceCode) => Tree;
+  /** A deadline, a count, or `only`. */
+  readonly option: (value: SourceCode | string | number) => Tree;
+  readonly callee: (name: string, file: string | undefined) => Tree;
+}
+
+export function hashOf(structure: object): string {
+  return createHash("sha256").update(JSON.stringify(structure)).digest("hex");
+}
+
+export function structureOf(global: GlobalType<SourceCode>, code: CodeForms): object {
+  const { name, roles, session, abort, steps, result } = global;
+  return {
+    name,
+    roles: Object.entries(roles),
+    session: session.replaceAll("→", ".").split(/\s+/).join(""),
+    abort: code.event(abort),
+    steps: steps.map((step) => structureOfStep(step, code)),
+    result,
+  };
+}
+
+function structureOfStep(step: GlobalStep<SourceCode>, code: CodeForms): Tree {
+  switch (step.verb) {
+    case "broadcast":
+    case "send":
+    case "collect":
+    case "distribute":
+      return structureOfEvent(step, code);
+    case "local":
+      return [
+        ...[step.verb, step.label, step.at, step.combines ?? ""],
+        ...(step.unblinds ? ["unblinds"] : []),
+        ...(step.at === everyone ? [code.action(step.action)] : []),
+      ];
+    case "wait":
+      return [step.verb, step.label, step.at, code.option(step.epochs), ...vetoOf(step, code)];
+    case "check":
+      return [step.verb, step.label, step.at, step.of];
+    case "choice":
+      return [
+        ...[
+          step.verb,
+          step.label,
+          step.by,
+          step.branches.map((part) => structureOfPart(part, code)),
+        ],
+        ...(step.by === everyone ? [code.action(step.decide)] : []),
+      ];
+    case "rec":
+      return [
+        step.verb,
+        step.label,
+        code.option(step.atMost),
+        ...(step.last ?? []),
+        step.steps.map((each) => structureOfStep(each, code)),
+      ];
+    case "again":
+      return [step.verb, step.label];
+    case "parallel":
+      return [step.verb, step.label, step.blocks.map((part) => structureOfPart(part, code))];
+    case "call": {
+      const { verb, label, callee, roles, params, onAbort } = step;
+      const called = [
+        verb,
+        label,
+        code.callee(callee.name, step.choreography.scripts?.file),
+        Object.entries(roles),
+        code.action(params),
+      ];
+      return [...called, ...(onAbort ? [onAbort] : [])];
+    }
+    case "acquire":
+    case "release":
+      return [
+        ...[
+          step.verb,
+          step.label,
+          step.lock,
+          code.callee(step.callee.name, step.choreography.scripts?.file),
+          Object.entries(step.roles),
+        ],
+        code.action(step.params),
+      ];
+    case "abort":
+      return [step.verb, step.by, code.option(step.within)];
+  }
+}
+
+function structureOfEvent(step: EventStep<SourceCode>, code: CodeForms): Tree {
+  const { verb, label, by, event, within } = step;
+  return [
+    ...[verb, label, by],
+    ...("to" in step ? [step.to] : []),
+    code.event(event),
+    ...("atLeast" in step ? [code.option(step.atLeast)] : []),
+    code.option(within),
+    ...marksOf(step, code),
+  ];
+}
+
+function structureOfPart(
+  part: {
+    readonly label: string;
+    readonly steps: readonly GlobalStep<SourceCode>[];
+  },
+  code: CodeForms,
+): Tree {
+  return [part.label, part.steps.map((each) => structureOfStep(each, code))];
+}
+
+/** What a step has beside its verb's own, where it has it. */
+function marksOf(step: EventStep<SourceCode>, code: CodeForms): readonly Tree[] {
+  const { sealed, only, pins } = { sealed: undefined, only: undefined, pins: undefined, ...step };
+  return [
+    ...(sealed ? ["sealed"] : []),
+    ...(step.onTimeout ? [step.onTimeout] : []),
+    ...(only ? ["only", code.option(only)] : []),
+    ...(pins === undefined ? [] : ["pins", pins]),
+  ];
+}
+
+function vetoOf({ vetoedBy, atLeast = 1 }: Wait<SourceCode>, code: CodeForms): readonly Tree[] {
+  return vetoedBy === undefined ? [] : [vetoedBy, code.option(atLeast)];
+}

@@ -1,0 +1,183 @@
+/** Writes a self-contained copy of a protocol's current version, so that its sessions can finish after an upgrade. */
+import { existsSync, mkdirSync, realpathSync, renameSync, rmSync, writeFileSync } from "node:fs";
+import { posix, relative, resolve, sep } from "node:path";
+import { ProtocolError } from "../../dsl/index.ts";
+import { compile, openProject } from "../compile.ts";
+import { digestOf } from "../digest/digest.ts";
+import { hasLegacyScripts } from "../digest/legacy.ts";
+import { existing, frozenManifest, generate, noChoreography } from "../generate.ts";
+import { generatedIn } from "../generated.ts";
+import { errorOf, withFiles } from "../problem.ts";
+import { Resolver } from "../reach/resolve.ts";
+import type { SourceChoreography } from "../read/choreography.ts";
+import { moduleExtension } from "../read/extension.ts";
+import { generatedFolder } from "../read/source.ts";
+import { onDisk } from "../text-file.ts";
+import { Copies } from "./copy.ts";
+import { isWithin, sourcesFrom } from "./sources.ts";
+import type { Source } from "./sources.ts";
+
+interface FreezeOptions {
+  readonly file: string;
+  readonly version: string;
+  /** Files and folders that the frozen version imports from their current place. */
+  readonly share: readonly string[];
+  readonly cwd: string;
+}
+
+/** Paths are relative to the working directory. */
+interface Frozen {
+  /** The module that exports the frozen protocols. */
+  readonly entry: string;
+  readonly copied: readonly string[];
+  readonly warnings: readonly string[];
+}
+
+/** @throws ProtocolError if the version exists, the scripts are not current, or the copy could behave differently */
+export function freeze({ file, version, share, cwd: given }: FreezeOptions): Frozen {
+  if (!/^\w[\w.-]*$/.test(version)) {
+    throw invalid(
+      `'${version}' cannot name a version`,
+      "Use letters, digits, '.', '-' and '_', as in v1",
+    );
+  }
+  const cwd = realpathSync(given);
+  const named = (path: string): string => relative(cwd, path);
+  const real = (path: string): string =>
+    onDisk(path, () => realpathSync(resolve(cwd, path)).replaceAll(sep, "/"));
+  const [path = ""] = existing([file], cwd).map(real);
+  const choreographies = currentChoreographies(path, cwd);
+  const home = posix.dirname(path);
+  const folder = posix.join(home, "frozen", `${choreographies[0]?.global.name}.${version}`);
+  if (existsSync(folder)) {
+    throw invalid(
+      `${named(folder)} already exists`,
+      "Choose another name, or delete that folder if no session uses it",
+    );
+  }
+  const shared = share.map(real);
+  const isShared = (each: string): boolean => shared.some((place) => isWithin(place, each));
+  const entries = choreographies.map(({ global }) =>
+    posix.join(home, generatedFolder, `${global.name}.protocol.ts`),
+  );
+  const agreed = [path, ...entries, ...choreographies.flatMap((each) => digestOf(each).files)].find(
+    isShared,
+  );
+  if (agreed !== undefined) {
+    throw invalid(
+      `${named(agreed)} cannot be shared, because the digest covers code in it`,
+      "Move the part to share into its own module",
+    );
+  }
+  const resolver = new Resolver();
+  const sources = sourcesFrom(entries, resolver, isShared);
+  for (const callee of choreographyFilesOf(sources))
+    if (callee !== path) currentChoreographies(callee, cwd);
+  const entry = posix.join(folder, "index.ts");
+  for (const source of sources) requireImports(source, entry, resolver, named);
+  const copies = new Copies(sources, posix.join(folder, "src"), moduleExtension(path));
+  const exports = entries.map(
+    (each) => `export * from ${JSON.stringify(copies.specifier(entry, each))};\n`,
+  );
+  const manifest = `${JSON.stringify({ source: posix.relative(folder, path), version }, null, 2)}\n`;
+  const files = new Map([
+    [posix.join(folder, frozenManifest), manifest],
+    [entry, exports.join("")],
+    ...copies.files(),
+  ]);
+  onDisk(named(folder), () => writeAtomically(folder, files));
+  return {
+    entry: named(entry),
+    copied: sources.map((each) => named(each.path)).sort(),
+    warnings: sources.flatMap((each) =>
+      warningsOf(each).map((text) => `${named(each.path)} ${text}`),
+    ),
+  };
+}
+
+/** Stale scripts would freeze new code under an old digest. */
+function currentChoreographies(path: string, cwd: string): readonly SourceChoreography[] {
+  const file = relative(cwd, path);
+  const {
+    choreographies,
+    problems: [problem],
+  } = compile(onDisk(file, () => openProject().addSourceFileAtPath(path)));
+  if (choreographies.length > 0 && choreographies.every(hasLegacyScripts)) return choreographies;
+  if (problem !== undefined) throw errorOf(withFiles(problem, (each) => relative(cwd, each)));
+  if (choreographies.length === 0) throw noChoreography(file);
+  const { outcomes } = generate({ files: [file], cwd, check: true });
+  if (outcomes.every(({ status }) => status !== "outdated")) return choreographies;
+  throw invalid(
+    `the scripts of ${file} are not current`,
+    `To freeze a deployed version, restore its sources first; to freeze these sources, run aura generate ${file}`,
+  );
+}
+
+/** The choreographies whose scripts are among `sources`. */
+function choreographyFilesOf(sources: readonly Source[]): ReadonlySet<string> {
+  const paths = new Set(sources.map(({ path }) => resolve(path)));
+  const folders = new Set([...paths].map((path) => resolve(path, "../..")));
+  return new Set(
+    [...folders]
+      .flatMap(generatedIn)
+      .flatMap(({ path, source }) => (paths.has(path) ? source : [])),
+  );
+}
+
+function requireImports(
+  source: Source,
+  entry: string,
+  resolver: Resolver,
+  named: (path: string) => string,
+): void {
+  for (const {
+    specifier: { text },
+    target,
+  } of source.imports) {
+    const imports = `${named(source.path)} imports "${text}"`;
+    if (text.startsWith(".")) {
+      if (target.kind !== "missing" || existsSync(posix.join(source.path, "..", text))) continue;
+      throw invalid(
+        `${imports}, which does not exist`,
+        "Correct the import, or run aura generate if it is a script",
+      );
+    }
+    if (target.kind === "library" && resolver.resolve(text, entry).kind === "missing") {
+      throw invalid(
+        `${imports}, which its copy could not resolve`,
+        "Install it in the package that holds the choreography",
+      );
+    }
+  }
+}
+
+function warningsOf({ path, usesLocation, imports }: Source): readonly string[] {
+  return [
+    ...(usesLocation
+      ? ["may find files by its own location, which differs for its copy; consider --share"]
+      : []),
+    ...(/\.[cm]?js$/.test(path)
+      ? ["is JavaScript: unless you bundle, your build must include its copy"]
+      : []),
+    ...imports.flatMap(({ target }) =>
+      target.kind === "missing"
+        ? `imports "${target.name}", which was not resolved and is not frozen`
+        : [],
+    ),
+  ];
+}
+
+function writeAtomically(folder: string, files: ReadonlyMap<string, string>): void {
+  const partial = `${folder}~`;
+  rmSync(partial, { recursive: true, force: true });
+  for (const [path, text] of files) {
+    const place = posix.join(partial, posix.relative(folder, path));
+    mkdirSync(posix.dirname(place), { recursive: true });
+    writeFileSync(place, text);
+  }
+  renameSync(partial, folder);
+}
+
+function invalid(what: string, todo: string): ProtocolError {
+  return new ProtocolError({ code: "InvalidInput", what, todo });
+}

@@ -1,0 +1,65 @@
+/** The globals, methods and Node modules whose results depend on the device. */
+import { ts } from "ts-morph";
+import { accessOn, wrapped } from "./syntax.ts";
+
+const platform = new Set(
+  (
+    "performance setTimeout setInterval setImmediate queueMicrotask crypto process globalThis global " +
+    "window self navigator location document localStorage sessionStorage indexedDB fetch " +
+    "XMLHttpRequest WebSocket EventSource Worker BroadcastChannel require eval Function Intl Bun Deno"
+  ).split(" "),
+);
+
+/** How this use of a global differs between devices, if it does. */
+export function ambientUse(name: ts.Identifier): string | undefined {
+  const { text } = name;
+  const { parent } = wrapped(name);
+  const access = accessOn(name);
+  const member = access?.key;
+  if (
+    ts.isBinaryExpression(parent) &&
+    parent.operatorToken.kind === ts.SyntaxKind.InstanceOfKeyword
+  ) {
+    return undefined;
+  }
+  if (access !== undefined && member === "subtle") {
+    if (/^(?:digest|importKey|verify)$/.test(accessOn(access.node)?.key ?? "")) return undefined;
+  }
+  if (platform.has(text)) return text;
+  if (text === "Math") return mayReadRandom(parent, member) ? "Math.random" : undefined;
+  if (text !== "Date" || member === "UTC" || member === "parse") return undefined;
+  const isOfValue = ts.isNewExpression(parent) && (parent.arguments?.length ?? 0) > 0;
+  return isOfValue ? undefined : "the device's clock";
+}
+
+function mayReadRandom(parent: ts.Node, member: string | undefined): boolean {
+  if (member !== undefined) return member === "random";
+  if (!ts.isVariableDeclaration(parent) || !ts.isObjectBindingPattern(parent.name)) return true;
+  return parent.name.elements.some(({ name, propertyName = name }) =>
+    propertyName.getText().includes("random"),
+  );
+}
+
+const localeMethods = /^(?:toLocale\w*|localeCompare)$/;
+const zoneMethods =
+  /^(?:getTimezoneOffset|[gs]et(?:FullYear|Month|Date|Day|Hours|Minutes)|to(?:Date|Time)String)$/;
+
+/** How a method of this name depends on the device's settings, if it does. */
+export function localMethod(name: string): string | undefined {
+  if (localeMethods.test(name)) return `${name}, which follows the device's language`;
+  return zoneMethods.test(name) ? `${name}, which follows the device's time zone` : undefined;
+}
+
+const pureExports: Readonly<Record<string, RegExp>> = {
+  "node:crypto":
+    /^(?:create(?:Hash|Hmac|Verify|PublicKey|Cipheriv|Decipheriv)|hash|verify|timingSafeEqual|(?:hkdf|pbkdf2|scrypt)(?:Sync)?)$/,
+  "node:util": /^(?:isDeepStrictEqual|promisify|types|Text(?:En|De)coder)$/,
+  "node:url": /^URL(?:SearchParams)?$/,
+  "node:path": /^posix$/,
+};
+
+export function isPureNodeExport(module: string, name = ""): boolean {
+  return (
+    /^node:(?:assert|buffer|querystring)/.test(module) || pureExports[module]?.test(name) === true
+  );
+}

@@ -1,0 +1,122 @@
+/** Finds what makes code that every device runs give different results: clocks, randomness, the platform, state. */
+import { ts } from "ts-morph";
+import { ambientUse, isPureNodeExport, localMethod } from "./ambient.ts";
+import type { ModuleGraph } from "./graph.ts";
+import { mutationsIn } from "./mutations.ts";
+import { scopeOf } from "./scope.ts";
+import { accessOn, childrenOf, isReference, keyOf, topLevelOf } from "./syntax.ts";
+import { calleeName, targetsOf, valueOf } from "./targets.ts";
+import type { Target } from "./targets.ts";
+
+export interface Difference {
+  readonly node: ts.Node;
+  /** The name of the top-level declaration around it. */
+  readonly user: string | undefined;
+  readonly what: string;
+}
+
+/** The first cause of different results in `code` or in the user's code that it reaches. */
+export function differenceIn(code: ts.Node, graph: ModuleGraph): Difference | undefined {
+  return new Search(graph).from(code);
+}
+
+class Search {
+  readonly #graph: ModuleGraph;
+  readonly #seen = new Set<ts.Node>();
+  /** A method is only searched once the reached code mentions its name, or the language calls it implicitly. */
+  readonly #mentioned = new Set([undefined, "toString", "toJSON", "valueOf", "then", "next"]);
+  readonly #methods: ts.MethodDeclaration[] = [];
+
+  constructor(graph: ModuleGraph) {
+    this.#graph = graph;
+  }
+
+  from(code: ts.Node): Difference | undefined {
+    for (let next: ts.Node | undefined = code; next !== undefined;) {
+      const found = this.#visit(next);
+      if (found !== undefined) return found;
+      next = this.#methods.find((method) => !this.#seen.has(method) && this.#isCalled(method));
+    }
+    return undefined;
+  }
+
+  #isCalled({ name }: ts.MethodDeclaration): boolean {
+    return this.#mentioned.has(keyOf(name));
+  }
+
+  #visit(node: ts.Node): Difference | undefined {
+    if (this.#seen.has(node)) return undefined;
+    if (ts.isMethodDeclaration(node) && ts.isClassLike(node.parent) && !this.#isCalled(node)) {
+      this.#methods.push(node);
+      return undefined;
+    }
+    this.#seen.add(node);
+    this.#mentioned.add(keyOf(node));
+    if (isLogging(node)) return undefined;
+    const targets = targetsOf(node, this.#graph).filter((target) => !isTrusted(target));
+    const causes = [causeAt(node), ...targets.map((target) => this.#causeIn(target, node))];
+    const what = causes.find((cause) => cause !== undefined);
+    if (what !== undefined) return { node, what, user: userOf(node) };
+    const reached = targets.flatMap((target) =>
+      target.kind === "code" ? [target.part, ...mutationsIn(this.#graph).writers(target)] : [],
+    );
+    // A whole CommonJS file says nothing about the one export that is used.
+    for (const next of [...reached.filter((each) => !ts.isSourceFile(each)), ...childrenOf(node)]) {
+      const found = this.#visit(next);
+      if (found !== undefined) return found;
+    }
+    return undefined;
+  }
+
+  #causeIn(target: Target, use: ts.Node): string | undefined {
+    if (target.kind === "library") {
+      const { module, name } = target;
+      const used = name === "*" || name === "default" ? accessOn(use)?.key : name;
+      const isAmbient = module.startsWith("node:") && !isPureNodeExport(module, used);
+      return isAmbient ? `'${use.getText()}' of ${module}` : undefined;
+    }
+    const name = target.use.getText();
+    const value = valueOf(target.declaration);
+    const isSticky =
+      value !== undefined && ts.isRegularExpressionLiteral(value) && /[gy]\w*$/.test(value.text);
+    if (isSticky && /^(?:test|exec)$/.test(accessOn(target.use)?.key ?? "")) {
+      return `'${name}', which goes on from where it last found something`;
+    }
+    return mutationsIn(this.#graph).isState(target)
+      ? `'${name}', which its module changes`
+      : undefined;
+  }
+}
+
+function causeAt(node: ts.Node): string | undefined {
+  if (ts.isCallExpression(node) && node.expression.kind === ts.SyntaxKind.ImportKeyword)
+    return "import(…)";
+  if (!ts.isIdentifier(node)) return undefined;
+  const { text, parent } = node;
+  if (isReference(node)) return scopeOf(node) === undefined ? ambientUse(node) : undefined;
+  return ts.isPropertyAccessExpression(parent) ? localMethod(text) : undefined;
+}
+
+/** A `console` call, also behind a condition, does not affect the result. */
+function isLogging(node: ts.Node): boolean {
+  if (ts.isIfStatement(node))
+    return node.elseStatement === undefined && isLogging(node.thenStatement);
+  if (ts.isBlock(node)) return node.statements.every(isLogging);
+  if (ts.isExpressionStatement(node)) return isLogging(node.expression);
+  return ts.isCallExpression(node) && calleeName(node).startsWith("console.");
+}
+
+/** The author vouches for it with the JSDoc tag `deterministic`, as for a cache or a logger. */
+function isTrusted(target: Target): boolean {
+  if (target.kind !== "code") return false;
+  return [target.declaration, target.part]
+    .flatMap((node) => ts.getJSDocTags(node))
+    .some(({ tagName }) => tagName.text === "deterministic");
+}
+
+function userOf(node: ts.Node): string | undefined {
+  const top = topLevelOf(node);
+  const isNamed =
+    ts.isVariableDeclaration(top) || ts.isFunctionDeclaration(top) || ts.isClassDeclaration(top);
+  return isNamed ? keyOf(top.name) : undefined;
+}

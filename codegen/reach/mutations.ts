@@ -1,0 +1,153 @@
+/** Code that changes a top-level value: while modules load (part of its definition), or later (state). */
+import { ts } from "ts-morph";
+import type { ModuleGraph } from "./graph.ts";
+import { accessOn, callOf, isReference, nodesIn, topLevelOf, wrapped } from "./syntax.ts";
+import { calleeName, targetsOf, valueOf } from "./targets.ts";
+import type { CodeTarget } from "./targets.ts";
+
+const indexes = new WeakMap<ModuleGraph, Mutations>();
+
+export function mutationsIn(graph: ModuleGraph): Mutations {
+  const mutations = indexes.get(graph) ?? new Mutations(graph);
+  indexes.set(graph, mutations);
+  return mutations;
+}
+
+class Mutations {
+  /** By declaration, in an order that does not depend on the order of imports. */
+  readonly #uses = new Map<ts.Node, ts.Node[]>();
+
+  constructor(graph: ModuleGraph) {
+    const files = graph.modules().toSorted((a, b) => (a.fileName < b.fileName ? -1 : 1));
+    for (const name of files.flatMap((file) => nodesIn(file).filter(isReference))) {
+      for (const target of targetsOf(name, graph)) {
+        if (target.kind !== "code") continue;
+        const uses = this.#uses.get(target.declaration) ?? [];
+        uses.push(target.use);
+        this.#uses.set(target.declaration, uses);
+      }
+    }
+  }
+
+  /** Whether the value can change after the modules have loaded. */
+  isState(target: CodeTarget): boolean {
+    return this.#usesOf(target).some(
+      (use) => isWritten(use) && !isPureCall(use, target) && this.#runBy(use) === undefined,
+    );
+  }
+
+  /** The top-level statements that write to the value, directly or through functions. */
+  writers(target: CodeTarget): readonly ts.Node[] {
+    return this.#usesOf(target)
+      .filter(isWritten)
+      .flatMap((use) => this.#runBy(use) ?? []);
+  }
+
+  /** The same, and those that might: `fill(table);`, `registry.register(rule);`. */
+  possibleWriters(target: CodeTarget): readonly ts.Node[] {
+    const isWrite = (use: ts.Node): boolean =>
+      isWritten(use) || (isMutable(target.part) && isHandedOver(use));
+    return [
+      ...new Set(
+        this.#usesOf(target)
+          .filter(isWrite)
+          .flatMap((use) => this.#runBy(use) ?? []),
+      ),
+    ];
+  }
+
+  #usesOf({ declaration, member }: CodeTarget): readonly ts.Node[] {
+    return (this.#uses.get(declaration) ?? []).filter((use) => {
+      const access = accessOn(use);
+      if (member === undefined || access?.key === undefined) return true;
+      return access.key === member || callOf(access.node) !== undefined;
+    });
+  }
+
+  /** The top-level statements that run `node`; `undefined` if it can also run later. */
+  #runBy(node: ts.Node, callers: Set<ts.Node> = new Set()): readonly ts.Node[] | undefined {
+    const top = topLevelOf(node);
+    const around = ts.findAncestor(node, isDeferred);
+    if (around === undefined) return [top];
+    if (around !== top && around !== valueOf(top)) return undefined;
+    if (callers.has(top)) return [];
+    callers.add(top);
+    const runs = this.#uses.get(top)?.map((use) => callOf(use) && this.#runBy(use, callers));
+    return runs?.every((each) => each !== undefined) === true ? runs.flat() : undefined;
+  }
+}
+
+/** A function or a field initialiser that does not run where it is written. */
+function isDeferred(node: ts.Node): boolean {
+  if (ts.isPropertyDeclaration(node)) return true;
+  if (!ts.isFunctionLike(node) || callOf(node) !== undefined) return false;
+  const { parent } = wrapped(node);
+  return !(ts.isCallExpression(parent) && /\.(?:forEach|map|reduce)$/.test(calleeName(parent)));
+}
+
+function isMutable(declaration: ts.Node): boolean {
+  const value = valueOf(declaration) ?? declaration;
+  return !ts.isFunctionLike(value) && !ts.isLiteralExpression(value);
+}
+
+/** The whole of `use.a[b].c`. */
+function chainOn(use: ts.Node): ts.Node {
+  const access = accessOn(use);
+  return access === undefined ? wrapped(use) : chainOn(access.node);
+}
+
+/** Whether the value is the receiver or an argument of a call that is made for its effect. */
+function isHandedOver(use: ts.Node): boolean {
+  const call = chainOn(use).parent;
+  if (!ts.isCallExpression(call) || calleeName(call).startsWith("console.")) return false;
+  const statement = ts.findAncestor(call, ts.isStatement);
+  return statement !== undefined && ts.isExpressionStatement(statement);
+}
+
+const mutator =
+  /\.(?:push|pop|shift|unshift|splice|sort|reverse|fill|copyWithin|set|add|delete|clear)$/;
+
+/** Whether the value, or something in it, is changed here. */
+function isWritten(use: ts.Node): boolean {
+  const node = chainOn(use);
+  const { parent } = node;
+  if (ts.isPostfixUnaryExpression(parent) || ts.isDeleteExpression(parent)) return true;
+  if (ts.isPrefixUnaryExpression(parent)) {
+    return [ts.SyntaxKind.PlusPlusToken, ts.SyntaxKind.MinusMinusToken].includes(parent.operator);
+  }
+  if (!ts.isCallExpression(parent)) return isAssigned(node);
+  if (parent.expression === node) return node !== wrapped(use) && mutator.test(calleeName(parent));
+  return /^Object\.(?:assign|define)/.test(calleeName(parent)) && parent.arguments[0] === node;
+}
+
+/** `ZERO.add(x)` or `utils.sort(list)`: a method with a mutator's name whose result is used, on no collection. */
+function isPureCall(use: ts.Node, { declaration }: CodeTarget): boolean {
+  const method = accessOn(use);
+  const call = method && callOf(method.node);
+  if (call === undefined || ts.isExpressionStatement(wrapped(call).parent)) return false;
+  const value = valueOf(declaration) ?? declaration;
+  if (ts.isObjectLiteralExpression(value) || ts.isClassLike(value)) return true;
+  const isSet = ts.isNewExpression(value) && value.expression.getText().endsWith("Set");
+  return method?.key === "add" && !isSet;
+}
+
+/** The target of an assignment, also inside a destructuring pattern. */
+function isAssigned(node: ts.Node): boolean {
+  const { parent } = node;
+  if (ts.isForOfStatement(parent) || ts.isForInStatement(parent))
+    return parent.initializer === node;
+  if (ts.isBinaryExpression(parent)) {
+    const { kind } = parent.operatorToken;
+    return (
+      parent.left === node &&
+      kind >= ts.SyntaxKind.FirstAssignment &&
+      kind <= ts.SyntaxKind.LastAssignment
+    );
+  }
+  const isPattern =
+    ts.isArrayLiteralExpression(parent) ||
+    ts.isObjectLiteralExpression(parent) ||
+    ts.isObjectLiteralElementLike(parent) ||
+    ts.isSpreadElement(parent);
+  return isPattern && isAssigned(parent);
+}
