@@ -12,7 +12,8 @@ interface ScriptOfToday extends ScriptOf<typeof pingPong, "ponger"> {}
 export const ponger = {
   protocol: "ping-pong",
   role: "ponger",
-  digest: "3b8fea846a7c41852dcfb8d3ecf32f74db301db5bc80795d4ac772c245785419",
+  digest: "48c54fd3fa4a24d5aabbe10da4ffd6b9de02755cc75e26bcad8f4ab8dbfeea49",
+  legacyDigest: "3b8fea846a7c41852dcfb8d3ecf32f74db301db5bc80795d4ac772c245785419",
   abort: AbortRally,
   steps: [
     // Rally: repeat, up to 1000 turns.

@@ -12,7 +12,8 @@ interface ScriptOfToday extends ScriptOf<typeof diffieHellman, "bob"> {}
 export const bob = {
   protocol: "diffie-hellman",
   role: "bob",
-  digest: "0cf9406ffe2625204a02ac5595cae2863b35168db1b66eb0e0c8fc73d05896b7",
+  digest: "b5927f43a83aa759fc79024bcc0962a04c0a6ca683d5e560aaec385afa012177",
+  legacyDigest: "0cf9406ffe2625204a02ac5595cae2863b35168db1b66eb0e0c8fc73d05896b7",
   abort: AbortExchange,
   steps: [
     // Offer: wait for alice.

@@ -11,7 +11,8 @@ interface ScriptOfToday extends ScriptOf<typeof oauth, "server"> {}
 export const server = {
   protocol: "oauth",
   role: "server",
-  digest: "83c2843d7c536fce242f80f92a9f06f42d65ba094152dcf01fcebe8c2e6c1081",
+  digest: "e80579a3caf1e2356be8c94c34cfe48355827f538cf660b5047d573efd78a62e",
+  legacyDigest: "83c2843d7c536fce242f80f92a9f06f42d65ba094152dcf01fcebe8c2e6c1081",
   abort: events.AbortAuthorization,
   steps: [
     // Login: repeat, up to 5 turns.

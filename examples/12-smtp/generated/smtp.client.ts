@@ -22,7 +22,8 @@ interface ScriptOfToday extends ScriptOf<typeof smtp, "client"> {}
 export const client = {
   protocol: "smtp",
   role: "client",
-  digest: "04418263e6e39ff91c76691d45b401e883a61d1245dd0c51aad39a72f57f9ba5",
+  digest: "9b9cba18e90f860ce92def6ca4d679e23f008b1b2ead80078a6e4d5465feafd3",
+  legacyDigest: "04418263e6e39ff91c76691d45b401e883a61d1245dd0c51aad39a72f57f9ba5",
   abort: AbortMail,
   steps: [
     // Greeting: wait for server.

@@ -11,7 +11,8 @@ interface ScriptOfToday extends ScriptOf<typeof circuitBreaker, "api"> {}
 export const api = {
   protocol: "circuit-breaker",
   role: "api",
-  digest: "881c9080873ef53da1cbb13b340f4c5f72d5bcabb20aebfcf4795fdf5b861cde",
+  digest: "54cddc1633f47daa06916864740284e01c04f01777b50f98572cde42463f8df5",
+  legacyDigest: "881c9080873ef53da1cbb13b340f4c5f72d5bcabb20aebfcf4795fdf5b861cde",
   abort: events.AbortCircuit,
   steps: [
     // Circuit: repeat, up to calls turns.

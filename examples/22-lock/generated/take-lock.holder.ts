@@ -11,7 +11,8 @@ interface ScriptOfToday extends ScriptOf<typeof takeLock, "holder"> {}
 export const holder = {
   protocol: "take-lock",
   role: "holder",
-  digest: "130c92c982ac1ad24864aebf42b4866e8f78f928a8f31f339cff2e7170f952b3",
+  digest: "29ea96304b0e369d3edcc0e86d9988fd7043d7746d2339dc3d8caa2bc34193aa",
+  legacyDigest: "130c92c982ac1ad24864aebf42b4866e8f78f928a8f31f339cff2e7170f952b3",
   abort: events.AbortLock,
   steps: [
     // Request: write to the ledger, for everyone.

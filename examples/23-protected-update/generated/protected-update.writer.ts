@@ -13,7 +13,8 @@ interface ScriptOfToday extends ScriptOf<typeof protectedUpdate, "writer"> {}
 export const writer = {
   protocol: "protected-update",
   role: "writer",
-  digest: "cab5bf03460235950ce5a5b78daaa723221f7c8fe40ebbce7c325e7379a4900d",
+  digest: "252e16127a2a271881fd36d5bab511a1bac0702f891f4ef1026dfc6cd4763f05",
+  legacyDigest: "cab5bf03460235950ce5a5b78daaa723221f7c8fe40ebbce7c325e7379a4900d",
   abort: AbortUpdate,
   steps: [
     // Lock: take the lock register by take-lock as holder.

@@ -12,7 +12,8 @@ interface ScriptOfToday extends ScriptOf<typeof ballot, "shareholder"> {}
 export const shareholder = {
   protocol: "ballot",
   role: "shareholder",
-  digest: "8ddedeee3174a76648146ff125371766327dba446d32313434a7836a4a28436d",
+  digest: "7e14b13f23e45d26eb2306e65aa3096419c3a8fc2fedcd27cd2454225a66cec5",
+  legacyDigest: "8ddedeee3174a76648146ff125371766327dba446d32313434a7836a4a28436d",
   abort: AbortMeeting,
   steps: [
     // Propose: wait for chair.

@@ -10,7 +10,8 @@ interface ScriptOfToday extends ScriptOf<typeof rounds, "auctioneer"> {}
 export const auctioneer = {
   protocol: "rounds",
   role: "auctioneer",
-  digest: "8c7b9d09bda7587edc26f531178793c3cacdae88ec5680006d11dd4615912e35",
+  digest: "16d01c38bd32455f7a94ae4240df08fc679abf0e091d99d04bfb01b504509bb8",
+  legacyDigest: "8c7b9d09bda7587edc26f531178793c3cacdae88ec5680006d11dd4615912e35",
   abort: AbortAuction,
   steps: [
     // Round: repeat, up to 50 turns.

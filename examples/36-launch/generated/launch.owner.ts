@@ -11,7 +11,8 @@ interface ScriptOfToday extends ScriptOf<typeof launch, "owner"> {}
 export const owner = {
   protocol: "launch",
   role: "owner",
-  digest: "f5d3dd1a0df788d58380c47f9ce8d25daa3d2426b8760c96da5975614e2f53d9",
+  digest: "751dce0b94de16e691b0748f34f02ff297b8bf14fa1ef165806ac54e54f057ad",
+  legacyDigest: "f5d3dd1a0df788d58380c47f9ce8d25daa3d2426b8760c96da5975614e2f53d9",
   abort: AbortLaunch,
   steps: [
     // Fund: run release as owner.

@@ -10,7 +10,8 @@ interface ScriptOfToday extends ScriptOf<typeof override, "door"> {}
 export const door = {
   protocol: "override",
   role: "door",
-  digest: "9e30bfc9c5ebb6567a3d72d064b040beb9c46167a7d45b8294416596f1adc3dd",
+  digest: "dec4bac73ee8849556dd6ed2bc3ee041e1b2018674d200f22da4dccca8968865",
+  legacyDigest: "9e30bfc9c5ebb6567a3d72d064b040beb9c46167a7d45b8294416596f1adc3dd",
   abort: KeepShut,
   steps: [
     // Ask: write to the ledger, for everyone.

@@ -11,7 +11,8 @@ interface ScriptOfToday extends ScriptOf<typeof payment, "treasurer"> {}
 export const treasurer = {
   protocol: "payment",
   role: "treasurer",
-  digest: "0cca9e5ad8e477f7aabad67b34a8b1115351668954c0d9e7654eb49e4b124e94",
+  digest: "bcea4061e11771ef7d33e51100ae84a6088d6f24d11340021cd02cabd35b559b",
+  legacyDigest: "0cca9e5ad8e477f7aabad67b34a8b1115351668954c0d9e7654eb49e4b124e94",
   abort: AbandonPayment,
   steps: [
     // Ask: write to the ledger, for each of member.

@@ -76,11 +76,7 @@ export const holder = {
             ],
             abort: [
               // Give the session up.
-              {
-                instruction: "Abort",
-                label: "abort",
-                reason: "the lock was not granted",
-              },
+              { instruction: "Abort", label: "abort", reason: "the lock was not granted" },
             ],
           },
         },
