@@ -26,8 +26,8 @@ export const addNew: AddCommand = (program, host) => {
       }
       const manifest = readManifest(host.cwd);
       const constant = constantOf(name);
-      const source = name === "test" || name === "main" ? "choreography.ts" : `${name}.ts`;
-      const files = { [source]: protocol, "test.ts": test, "main.ts": main };
+      const source = ["test", "main", "trial"].includes(name) ? "choreography.ts" : `${name}.ts`;
+      const files = { [source]: protocol, "test.ts": test, "main.ts": main, "trial.ts": trial };
       onDisk(name, () => {
         mkdirSync(join(host.cwd, name));
         for (const [file, text] of Object.entries(files)) {
@@ -52,7 +52,7 @@ function constantOf(name: string): string {
 }
 
 const templateNames: readonly string[] =
-  "answered asked console everyone fleet guest host laptop localAgents main many phone result".split(
+  "answered asked console everyone fleet guest host laptop localAgents main many phone result trial trialOf".split(
     " ",
   );
 
@@ -129,4 +129,14 @@ async function main(): Promise<void> {
 }
 
 void main();
+`;
+
+const trial = `/** The fixture for "aura simulate NAME", "aura attack NAME" and "aura explore NAME". */
+import { trialOf } from "aura-choreography/simulator";
+import { CONSTANT } from "./generated/NAME.protocol.js";
+
+export const trial = trialOf({
+  scripts: CONSTANT.scripts,
+  begin: () => ({ params: { question: "Tea?" }, inputs: () => ({ yes: true }) }),
+});
 `;

@@ -8,6 +8,7 @@ import { documentOf, readDocument } from "../../runtime/sync/document.ts";
 import type { RelayAccess } from "./place.ts";
 import type { RelayClient, RelayLog, RelayTopic, TopicListener } from "./relay-client.ts";
 import { RelaySocket } from "./relay-socket.ts";
+import { dropThrottleWarning } from "./automerge-warning.ts";
 
 /** All devices start a document from the same change, so that their additions merge. */
 const EMPTY_LOG = documentOf([{ bytes: utf8ToBytes("aura/mailbox/v1") }]);
@@ -26,6 +27,7 @@ export async function connectAutomerge(
   const send = adapter.send.bind(adapter);
   adapter.send = (message) => afterWriting(() => send(message));
   // The peer id is random, so the relay cannot link connections by it.
+  dropThrottleWarning();
   return automergeClient(new Repo({ network: [adapter] }));
 }
 

@@ -18,6 +18,7 @@ import { RelayStorage } from "./storage.ts";
 import { wallClock } from "../../runtime/time/wall-clock.ts";
 import { unreachable } from "../network/web-socket.ts";
 import { FORMAT_FILE, refuseNewerFolder } from "../../runtime/store/folder-format.ts";
+import { dropThrottleWarning } from "../network/automerge-warning.ts";
 
 export interface RelayServerOptions {
   readonly host: string;
@@ -55,6 +56,7 @@ export async function startRelay(options: RelayServerOptions): Promise<RelayServ
   sockets.on("error", () => undefined);
   const door = new RelayDoor(sockets, wallClock({ epochMs: 1000 }));
   const storage = new RelayStorage(join(folder, "documents"), onError);
+  dropThrottleWarning();
   const repo = new Repo({
     network: [door],
     storage,

@@ -33,14 +33,18 @@ it.each([
   (manager, source, type) => {
     const project = mkdtempSync(join(scratch, "project-"));
     writeFileSync(join(project, "package.json"), JSON.stringify({ name: "app", type }));
-    const allow = manager === "pnpm" && source === "git" ? [`--allow-build=${manifest.name}`] : [];
+    if (manager === "pnpm" && source === "git") {
+      const allowed = `${manifest.name}@${sources.git}#${run(".", "git", "rev-parse", "HEAD").trim()}`;
+      writeFileSync(join(project, "pnpm-workspace.yaml"), `onlyBuiltDependencies: ["${allowed}"]`);
+    }
     const compiler = `typescript@${manifest.devDependencies.typescript}`;
-    run(project, manager, "add", "--prefer-offline", ...allow, sources[source], compiler);
+    run(project, manager, "add", "--prefer-offline", sources[source], compiler);
     const aura = join(project, "node_modules/.bin/aura");
     expect(run(project, aura, "--version")).toBe(`${manifest.version}\n`);
     run(project, aura, "new", "ask");
     run(project, manager, "run", "build");
     expect(run(project, "node", "ask/main.js")).toBe("phone: 1 said yes\nlaptop: 1 said yes\n");
+    run(project, aura, "simulate", "ask", "--runs", "3");
     const required = `typeof require("${manifest.name}").Home.open`;
     expect(run(project, "node", "--print", required)).toBe("function\n");
   },

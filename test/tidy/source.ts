@@ -97,11 +97,6 @@ export function lineAt({ file }: Source, position: number): number {
   return file.getLineAndCharacterOfPosition(position).line + 1;
 }
 
-/** How many lines the file has; a last line break does not begin another. */
-export function linesOf(source: Source): number {
-  return lineAt(source, source.file.text.trimEnd().length);
-}
-
 export function findingAt(source: Source, node: ts.Node, what: string, todo: string): Finding {
   return { place: `${source.path}:${lineAt(source, node.getStart(source.file))}`, what, todo };
 }
