@@ -1,6 +1,6 @@
 /**
  * Where the account stands: from the constitution where its holder put this replica, on to each that a quorum voted
- * for. A function of the votes, in whatever order they come.
+ * for. The order of the votes matters only in a fork, where a replica stays with the successor that it adopted first.
  */
 import { toHex } from "../crypto/hash.ts";
 import { getOrMake } from "../event/get-or-make.ts";
@@ -44,7 +44,7 @@ interface Candidacy {
 }
 
 export class Authority {
-  readonly #roster: AccountRoster;
+  #roster: AccountRoster;
   /** Constitution → successor → votes. */
   readonly #candidacies = new Map<string, Map<string, Candidacy>>();
   #known: ReadonlyMap<string, Constitution>;
@@ -100,11 +100,25 @@ export class Authority {
     return this.#fold();
   }
 
+  /** Starts from another roster. Returns the same as {@link change}. */
+  adopt(roster: AccountRoster): readonly string[] {
+    this.#roster = roster;
+    return this.#fold();
+  }
+
+  /** The elected constitutions that compete with one that this replica has adopted. */
+  get rivals(): readonly Constitution[] {
+    return [...this.#lineage.values()]
+      .filter(({ hash }) => hash !== this.#constitution.hash)
+      .flatMap((at) => this.#elected(at))
+      .filter(({ hash }) => !this.#lineage.has(hash));
+  }
+
   #fold(): readonly string[] {
     const [known, standing] = [this.#known, this.#standing] as const;
     this.#known = this.#allKnown();
     let next: Constitution | undefined = this.#roster.constitution;
-    for (; next !== undefined; [next] = this.#elected(next)) this.#constitution = next;
+    for (; next !== undefined; next = this.#successor(next)) this.#constitution = next;
     this.#lineage = this.#ancestors();
     this.#standing = standingOf(this.#constitution);
     const others = new Set([...standing.keys(), ...this.#standing.keys()]);
@@ -115,7 +129,12 @@ export class Authority {
     ];
   }
 
-  /** Two can be elected only where more than one device cheats: all replicas then go by the lower hash. */
+  #successor(at: Constitution): Constitution | undefined {
+    const elected = this.#elected(at);
+    return elected.find(({ hash }) => this.#lineage.has(hash)) ?? elected[0];
+  }
+
+  /** Two are elected only if several devices equivocate, or a copy of a sole voter does. */
   #elected(at: Constitution): readonly Constitution[] {
     const candidates = [...(this.#candidacies.get(at.hash)?.values() ?? [])];
     const elected = candidates.filter(({ votes }) => votes.size >= at.quorum);

@@ -182,7 +182,15 @@ export class AccountState implements AccountView {
       by,
       successor: constitutionOf(fact.payload.constitution),
     };
-    const vouchers = this.authority.change(vote, isHere);
+    return this.#recount(this.authority.change(vote, isHere));
+  }
+
+  /** Starts from another roster. */
+  adopt(roster: AccountRoster): AccountChange {
+    return this.#recount(this.authority.adopt(roster));
+  }
+
+  #recount(vouchers: readonly string[]): AccountChange {
     this.#hashes.delete("constitution");
     return { ...this.#record(this.#ballots.countAgain().map(this.#decided)), vouchers };
   }
@@ -302,7 +310,7 @@ interface Said {
 }
 
 /** What else is to be looked at anew. */
-interface AccountChange {
+export interface AccountChange {
   /** Whose word counts otherwise than before: ids of members, hashes of constitutions. */
   readonly vouchers: readonly string[];
   /** Sessions of which the account says something else than before. */

@@ -2,7 +2,7 @@
 
 import type { AccountFact } from "../account/events.ts";
 import type { AccountRoster } from "../account/authority.ts";
-import { AccountState } from "../account/state.ts";
+import { type AccountChange, AccountState } from "../account/state.ts";
 import { EVENT_LIMITS, type SignedEvent, eventHash, readEvent } from "../event/envelope.ts";
 import { getOrMake } from "../event/get-or-make.ts";
 import {
@@ -353,7 +353,15 @@ export class EventIndex {
   }
 
   #changeAccount(event: SignedEvent, fact: AccountFact, isHere: boolean): void {
-    const { vouchers, closed } = this.state.change(event, fact, isHere);
+    this.#reconsider(this.state.change(event, fact, isHere));
+  }
+
+  /** Starts from another roster of the same account. */
+  adopt(roster: AccountRoster): void {
+    this.#reconsider(this.state.adopt(roster));
+  }
+
+  #reconsider({ vouchers, closed }: AccountChange): void {
     // The word of these counts otherwise than before: so does what rests on it.
     this.#weighAgain(vouchers.flatMap((voucher) => this.#resting.on(voucher)));
     for (const session of closed) {

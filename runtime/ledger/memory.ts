@@ -4,6 +4,7 @@ import { ProtocolError } from "../../dsl/errors.ts";
 import type { AccountView } from "../account/state.ts";
 import type { SignedEvent } from "../event/envelope.ts";
 import type { AccountRoster } from "../account/authority.ts";
+import type { Constitution } from "../account/constitution.ts";
 import type { Fork, Slot } from "./session-index.ts";
 import type { UnclosedSession } from "./closing.ts";
 import type { Admission } from "./admission.ts";
@@ -26,7 +27,17 @@ export interface Peer {
   readonly send: (events: readonly SignedEvent[], sentTo: readonly string[]) => void;
 }
 
+/** Lets the device that owns a replica notice that it runs from an old copy, and stop writing. */
+export interface WriteGuard {
+  /** Throws to refuse a local write. */
+  readonly beforeAppend: () => void;
+  /** Called for each new event from a peer, before any subscriber. */
+  readonly onReceive: (event: SignedEvent) => void;
+}
+
 export class MemoryLedger implements Ledger {
+  /** @internal */
+  guard: WriteGuard | undefined;
   protected readonly index: EventIndex;
   readonly #store: WriteEvents | undefined;
   readonly #topics = new EventTopics();
@@ -64,6 +75,7 @@ export class MemoryLedger implements Ledger {
 
   /** @throws ProtocolError `Storage` where the event cannot be stored: then nothing has changed */
   append(bytes: Uint8Array): Admission {
+    this.guard?.beforeAppend();
     const admission = this.index.admit(bytes);
     this.#settle([admission], []);
     return admission;
@@ -77,7 +89,24 @@ export class MemoryLedger implements Ledger {
    */
   receive(events: readonly Uint8Array[], sentTo: readonly string[]): void {
     const admissions = events.map((bytes) => this.index.admit(bytes));
+    for (const each of admissions)
+      if (each.status === "admitted") this.guard?.onReceive(each.event);
     this.#settle(admissions, sentTo);
+  }
+
+  /**
+   * Continues as if the ledger had been opened with this roster.
+   *
+   * @internal
+   */
+  adopt(roster: AccountRoster): void {
+    this.index.adopt(roster);
+    this.#settle([], []);
+  }
+
+  /** Constitutions that a quorum voted for in place of one that this replica has adopted. */
+  rivals(): readonly Constitution[] {
+    return this.index.state.authority.rivals;
   }
 
   /** Takes back an event that was stored, and tells nobody. */

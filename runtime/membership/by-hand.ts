@@ -34,7 +34,8 @@ export function changedBack({ account, earlier }: AccountRoster): AccountRoster 
   return constitution && Object.freeze({ account, constitution, earlier: earlier.slice(0, -1) });
 }
 
-function withEarlier(
+/** The roster after a successor that no quorum has voted for. */
+export function withEarlier(
   { account, constitution: before, earlier }: AccountRoster,
   constitution: AccountRoster["constitution"],
 ): AccountRoster {

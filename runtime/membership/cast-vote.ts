@@ -54,11 +54,20 @@ export function castVote(
  * other devices have told it; and of one that has gone on from there, two events follow one.
  *
  * @param last hash of its last vote
+ * @param abandoned ends of branches that a restore has left behind
  */
-export function knowsItself(ledger: Ledger, device: string, last: string | undefined): boolean {
+export function knowsItself(
+  ledger: Ledger,
+  device: string,
+  last: string | undefined,
+  abandoned: readonly string[] = [],
+): boolean {
   // A device advertises its format before it has caught up. That contradicts nothing it has said.
   const ends = ledger.ends(device).filter((hash) => ledger.get(hash)?.session !== FORMAT_SESSION);
-  return (last === undefined || ledger.get(last) !== undefined) && ends.length < 2;
+  return (
+    (last === undefined || ledger.get(last) !== undefined) &&
+    ends.slice(1).every((hash) => abandoned.includes(hash))
+  );
 }
 
 /** A device that could vote against its own word. */

@@ -26,6 +26,8 @@ export interface Deliberation {
   readonly proposed: ReadonlyMap<string, Constitution>;
   /** Hashes of those that whoever holds this device agrees to. */
   readonly wanted: ReadonlySet<string>;
+  /** A withdrawn proposal keeps its turn, and is approved only if an earlier round carries it. */
+  readonly isWithdrawn: (hash: string) => boolean;
 }
 
 /** What the device says next: something of a proposal, or its vote. */
@@ -38,7 +40,7 @@ const ROUNDS = 8;
 
 /** Nothing where others have to speak first. */
 export function nextSaying(deliberation: Deliberation): Saying | undefined {
-  const { self, quorum, said, proposed, wanted } = deliberation;
+  const { self, quorum, said, proposed, wanted, isWithdrawn } = deliberation;
   const wishes = new Voices(said.filter(({ stage }) => stage === "wanted"));
   const untold = [...wanted].sort().find((choice) => !wishes.says(self, choice));
   if (untold !== undefined) return saying(deliberation, 0, "wanted", untold);
@@ -55,8 +57,10 @@ export function nextSaying(deliberation: Deliberation): Saying | undefined {
   if (carried !== undefined) return round.next(carried);
   const turn = open[round.number % open.length];
   // What it said before a restart stands: its holder may not have answered again yet.
-  const isWanted = turn !== undefined && wishes.says(self, turn);
-  return open.length === 0 ? undefined : round.next(isWanted ? turn : undefined);
+  const isWanted = turn !== undefined && wishes.says(self, turn) && !isWithdrawn(turn);
+  // Empty rounds would use up those that the proposal needs if it is made again.
+  if (open.every(isWithdrawn) && !round.hasApprovalOf(self)) return undefined;
+  return round.next(isWanted ? turn : undefined);
 }
 
 /** Who said what at one stage: a device may have said several things, though no honest one has in one round. */
@@ -106,6 +110,10 @@ class Round {
     const proven = new Set(this.#approved.withQuorum(deliberation.quorum));
     const isProven = ({ choice }: Support): boolean => choice === undefined || proven.has(choice);
     this.ready = new Voices(now.filter((each) => each.stage === "ready" && isProven(each)));
+  }
+
+  hasApprovalOf(device: string): boolean {
+    return this.#approved.speaks(device);
   }
 
   /** @param choice what the device approves of, if anything */

@@ -10,11 +10,19 @@ import type { Ledger } from "../ledger/ledger.ts";
 import { factEvent, voteEvent } from "../ledger/propose.ts";
 import type { TimeSource } from "../time/time-source.ts";
 import type { SignedEvent } from "../event/envelope.ts";
-import { accountSays } from "./account-says.ts";
-import { sayingIn, proposalsIn } from "./proceedings.ts";
-import type { Proposal } from "./proceedings.ts";
+import {
+  blockedBy,
+  expiries,
+  notAgreed,
+  refusals,
+  stillOpen,
+  withdrawals,
+} from "./proposal-notes.ts";
+import { proposalEventsIn, sayingIn, votedBy } from "./proceedings.ts";
+import type { Proposal, ProposalEvent } from "./proceedings.ts";
 import { castVote, forgetful, knowsItself, requireAdmitted } from "./cast-vote.ts";
 import type { Motion } from "./cast-vote.ts";
+import { lossesIn } from "./loss.ts";
 import { VotingMemory } from "./voting-memory.ts";
 
 export interface KeeperOptions {
@@ -22,10 +30,20 @@ export interface KeeperOptions {
   readonly device: Device;
   readonly ledger: Ledger;
   readonly time: TimeSource;
-  /** Asks whoever holds this device whether they want that too. Asked again when the device restarts. */
-  readonly approve: (proposal: Proposal) => Awaitable<boolean>;
+  /** Asks whoever holds this device whether they want that too. Asked again when the device restarts. The signal fires when the proposal is closed. */
+  readonly approve: (
+    proposal: Proposal,
+    asking: { readonly signal: AbortSignal },
+  ) => Awaitable<boolean>;
   /** Hears of a policy that throws, and of a disk that is full: the device tries that again in the next epoch. */
   readonly onError: (error: unknown) => void;
+}
+
+export interface ChangeOptions {
+  /** Withdraws the proposal. A change that a quorum has already approved may still take effect. */
+  readonly signal?: AbortSignal | undefined;
+  /** The epoch from which no device approves the proposal. A proposal that expires is also withdrawn by a restart. */
+  readonly expires?: number | undefined;
 }
 
 /** Of one device's proposals for what comes next, so many are shown to the holder: nobody reads thousands. */
@@ -35,7 +53,12 @@ export class AccountKeeper {
   readonly #options: KeeperOptions;
   readonly #memory: VotingMemory;
   readonly #wanted = new Set<string>();
+  /** Hashes of the proposal events that need no further question. */
   readonly #asked = new Set<string>();
+  /** Unanswered questions, by the hash of the proposed constitution. */
+  readonly #asking = new Map<string, AbortController>();
+  /** Hashes of the events that this keeper has proposed. */
+  readonly #proposed = new Set<string>();
   /** Who proposed on which constitution → how much of that the holder was asked about. */
   readonly #questions = new Map<string, number>();
   readonly #stop: () => void;
@@ -48,8 +71,7 @@ export class AccountKeeper {
   constructor(options: KeeperOptions) {
     this.#options = options;
     this.#memory = new VotingMemory(options.device.erasable);
-    const { ledger } = options;
-    this.#stop = ledger.subscribe(() => this.#look(), { session: ledger.account });
+    this.#stop = this.#subscribe(() => this.#look());
     this.#look();
   }
 
@@ -58,22 +80,32 @@ export class AccountKeeper {
    * three devices, all have to.
    *
    * @returns the constitution that it has then
-   * @throws ProtocolError `InvalidInput` for a change that cannot be; `Aborted` where another change came first, or
-   * this keeper was closed meanwhile; `NotAdmitted` where this device has no say, or none has a vote
+   * @throws ProtocolError `InvalidInput` for a change that cannot be; `Aborted` where another change came first, too many
+   * devices refused, the proposal was withdrawn, or this keeper was closed meanwhile; `NotAdmitted` where this device has no say, or none has a vote
    */
-  async change(change: ConstitutionChange): Promise<Constitution> {
+  async change(change: ConstitutionChange, options: ChangeOptions = {}): Promise<Constitution> {
     const { ledger } = this.#options;
     const before = ledger.state.constitution;
     if (before.voters.length === 0) throw voteless();
     const next = amended(before, change, (id) => ledger.ends(id));
+    if (options.signal?.aborted === true) throw withdrawn([]);
     this.#wanted.add(next.hash);
     const proposal = { constitution: plainConstitution(next) };
     const { device, time } = this.#options;
     const event = factEvent(ledger, device, "ProposeConstitution", proposal, time.epoch());
     requireAdmitted(ledger, event);
-    const isDecided = (): boolean => ledger.state.constitution.height >= next.height;
-    await accountSays(ledger, isDecided, this.#closing.signal);
+    this.#proposed.add(event.hash);
+    if (options.expires !== undefined)
+      expiries.write(this.#options, { event: event.hash, at: options.expires });
+    const isDecided = (): boolean => ledger.state.constitution.hash !== before.hash;
+    await this.#until(() => isDecided() || blockedBy(ledger, event.hash).length > 0, options);
     if (ledger.state.past(next.hash) !== undefined) return next;
+    if (!isDecided() && !this.#closing.signal.aborted) {
+      this.#wanted.delete(next.hash);
+      withdrawals.write(this.#options, { event: event.hash });
+      const refusers = blockedBy(ledger, event.hash);
+      throw refusers.length > 0 ? refused(refusers) : withdrawn(notAgreed(ledger, next.hash));
+    }
     throw new ProtocolError({
       code: "Aborted",
       what: isDecided()
@@ -109,6 +141,26 @@ export class AccountKeeper {
     });
   }
 
+  /**
+   * Appends an event that carries a signature of the voting key, unless the device has voted at this height.
+   *
+   * @param isFinal erases the key for this height, as a vote on a successor does
+   * @internal
+   */
+  attest(sign: (secret: VotingSecret) => SignedEvent | undefined, isFinal: boolean): Promise<void> {
+    return this.#inTurn(async () => {
+      const { ledger } = this.#options;
+      const kept = await this.#memory.load();
+      const { height } = ledger.state.constitution;
+      if (kept === undefined || kept.secret.height > height || this.#closing.signal.aborted) return;
+      const event = sign(kept.secret);
+      if (event === undefined) return;
+      // Appended at once: an event written in between would name the same predecessor.
+      requireAdmitted(ledger, event);
+      if (isFinal) await this.#memory.forgetBelow(height + 1);
+    });
+  }
+
   /** Says that the device does not hold, nor want, an operation's lock under this token. */
   release(operation: string, token: number): void {
     const { ledger, device, time } = this.#options;
@@ -130,6 +182,32 @@ export class AccountKeeper {
     this.#stop();
     this.#cancelRetry();
     this.#closing.abort();
+    for (const question of this.#asking.values()) question.abort();
+  }
+
+  #subscribe(listener: () => void): () => void {
+    const { ledger } = this.#options;
+    const stops = [ledger.account, refusals.session].map((session) =>
+      ledger.subscribe(listener, { session }),
+    );
+    return () => stops.forEach((stop) => stop());
+  }
+
+  /** Waits for the condition, the signal, the expiry or `close`. */
+  async #until(condition: () => boolean, { signal, expires }: ChangeOptions): Promise<void> {
+    const signals = [this.#closing.signal, ...(signal === undefined ? [] : [signal])];
+    if (condition() || signals.some(({ aborted }) => aborted)) return;
+    await new Promise<void>((resolve) => {
+      const end = (): void => {
+        unsubscribe();
+        cancelTimer?.();
+        for (const each of signals) each.removeEventListener("abort", end);
+        resolve();
+      };
+      const unsubscribe = this.#subscribe(() => condition() && end());
+      const cancelTimer = expires === undefined ? undefined : this.#options.time.at(expires, end);
+      for (const each of signals) each.addEventListener("abort", end);
+    });
   }
 
   /** The voting key, where the device has a vote now, and knows all that it has voted for. */
@@ -139,7 +217,7 @@ export class AccountKeeper {
     if (this.#closing.signal.aborted || !voters.some(({ id }) => id === device.id))
       return undefined;
     const last = await this.#memory.lastCast();
-    if (!knowsItself(ledger, device.id, last)) {
+    if (!knowsItself(ledger, device.id, last, await this.#memory.abandonedEnds())) {
       onError(forgetful(device.id));
       return undefined;
     }
@@ -168,15 +246,34 @@ export class AccountKeeper {
     this.#isToLook = false;
     const { ledger, device, time } = this.#options;
     const on = ledger.state.constitution;
-    await this.#memory.forgetBelow(on.height);
+    // A restored backup has a key that the device has used since.
+    const isSpent =
+      votedBy(ledger, device.id).length > 0 ||
+      lossesIn(ledger).some(
+        ({ reporter, outcome }) => reporter === device.id && outcome !== undefined,
+      );
+    await this.#memory.forgetBelow(on.height + (isSpent ? 1 : 0));
     const kept = await this.#memory.load();
+    if (this.#closing.signal.aborted) return;
     // A crash may have come between the vote and the ledger.
     if (kept?.vote !== undefined) ledger.append(kept.vote);
     if (kept === undefined || kept.secret.height > on.height) return;
-    const proposals = proposalsIn(ledger);
-    this.#ask(proposals);
+    const all = proposalEventsIn(ledger);
+    this.#withdrawOrphans(all);
+    const open = stillOpen(ledger, all, time.epoch());
+    const hashes = new Set(open.map(({ proposal }) => proposal.next.hash));
+    for (const [hash, question] of this.#asking) if (!hashes.has(hash)) question.abort();
+    for (const hash of this.#wanted) if (!hashes.has(hash)) this.#wanted.delete(hash);
+    this.#ask(open);
     const isWanted = ({ hash }: Constitution): boolean => this.#wanted.has(hash);
-    const move = sayingIn(ledger, device.id, proposals, isWanted);
+    const proposals = all.map(({ proposal }) => proposal);
+    // Consent to a withdrawn proposal does not carry over when the change is proposed again.
+    const isOpen = new Set(open);
+    const closed = new Set(
+      all.filter((each) => !isOpen.has(each)).map(({ proposal }) => proposal.next.hash),
+    );
+    const isWithdrawn = (hash: string): boolean => closed.has(hash) && !this.#wanted.has(hash);
+    const move = sayingIn(ledger, device.id, proposals, isWanted, isWithdrawn);
     if (move === undefined) return;
     const now = time.epoch();
     if (move.kind === "support") {
@@ -190,26 +287,78 @@ export class AccountKeeper {
     ledger.append(vote.bytes);
   }
 
-  /** Asks the holder about each proposal for what comes next, once. */
-  #ask(proposals: readonly Proposal[]): void {
-    for (const proposal of proposals) {
+  /** Withdraws the expiring proposals that this device made before it restarted. */
+  #withdrawOrphans(all: readonly ProposalEvent[]): void {
+    const { ledger, device, time } = this.#options;
+    const orphans = all.filter(
+      ({ event, proposal }) => proposal.from === device.id && !this.#proposed.has(event),
+    );
+    for (const { event } of stillOpen(ledger, orphans, time.epoch()))
+      if (
+        expiries
+          .read(ledger)
+          .some(({ author, payload }) => author === device.id && payload.event === event)
+      )
+        withdrawals.write(this.#options, { event });
+  }
+
+  /** Asks the user once about each proposal event. */
+  #ask(proposals: readonly ProposalEvent[]): void {
+    for (const { event, proposal } of proposals) {
       const { hash, previous } = proposal.next;
-      if (this.#wanted.has(hash) || this.#asked.has(hash)) continue;
+      if (this.#wanted.has(hash) || this.#asking.has(hash) || this.#asked.has(event)) continue;
       const asker = `${proposal.from} ${previous}`;
       const before = this.#questions.get(asker) ?? 0;
       if (before >= QUESTIONS) continue;
       this.#questions.set(asker, before + 1);
-      this.#asked.add(hash);
+      this.#asked.add(event);
       // People take their time. The device forgets, and votes on other things, meanwhile.
       this.#askAbout(proposal).catch(this.#options.onError);
     }
   }
 
   async #askAbout(proposal: Proposal): Promise<void> {
-    if (!(await this.#options.approve(proposal))) return;
-    this.#wanted.add(proposal.next.hash);
-    this.#look();
+    const { ledger, device, approve } = this.#options;
+    const { hash } = proposal.next;
+    const question = new AbortController();
+    const { signal } = question;
+    this.#asking.set(hash, question);
+    signal.addEventListener("abort", () => this.#asking.delete(hash));
+    try {
+      const isApproved = await approve(proposal, { signal });
+      if (signal.aborted) return;
+      if (isApproved) {
+        this.#wanted.add(hash);
+        return this.#look();
+      }
+      const canRefuse = ledger.state.constitution.voters.some(({ id }) => id === device.id);
+      const events = proposalEventsIn(ledger).filter((each) => each.proposal.next.hash === hash);
+      for (const { event } of stillOpen(ledger, events, 0).slice(0, QUESTIONS)) {
+        this.#asked.add(event);
+        if (canRefuse) refusals.write(this.#options, { event });
+      }
+    } finally {
+      question.abort();
+    }
   }
+}
+
+function refused(devices: readonly string[]): ProtocolError {
+  return new ProtocolError({
+    code: "Aborted",
+    what: `${devices.join(", ")} refused the change, so it cannot reach a quorum`,
+    todo: "Propose it again if their users have changed their minds",
+  });
+}
+
+function withdrawn(missing: readonly string[]): ProtocolError {
+  const waiting = missing.length === 0 ? "" : ` while waiting for ${missing.join(", ")}`;
+  return new ProtocolError({
+    code: "Aborted",
+    what: `the proposed change was cancelled or expired${waiting}`,
+    todo: "Bring the account's devices online and propose it again",
+    missing,
+  });
 }
 
 /** Nobody could ever change it. */

@@ -29,11 +29,33 @@ const read = new WeakMap<Constitution, WeakMap<SignedEvent, readonly Proposal[]>
 
 /** What was proposed to come after the constitution that holds. */
 export function proposalsIn(ledger: Ledger): readonly Proposal[] {
+  return proposalEventsIn(ledger).map(({ proposal }) => proposal);
+}
+
+export interface ProposalEvent {
+  /** Hash of the event. */
+  readonly event: string;
+  readonly proposal: Proposal;
+}
+
+export function proposalEventsIn(ledger: Ledger): readonly ProposalEvent[] {
   const on = ledger.state.constitution;
   const known = getOrMake(read, on, () => new WeakMap<SignedEvent, readonly Proposal[]>());
   return ledger
     .events({ session: ledger.account, type, iteration: on.height + 1 })
-    .flatMap((event) => getOrMake(known, event, () => proposalIn(event, on)));
+    .flatMap((event) =>
+      getOrMake(known, event, () => proposalIn(event, on)).map((proposal) => ({
+        event: event.hash,
+        proposal,
+      })),
+    );
+}
+
+/** The successors of the current constitution that a device has voted for: at most one, if it is honest. */
+export function votedBy(ledger: Ledger, voter: string): readonly Constitution[] {
+  return factsIn(ledger, "AdoptConstitution", voter)
+    .map(({ payload }) => constitutionOf(payload.constitution))
+    .filter(({ previous }) => previous === ledger.state.constitution.hash);
 }
 
 /** The event's proposal, where it can come after that constitution. */
@@ -43,7 +65,7 @@ function proposalIn({ author, payload }: SignedEvent, on: Constitution): readonl
   return successionFault(on, next) === undefined ? [proposalOf(author, on, next)] : [];
 }
 
-function proposalOf(from: string, on: Constitution, next: Constitution): Proposal {
+export function proposalOf(from: string, on: Constitution, next: Constitution): Proposal {
   const before = new Set(on.members.map((member) => member.id));
   const asTheyWere = new Set(on.members.map(show));
   const keys = new Set(on.keys.map(show));
@@ -68,6 +90,7 @@ export function sayingIn(
   self: string,
   proposals: readonly Proposal[],
   isWanted: (next: Constitution) => boolean,
+  isWithdrawn: (hash: string) => boolean = () => false,
 ): Saying | undefined {
   const on = ledger.state.constitution;
   const voters = new Set(on.voters.map(({ id }) => id));
@@ -76,5 +99,5 @@ export function sayingIn(
     .map(({ author, payload }) => ({ ...payload, by: author }));
   const proposed = new Map(proposals.map(({ next }) => [next.hash, next]));
   const wanted = new Set([...proposed.values()].filter(isWanted).map(({ hash }) => hash));
-  return nextSaying({ self, on, quorum: on.quorum, said, proposed, wanted });
+  return nextSaying({ self, on, quorum: on.quorum, said, proposed, wanted, isWithdrawn });
 }

@@ -1,7 +1,7 @@
 /**
  * A device's voting key, as the device keeps it. What it has voted on or left behind is overwritten before anybody
- * hears of the vote; the vote is written with it, so that a crash between the two loses neither. It is to be
- * in no backup: a device that came back with an old one could vote twice.
+ * hears of the vote; the vote is written with it, so that a crash between the two loses neither. A device
+ * that is restored from a backup must catch up before it votes, as `Home` does.
  */
 import type { Awaitable } from "../../dsl/action.ts";
 import { ProtocolError } from "../../dsl/errors.ts";
@@ -14,10 +14,15 @@ import { publicSide } from "../event/device.ts";
 import type { Device } from "../event/device.ts";
 import { loadValues } from "../event/erasable.ts";
 import type { ErasableSecrets } from "../event/erasable.ts";
-import { bytes, number, optional, record } from "../schema.ts";
+import { bytes, list, number, optional, record, text } from "../schema.ts";
 
 const name = "voting-key";
 const lastCast = "last-vote";
+const abandonedEnds = "abandoned-ends";
+const ends = record<{ readonly version: number; readonly hashes: readonly string[] }>({
+  version: number(),
+  hashes: list(text()),
+});
 
 interface Kept {
   readonly secret: VotingSecret;
@@ -106,6 +111,15 @@ export class VotingMemory {
   /** Remembered apart from the ledger, which may be put back to an earlier state. */
   async noteCast(hash: string): Promise<void> {
     await this.#secrets.save(lastCast, fromHex(hash));
+  }
+
+  async abandonedEnds(): Promise<readonly string[]> {
+    return (await loadValues(this.#secrets, abandonedEnds, ends, damaged))?.hashes ?? [];
+  }
+
+  /** After a restored device has caught up: accepts that its events have these ends, so that it votes again. */
+  async abandon(hashes: readonly string[]): Promise<void> {
+    await this.#secrets.save(abandonedEnds, encode({ version: 2, hashes }));
   }
 
   /** The account stands at this height now: votes for those before are over. */

@@ -36,7 +36,7 @@ export function* offerKey(holder: Keyholder): Task<void> {
   if (!isGood) yield* offerNext(holder);
 }
 
-function* offerNext({ device, ledger, time }: Keyholder): Task<void> {
+export function* offerNext({ device, ledger, time }: Keyholder): Task<void> {
   const secret = device.random(32);
   const key = yield* settled(sealingKeyOf(secret));
   yield* settled(device.erasable.save(secretOfKey(nameOfKey(key)), secret));

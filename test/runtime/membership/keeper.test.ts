@@ -44,7 +44,7 @@ test("a device without a vote gets one if a quorum wants it, and its holders are
 test("nothing changes without a quorum: of four, three have to want it", async () => {
   const phones = await accountOf("alice", "bob", "carol", "dave");
   const [alice, bob, carol, dave] = phones;
-  for (const phone of [bob, carol]) phone.says = () => false;
+  for (const phone of [bob, carol]) phone.says = () => new Promise(() => undefined);
   const removal = alice.keeper.change({ remove: ["dave"] });
   await quiet(phones);
   expect(alice.members).toContain("dave");
@@ -88,9 +88,36 @@ test("the account names the keys that devices share, and each is asked about tho
   expect(asked.slice(-2)).toEqual([[dkd, signing], [renewed]]);
 });
 
-test("whoever waits for a change hears that its keeper was closed", async () => {
+test("a refused change names the refusers, and can be proposed again", async () => {
   const [alice, bob] = await accountOf("alice", "bob");
   bob.says = () => false;
+  for (let attempt = 0; attempt < 2; attempt += 1)
+    await expect(alice.keeper.change({ remove: ["bob"] })).rejects.toThrow(/^bob refused/);
+  bob.says = () => true;
+  await alice.keeper.change({ remove: ["bob"] });
+  expect(alice.members).toEqual(["alice"]);
+});
+
+test("a yes to a withdrawn proposal changes nothing", async () => {
+  const [alice, bob] = await accountOf("alice", "bob");
+  let answer = (_: boolean): void => undefined;
+  bob.says = () => new Promise((resolve) => (answer = resolve));
+  const cancel = new AbortController();
+  const removal = alice.keeper.change({ remove: ["bob"] }, cancel);
+  await quiet([alice, bob]);
+  cancel.abort();
+  answer(true);
+  await expect(removal).rejects.toMatchObject({ code: "Aborted", missing: ["bob"] });
+  await quiet([alice, bob]);
+  expect(alice.members).toEqual(["alice", "bob"]);
+  bob.says = () => true;
+  await alice.keeper.change({ remove: ["bob"] });
+  expect(alice.members).toEqual(["alice"]);
+});
+
+test("whoever waits for a change hears that its keeper was closed", async () => {
+  const [alice, bob] = await accountOf("alice", "bob");
+  bob.says = () => new Promise(() => undefined);
   const removal = alice.keeper.change({ remove: ["bob"] });
   await quiet([alice, bob]);
   alice.keeper.close();

@@ -8,10 +8,11 @@ import { signEvent } from "../../../runtime/event/envelope.ts";
 import type { EventBody, SignedEvent } from "../../../runtime/event/envelope.ts";
 import { MemoryLedger } from "../../../runtime/ledger/memory.ts";
 import type { Saying } from "../../../runtime/membership/deliberation.ts";
+import { lossReports, lossesIn, signLoss } from "../../../runtime/membership/loss.ts";
 import { proposalsIn, sayingIn } from "../../../runtime/membership/proceedings.ts";
 import { modelOf, without } from "./model.ts";
 import { person } from "./statements.ts";
-import type { Kind, Note, Replica, Statement } from "./statements.ts";
+import type { Kind, LossReport, Note, Replica, Statement } from "./statements.ts";
 
 class Twin implements Replica {
   readonly #model: Replica;
@@ -40,6 +41,15 @@ class Twin implements Replica {
     const proposals = proposalsIn(this.#ledger);
     requireSame(textOf(sayingIn(this.#ledger, self, proposals, isWanted)), textOf(move));
     return move;
+  }
+
+  afterLoss(report: LossReport): Constitution | undefined {
+    const { bytes, hash } = this.#account.reportEvent(report);
+    this.#ledger.append(bytes);
+    const loss = lossesIn(this.#ledger).find((one) => one.report === hash);
+    const next = this.#model.afterLoss(report);
+    requireSame(loss?.outcome?.constitution.hash ?? "", next?.hash ?? "");
+    return next;
   }
 
   counts(note: Note): boolean {
@@ -75,8 +85,28 @@ class Account {
     return known;
   }
 
+  reportEvent({ reporter, on, lost, serial }: LossReport): SignedEvent {
+    return this.#lossNote(reporter, "LossReported", { on: on.hash, lost }, serial);
+  }
+
+  #lossNote(author: string, type: string, payload: unknown, iteration = 0): SignedEvent {
+    const place = { account: this.first.hash, session: lossReports.session, step: type, iteration };
+    return signEvent(
+      { ...plain, ...place, author, type, payload },
+      person(author).signing.secretKey,
+    );
+  }
+
   #sign(one: Statement): SignedEvent {
     switch (one.kind) {
+      case "loss": {
+        const loss = { report: this.reportEvent(one.report).hash, lost: one.report.lost };
+        return this.#lossNote(
+          one.by,
+          "LossSigned",
+          signLoss(loss, one.next, person(one.by).voting),
+        );
+      }
       case "note":
         return noteEvent(this.first.hash, one);
       case "support":

@@ -3,7 +3,7 @@ import type { Constitution } from "../../../runtime/account/constitution.ts";
 import { quorumOf } from "./model.ts";
 import type { Rules } from "./model.ts";
 import { constitution } from "./statements.ts";
-import type { Kind, Statement } from "./statements.ts";
+import type { Kind, LossReport, Statement } from "./statements.ts";
 import { Dice, World, isMember, notesOf } from "./world.ts";
 import type { Device } from "./world.ts";
 
@@ -14,6 +14,13 @@ export interface Foes {
   readonly hasTraitor?: boolean;
   /** Rival changes all the time. */
   readonly isBusy?: boolean;
+  /**
+   * Users of three devices report one as lost, rightly or not. With a traitor it is the traitor: two honest devices that
+   * each confirm the loss of the other can be split.
+   */
+  readonly hasLosses?: boolean;
+  /** A backup from the time when the account had one device votes for a rival. */
+  readonly hasOldCopy?: boolean;
 }
 
 /**
@@ -25,9 +32,9 @@ type Meeting = "fine" | "few" | "split" | "stuck";
 /**
  * What went wrong: a member stands under a constitution that nobody asked for (`stranger`), or goes back (`undone`); a
  * forged event of somebody who left counts (`backdated`); a quorum that is there cannot go on (`blocked`), not even
- * after a person put the devices there by hand (`lost`); or the order of events matters (`order`).
+ * after a person put the devices there by hand (`lost`); or the order of events matters (`order`); or the removal of a lost device has a valid `rival`.
  */
-type Fault = "stranger" | "undone" | "backdated" | "blocked" | "lost" | "order";
+type Fault = "stranger" | "undone" | "backdated" | "blocked" | "lost" | "order" | "rival";
 
 export class Life {
   readonly faults = new Set<Fault>();
@@ -40,10 +47,12 @@ export class Life {
   readonly #constitutions: Map<string, Constitution>;
   /** Who had left, until the last device that knew of it was put back: a person has to remove them once more. */
   readonly #forgotten = new Set<string>();
+  /** Reported losses, and whether the witness's user confirms each. */
+  readonly #reports = new Map<LossReport, boolean>();
   #births = 0;
 
   constructor(kind: Kind, rules: Rules, foes: Foes, seed: number) {
-    const size = 1 + (seed % 7);
+    const size = foes.hasLosses === true ? 3 : foes.hasOldCopy === true ? 1 : 1 + (seed % 7);
     this.#dice = new Dice(seed);
     this.#foes = foes;
     this.world = new World(kind, rules, size);
@@ -60,9 +69,25 @@ export class Life {
     const here = this.#meet((device) => !away.has(device));
     if (here === "split" || here === "stuck") this.faults.add("blocked");
     const end = this.#meet(() => true);
+    if (this.#hasRivalOfLoss()) this.faults.add("rival");
     if (end !== "fine") this.#mendByHand();
     this.#lookBack();
     return end;
+  }
+
+  #hasRivalOfLoss(): boolean {
+    const reports = [...this.#reports.keys()];
+    const said = [...this.world.said];
+    return [...new Set(reports.map(({ on }) => on))].some((on) => {
+      const [bySignatures, byVotes] = [this.world.replicaOf(on), this.world.replicaOf(on)];
+      bySignatures.learn(said.filter(({ kind }) => kind === "loss"));
+      byVotes.learn(said.filter((one) => one.kind === "vote" && one.on === on));
+      const successors = [
+        byVotes.constitution,
+        ...reports.flatMap((report) => bySignatures.afterLoss(report) ?? []),
+      ];
+      return new Set(successors.filter(({ previous }) => previous === on.hash)).size > 1;
+    });
   }
 
   #honest(): readonly Device[] {
@@ -134,12 +159,76 @@ export class Life {
     const other = dice.chance(0.5) ? dice.pick(near) : undefined;
     if (other !== undefined) this.#exchange(device, other);
     this.#watch(device, () => this.world.step(device));
-    this.#backUp(device);
+    if (this.#foes.hasLosses === true) this.#loseDevice(device);
+    else if (this.#foes.hasOldCopy === true) this.#openOldCopy(device);
+    else this.#backUp(device);
     this.#loseRemoved();
     if (this.#foes.hasThief === true && dice.chance(0.2)) this.#forge();
     const isTempted = this.#foes.hasThief === true || this.#foes.hasTraitor === true;
     const victim = isTempted && dice.chance(0.3) ? dice.pick(this.#members()) : undefined;
     if (victim !== undefined) this.#tempt(victim);
+  }
+
+  #loseDevice(device: Device): void {
+    const { id: reporter, replica } = device;
+    const on = replica.constitution;
+    const others = on.members.map(({ id }) => id).filter((id) => id !== reporter);
+    const lost = others.find((id) => this.#loot.has(id)) ?? this.#dice.pick(others);
+    const witness = others.find((id) => id !== lost);
+    const canReport =
+      isMember(device) && others.length === 2 && lost !== undefined && witness !== undefined;
+    if (canReport && this.#dice.chance(0.1)) {
+      const report = { on, reporter, witness, lost, serial: this.#reports.size };
+      this.#reports.set(report, !this.#loot.has(reporter));
+    }
+    for (const report of this.#reports.keys())
+      if (this.#dice.chance(0.3)) this.#signLoss(device, report);
+    this.#adoptLoss(device);
+  }
+
+  #signLoss(device: Device, report: LossReport): void {
+    const { id: by, log, replica } = device;
+    const { on, reporter, witness, lost } = report;
+    const { rules, wanted } = this.world;
+    const signatures = log.flatMap((one) =>
+      one.kind === "loss" && one.report.on === on ? one : [],
+    );
+    const own = signatures.filter((one) => one.by === by);
+    const sign = (next: Constitution): void =>
+      this.#tell(device, [{ kind: "loss", by, report, next }]);
+    const removal = (): Constitution => this.#make(on, [reporter, witness], log);
+    if (on !== replica.constitution || by === lost || own.some((one) => one.report === report))
+      return;
+    if (this.#loot.has(by)) return sign(removal());
+    if (device.key > on.height || (rules.once && own.length > 0)) return;
+    const witnessed = signatures.find((one) => one.report === report && one.by === witness);
+    if (by === witness && this.#reports.get(report) === true) sign(removal());
+    if (by !== reporter || witnessed === undefined) return;
+    wanted.add(witnessed.next.hash);
+    if (rules.spend) device.key = on.height + 1;
+    sign(witnessed.next);
+  }
+
+  /** A survivor adopts the outcome, not necessarily at once: it may crash first. */
+  #adoptLoss(device: Device, delay = 0.9): void {
+    if (this.#loot.has(device.id) || this.#dice.chance(delay)) return;
+    for (const report of this.#reports.keys()) {
+      const next = report.lost === device.id ? undefined : device.replica.afterLoss(report);
+      if (next === undefined) continue;
+      if (!this.world.isWanted(next)) this.faults.add("stranger");
+      for (const { id } of next.members)
+        if (id === device.id || !this.world.devices.has(id)) this.world.put(id, next, device.log);
+      for (const { id } of next.former)
+        this.#loot.set(id, this.#loot.get(id) ?? this.world.devices.get(id)?.key ?? 0);
+      return;
+    }
+  }
+
+  #openOldCopy(device: Device): void {
+    const { first: on, devices } = this.world;
+    if (devices.get("d0")?.replica.constitution === on || !this.#dice.chance(0.05)) return;
+    const next = this.#make(on, ["d0", `copy${this.#dice.below(4)}`], []);
+    this.#tell(device, [{ kind: "vote", by: "d0", on, next }]);
   }
 
   #exchange(one: Device, other: Device): void {
@@ -282,6 +371,7 @@ export class Life {
       for (const one of all) {
         for (const other of all) if (one !== other) this.#tell(one, this.world.newsOf(one, other));
       }
+      if (this.#reports.size > 0) for (const device of here()) this.#adoptLoss(device, 0);
       for (const device of here()) this.#watch(device, () => this.world.step(device));
     }
   }
@@ -318,7 +408,9 @@ export class Life {
     for (const { start, replica, log } of this.#members()) {
       const again = this.world.replicaOf(start);
       again.learn(log.toReversed());
-      if (again.constitution !== replica.constitution) this.faults.add("order");
+      // In a fork the order decides, by design.
+      if (again.constitution !== replica.constitution && this.#foes.hasOldCopy !== true)
+        this.faults.add("order");
       const isForged = log.some(
         (one) =>
           one.kind === "note" &&

@@ -8,7 +8,6 @@ import { RULES, modelOf, without } from "./model.ts";
 import { splitVote } from "./split-vote.ts";
 
 const seed = seedOfRun();
-/** 100,000 were run, and 2,000 with ledgers. */
 const lives = Number(process.env["SOAK"] ?? 48);
 
 const worlds: readonly Foes[] = [
@@ -16,6 +15,10 @@ const worlds: readonly Foes[] = [
   { hasThief: true },
   { hasThief: true, hasTraitor: true },
   { hasTraitor: true, isBusy: true },
+  { hasLosses: true, hasThief: true },
+  { hasLosses: true, hasTraitor: true, isBusy: true },
+  { hasOldCopy: true },
+  { hasLosses: true, isBusy: true },
 ];
 
 /** What went wrong in so many lives, each with the number that shows it again. */
@@ -35,7 +38,7 @@ test("a model of the rules holds against thieves and a traitor", { timeout: 1e8 
 });
 
 test("ledgers with real keys say at each step what the model says", { timeout: 1e8 }, () => {
-  const count = Math.ceil(lives / 50);
+  const count = Math.max(worlds.length, Math.ceil(lives / 50));
   const faults = faultsIn(count, (foes, life) => {
     return new Life(ledgersBesideModel(), without(), foes, life);
   });

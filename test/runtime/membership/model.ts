@@ -2,12 +2,13 @@
 import type { Constitution } from "../../../runtime/account/constitution.ts";
 import type { Saying } from "../../../runtime/membership/deliberation.ts";
 import { sha256Hex } from "../../../runtime/crypto/hash.ts";
-import type { Kind, Note, Replica, Statement } from "./statements.ts";
+import type { Kind, LossReport, LossSignature, Note, Replica, Statement } from "./statements.ts";
 
 /** What each defends against is in the table of `docs/ledger.md`. */
 export const RULES = [
   ...(["quorum", "overlap", "members", "forget", "backup", "separate"] as const),
   ...(["start", "seen", "approve", "ready", "carry", "proof"] as const),
+  ...(["fork", "both", "once", "spend"] as const),
 ] as const;
 
 export type Rules = Readonly<Record<(typeof RULES)[number], boolean>>;
@@ -41,6 +42,8 @@ class Model implements Replica {
   readonly #votes = new Map<string, (Statement & { readonly kind: "vote" | "login" })[]>();
   readonly #support = new Map<string, (Statement & { readonly kind: "support" })[]>();
   readonly #notes = new Map<string, Note>();
+  readonly #losses: LossSignature[] = [];
+  readonly #adopted = new Set<Constitution>();
 
   constructor(start: Constitution, rules: Rules) {
     [this.#start, this.constitution, this.#rules] = [start, start, rules];
@@ -51,6 +54,7 @@ class Model implements Replica {
     for (const one of statements) {
       if (this.#heard.has(one)) continue;
       this.#heard.add(one);
+      if (one.kind === "loss") this.#losses.push(one);
       if (one.kind === "note") this.#notes.set(one.name, one);
       if (one.kind === "support") into(this.#support, one.support.on, one);
       if (one.kind === "proposal") into(this.#proposals, one.next.previous ?? "", one);
@@ -60,7 +64,21 @@ class Model implements Replica {
     }
     if (!isVoted) return;
     let next: Constitution | undefined = this.#start;
-    for (; next !== undefined; next = this.#after(next)) this.constitution = next;
+    for (; next !== undefined; next = this.#after(next))
+      this.#adopted.add((this.constitution = next));
+  }
+
+  afterLoss(report: LossReport): Constitution | undefined {
+    if (report.on !== this.constitution) return undefined;
+    const signers = this.#rules.both ? [report.reporter, report.witness] : [report.reporter];
+    const agreed = (
+      said: readonly Pick<LossSignature, "by" | "next">[],
+    ): Constitution | undefined =>
+      said.find(({ next }) =>
+        signers.every((id) => said.some((one) => one.by === id && one.next === next)),
+      )?.next;
+    const votes = (this.#votes.get(report.on.hash) ?? []).filter(({ kind }) => kind === "vote");
+    return agreed(this.#losses.filter((one) => one.report === report)) ?? agreed(votes);
   }
 
   #after(at: Constitution): Constitution | undefined {
@@ -71,6 +89,8 @@ class Model implements Replica {
       const by = new Set(votes.filter((vote) => vote.next === next).map((vote) => vote.by));
       return by.size >= quorumOf(at.members.length, this.#rules) && next.previous === at.hash;
     });
+    const adopted = elected.find(({ next }) => this.#adopted.has(next));
+    if (this.#rules.fork && adopted !== undefined) return adopted.next;
     return elected.map(({ next }) => next).sort((a, b) => (a.hash < b.hash ? -1 : 1))[0];
   }
 

@@ -12,6 +12,7 @@ export type Statement =
   | { readonly kind: "proposal"; readonly by: string; readonly next: Constitution }
   | { readonly kind: "support"; readonly by: string; readonly support: ConstitutionSupport }
   | Vote
+  | LossSignature
   | Note;
 
 /** `login`: an application had the device's everyday key sign the same. */
@@ -19,6 +20,23 @@ interface Vote {
   readonly kind: "vote" | "login";
   readonly by: string;
   readonly on: Constitution;
+  readonly next: Constitution;
+}
+
+/** One voter of three reports another as lost. The third is the witness. */
+export interface LossReport {
+  readonly on: Constitution;
+  readonly reporter: string;
+  readonly witness: string;
+  readonly lost: string;
+  readonly serial: number;
+}
+
+/** A signature with the voting key on the successor that removes the lost device. */
+export interface LossSignature {
+  readonly kind: "loss";
+  readonly by: string;
+  readonly report: LossReport;
   readonly next: Constitution;
 }
 
@@ -39,6 +57,8 @@ export interface Replica {
   /** What the device would say next. */
   readonly move: (self: string, isWanted: (next: Constitution) => boolean) => Saying | undefined;
   readonly counts: (note: Note) => boolean;
+  /** The successor that the survivors have signed or voted for. */
+  readonly afterLoss: (report: LossReport) => Constitution | undefined;
 }
 
 /** How a world keeps its replicas, and what its notes are called. */

@@ -1,0 +1,79 @@
+/**
+ * Notes: signed events in a reserved session that nobody opens. Every release stores and forwards them without reading
+ * them, and they are never compacted. A note of a later format gets a new type.
+ */
+import { ProtocolError } from "../../dsl/errors.ts";
+import { present } from "../../dsl/present.ts";
+import { toHex, utf8ToBytes } from "../crypto/hash.ts";
+import type { Device } from "../event/device.ts";
+import { signEvent } from "../event/envelope.ts";
+import type { EventBody, SignedEvent } from "../event/envelope.ts";
+import { fits } from "../schema.ts";
+import type { Schema } from "../schema.ts";
+import type { TimeSource } from "../time/time-source.ts";
+import type { Ledger } from "./ledger.ts";
+
+export interface NoteAuthor {
+  readonly ledger: Ledger;
+  readonly device: Pick<Device, "id" | "signing">;
+  readonly time: TimeSource;
+}
+
+type Note<Payload> = SignedEvent & { readonly payload: Payload };
+
+export interface NoteType<Payload> {
+  readonly session: string;
+  /** The well-formed notes, in no meaningful order. Any member, present or former, may be the author. */
+  readonly read: (ledger: Ledger) => readonly Note<Payload>[];
+  /** Signs a note without appending it. */
+  readonly sign: (author: NoteAuthor, payload: Payload) => SignedEvent;
+  /** @throws ProtocolError `NotAdmitted` if the device is not a member */
+  readonly write: (author: NoteAuthor, payload: Payload) => SignedEvent;
+}
+
+/** @param topic names the session: at most 31 ASCII characters, so that its id is no hash */
+export function noteType<Payload>(
+  topic: string,
+  type: string,
+  schema: Schema<Payload>,
+): NoteType<Payload> {
+  const session = toHex(utf8ToBytes(topic));
+  const sign = ({ ledger, device, time }: NoteAuthor, payload: Payload): SignedEvent => {
+    const nonce = ledger.nextNonce(device.id, session);
+    const body: EventBody = {
+      version: 1,
+      account: ledger.account,
+      session,
+      step: type,
+      iteration: nonce,
+      author: device.id,
+      nonce,
+      ...present({ previous: ledger.ends(device.id)[0] }),
+      parents: [],
+      epoch: time.epoch(),
+      type,
+      payload,
+      authorization: { kind: ledger.state.member(device.id)?.kind ?? "device" },
+    };
+    return signEvent(body, device.signing.secretKey, device.signing);
+  };
+  return {
+    session,
+    sign,
+    read: (ledger) =>
+      ledger
+        .events({ session, type })
+        .filter((event): event is Note<Payload> => fits(schema, event.payload)),
+    write: (author, payload) => {
+      const event = sign(author, payload);
+      const admission = author.ledger.append(event.bytes);
+      if (admission.status !== "quarantined") return event;
+      throw new ProtocolError({
+        code: "NotAdmitted",
+        what: `the ledger rejected this device's ${type} event (${admission.reason})`,
+        todo: "Check that the device is still a member of the account",
+        where: { device: event.author },
+      });
+    },
+  };
+}

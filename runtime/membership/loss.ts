@@ -1,0 +1,141 @@
+/**
+ * Removal of one lost voter of three, for which there is no quorum.
+ *
+ * 1. One survivor, the reporter, reports the loss.
+ * 2. The other, the witness, asks its user and signs a successor that only removes the lost device.
+ * 3. The reporter signs the same successor, and erases its voting key for this height as it does for a vote.
+ *
+ * Both sign with voting keys, so neither old keys nor an application's signature can do this. Every rival successor needs
+ * the reporter's vote or a second signature from a survivor, and a device has one live signature per height.
+ */
+import type { AccountRoster } from "../account/authority.ts";
+import { MAX_ENDS } from "../account/constitution-schema.ts";
+import { amended } from "../account/constitution.ts";
+import type { Constitution } from "../account/constitution.ts";
+import { labelled } from "../crypto/hash.ts";
+import { signatures } from "../crypto/signature.ts";
+import { MAX_PATH, heightKey, isHeightKey } from "../crypto/voting-key.ts";
+import type { HeightKey, VotingSecret } from "../crypto/voting-key.ts";
+import { EVENT_HASH } from "../event/envelope.ts";
+import type { Ledger } from "../ledger/ledger.ts";
+import { noteType } from "../ledger/notes.ts";
+import { bytes, deviceId, list, record, text } from "../schema.ts";
+import { withEarlier } from "./by-hand.ts";
+import { votedBy } from "./proceedings.ts";
+
+interface LossSignature extends HeightKey {
+  readonly report: string;
+  /** The lost device's last valid events. They determine the successor. */
+  readonly last: readonly string[];
+  readonly signature: Uint8Array;
+}
+
+const hash = text({ matches: EVENT_HASH });
+const aboutReport = record<{ readonly report: string }>({ report: hash });
+
+export const lossReports = noteType(
+  "losses",
+  "LossReported",
+  record<{ readonly on: string; readonly lost: string }>({ on: hash, lost: deviceId }),
+);
+/** From the witness a refusal. From the reporter a promise never to sign, which releases the witness's signature. */
+export const lossCancellations = noteType("losses", "LossCancelled", aboutReport);
+/** Starts the delay of a member that has no vote. */
+export const lossNotices = noteType("losses", "LossNoticed", aboutReport);
+export const lossSignatures = noteType(
+  "losses",
+  "LossSigned",
+  record<LossSignature>({
+    report: hash,
+    last: list(hash, { max: MAX_ENDS }),
+    key: bytes(32),
+    path: list(bytes(32), { max: MAX_PATH }),
+    signature: bytes(64),
+  }),
+);
+
+export interface Loss {
+  /** Hash of the report event. */
+  readonly report: string;
+  readonly reportedAt: number;
+  readonly lost: string;
+  readonly reporter: string;
+  readonly witness: string;
+  readonly isWithdrawn: boolean;
+  readonly isRefused: boolean;
+  /** The successor that the witness has signed. */
+  readonly witnessed: Constitution | undefined;
+  /** The roster to adopt, once both survivors have signed. */
+  readonly outcome: AccountRoster | undefined;
+}
+
+/** The losses reported under the current constitution. */
+export function lossesIn(ledger: Ledger): readonly Loss[] {
+  const { constitution: on } = ledger.state;
+  if (on.voters.length !== 3) return [];
+  return lossReports.read(ledger).flatMap(({ author: reporter, hash: report, epoch, payload }) => {
+    const { lost } = payload;
+    const [witness, ...more] = on.voters
+      .map(({ id }) => id)
+      .filter((id) => id !== reporter && id !== lost);
+    if (payload.on !== on.hash || witness === undefined || more.length > 0) return [];
+    const cancelled = lossCancellations
+      .read(ledger)
+      .filter((note) => note.payload.report === report);
+    const witnessed = signedBy(ledger, witness, { report, lost });
+    const next =
+      common(signedBy(ledger, reporter, { report, lost }), witnessed) ??
+      // The device was lost during a vote. That change is decided and has used up the survivors' keys, so it comes first.
+      common(votedBy(ledger, reporter), votedBy(ledger, witness));
+    return {
+      report,
+      reportedAt: epoch,
+      lost,
+      reporter,
+      witness,
+      isWithdrawn: cancelled.some(({ author }) => author === reporter),
+      isRefused: cancelled.some(({ author }) => author === witness),
+      witnessed: witnessed[0],
+      outcome: next && withEarlier(ledger.state.roster, next),
+    };
+  });
+}
+
+/** Signs `next`, which removes the lost device. */
+export function signLoss(
+  { report, lost }: Pick<Loss, "report" | "lost">,
+  next: Constitution,
+  secret: VotingSecret,
+): LossSignature {
+  const { key, path, secretKey } = heightKey(secret, next.height - 1);
+  const last = next.former.find(({ id }) => id === lost)?.last ?? [];
+  return { report, last, key, path, signature: signatures.sign(secretKey, message(report, next)) };
+}
+
+function signedBy(
+  ledger: Ledger,
+  signer: string,
+  { report, lost }: Pick<Loss, "report" | "lost">,
+): readonly Constitution[] {
+  const { constitution: on } = ledger.state;
+  const voter = on.voters.find(({ id }) => id === signer);
+  return lossSignatures.read(ledger).flatMap(({ author, payload }) => {
+    if (author !== voter?.id || payload.report !== report) return [];
+    const next = amended(on, { remove: [lost] }, () => payload.last);
+    const isValid =
+      isHeightKey(voter.votingKey, on.height, payload) &&
+      signatures.verify(payload.key, message(report, next), payload.signature);
+    return isValid ? [next] : [];
+  });
+}
+
+function common(
+  some: readonly Constitution[],
+  others: readonly Constitution[],
+): Constitution | undefined {
+  return some.find((one) => others.some((other) => other.hash === one.hash));
+}
+
+function message(report: string, next: Constitution): Uint8Array {
+  return labelled("aura/loss/v1", report, next.hash);
+}

@@ -1,0 +1,52 @@
+/**
+ * Refusal, withdrawal and expiry of proposals. Each refers to one `ProposeConstitution` event, so the same change can be
+ * proposed again. They only make a device abstain, which is always safe, so devices that ignore them cause no split.
+ */
+import type { Ledger } from "../ledger/ledger.ts";
+import { noteType } from "../ledger/notes.ts";
+import { factsIn } from "../ledger/propose.ts";
+import { integer, record, text } from "../schema.ts";
+import type { ProposalEvent } from "./proceedings.ts";
+
+const about = record<{ readonly event: string }>({ event: text() });
+export const refusals = noteType("proposals", "ProposalRefused", about);
+export const withdrawals = noteType("proposals", "ProposalWithdrawn", about);
+export const expiries = noteType(
+  "proposals",
+  "ProposalExpires",
+  record<{ readonly event: string; readonly at: number }>({ event: text(), at: integer() }),
+);
+
+/** The proposals that their authors have not withdrawn, and that have not expired. */
+export function stillOpen(
+  ledger: Ledger,
+  proposals: readonly ProposalEvent[],
+  now: number,
+): readonly ProposalEvent[] {
+  if (proposals.length === 0) return proposals;
+  const expired = expiries.read(ledger).filter(({ payload }) => payload.at <= now);
+  const closed = new Set(
+    [...withdrawals.read(ledger), ...expired].map(
+      ({ author, payload }) => `${author} ${payload.event}`,
+    ),
+  );
+  return proposals.filter(({ event, proposal }) => !closed.has(`${proposal.from} ${event}`));
+}
+
+/** The voters who refused a proposal event, if the rest are no quorum. Otherwise none. */
+export function blockedBy(ledger: Ledger, event: string): readonly string[] {
+  const { voters, quorum } = ledger.state.constitution;
+  const notes = refusals.read(ledger).filter(({ payload }) => payload.event === event);
+  const ids = voters.map(({ id }) => id).filter((id) => notes.some(({ author }) => author === id));
+  return voters.length - ids.length < quorum ? ids : [];
+}
+
+/** The voters who have not agreed to the constitution with this hash. */
+export function notAgreed(ledger: Ledger, next: string): readonly string[] {
+  const agreed = factsIn(ledger, "SupportConstitution").filter(
+    ({ payload }) => payload.stage === "wanted" && payload.choice === next,
+  );
+  return ledger.state.constitution.voters
+    .map(({ id }) => id)
+    .filter((id) => agreed.every(({ author }) => author !== id));
+}
