@@ -2,10 +2,13 @@
  * The first day with the package: a new project, by the README and the tutorial alone. Reads dist/, which
  * `npm run build` makes.
  */
+import { execFile } from "node:child_process";
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { basename, join } from "node:path";
+import { promisify } from "node:util";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { startRelay } from "../../agent/relay/server.ts";
 import { aura } from "../codegen/workbench.ts";
 import { sampledVersions, versions } from "../messages/compilers.ts";
 import { readme } from "../messages/readme.ts";
@@ -116,6 +119,22 @@ function filesOf(page: string): readonly { readonly file: string; readonly text:
   );
 }
 
+/** Runs a program that takes a relay's URL as its argument. */
+async function runWithRelay(
+  project: string,
+  file: string,
+): Promise<{ stdout: string; stderr: string }> {
+  const relay = await startRelay({ host: "127.0.0.1", port: 0, folder: join(project, "relay") });
+  try {
+    return await promisify(execFile)(process.execPath, [file, relay.url], {
+      cwd: project,
+      timeout: 120_000,
+    });
+  } finally {
+    await relay.close();
+  }
+}
+
 const pages = [
   ...sampledVersions.map((version) => ["docs/tutorial.md", version, versions[version]] as const),
   ["docs/account.md", "7.0", versions["7.0"]] as const,
@@ -138,7 +157,8 @@ it.each(pages)(
       } else {
         // What a program prints stands under its name.
         expect(tsc(compiler, project)).toBe("");
-        expect(run(project, file)).toMatchObject({ stdout: text, stderr: "" });
+        const ran = file === "home.js" ? await runWithRelay(project, file) : run(project, file);
+        expect(ran).toMatchObject({ stdout: text, stderr: "" });
       }
     }
   },
