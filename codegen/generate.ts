@@ -101,7 +101,7 @@ export function noChoreography(file: string): ProtocolError {
 export function noneFound(command: string): ProtocolError {
   return new ProtocolError({
     code: "InvalidInput",
-    what: "no choreography was found: without a file's name, those named choreography.ts are read, and those that have scripts already",
+    what: "no choreography was found in files named choreography.ts or files with generated scripts",
     todo: `Name the file that holds yours: aura ${command} poll.ts`,
   });
 }

@@ -229,7 +229,7 @@ function refuseSplitLiterals(node: Node): void {
 function refuseOwnPlace(node: Node): void {
   const tied = [node, ...node.getDescendants()].find(isOwnPlace);
   if (tied === undefined) return;
-  const what = `${tied.getText()} is another place in the generated script, where this code is copied`;
+  const what = `${tied.getText()} would refer to the generated script, into which this code is copied`;
   throw refuse(tied, what, "Put the function in a module, and import it here");
 }
 

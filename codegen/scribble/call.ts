@@ -201,7 +201,7 @@ function openCall(
       if (role !== undefined) return role;
       throw refuseAt(
         place,
-        `'${text}' is no role of the protocol '${protocol.name.text}'`,
+        `'${text}' is not a role of the protocol '${protocol.name.text}'`,
         `Use one of its roles: ${protocol.roles.map((known) => known.text).join(", ")}`,
       );
     },
@@ -253,7 +253,7 @@ function boundRoles(
       if (argument !== undefined) return [text, caller.role(argument.role)];
       throw refuseAt(
         call.place,
-        `nobody is given for the role '${text}' of '${protocol.name.text}'`,
+        `no argument is given for the role '${text}' of '${protocol.name.text}'`,
         `Say who it is: '… as ${text}'`,
       );
     }),

@@ -78,7 +78,7 @@ function parseProtocol(cursor: Cursor): GlobalProtocol {
   if (cursor.sees("local") || cursor.sees("nested")) {
     throw refuseAt(
       cursor.peek().place,
-      `a ${cursor.peek().text} protocol is not read`,
+      `a ${cursor.peek().text} protocol is not supported`,
       "Give global protocols only: local ones are projected from them",
     );
   }
@@ -299,14 +299,14 @@ function parsePayloadItem(cursor: Cursor): PayloadItem {
   if (cursor.sees("@")) {
     throw refuseAt(
       cursor.peek().place,
-      "a message that hands a session on has no counterpart in a choreography",
+      "session delegation has no counterpart in a choreography",
       "Let the other role take part from the start",
     );
   }
   if (cursor.sees("{")) {
     throw refuseAt(
       cursor.peek().place,
-      "a payload type with a condition is not carried over",
+      "payload refinements are not supported",
       "Leave the condition out, and check it in the step's `accept`",
     );
   }

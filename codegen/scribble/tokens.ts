@@ -99,7 +99,7 @@ function readToken(text: string, at: number, place: SourceLocation): ScribbleTok
     throw refuseAt(place, "the quoted text has no end on its line", "Close it: '\"'");
   }
   if (symbols.has(character)) return { kind: "symbol", text: character, place };
-  throw refuseAt(place, `'${character}' is no character of Scribble`, "Take it out");
+  throw refuseAt(place, `'${character}' is not a valid character in Scribble`, "Take it out");
 }
 
 /** Gives places for offsets that grow from call to call. */

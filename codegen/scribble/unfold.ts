@@ -199,7 +199,7 @@ function unfoldDo(interaction: Do, scope: Scope, budget: Budget): readonly FlowN
   if (isTail) return [{ kind: "again", target, name: target.name, place }];
   throw refuseAt(
     place,
-    `'${interaction.protocol.text}' calls itself here, and something is still to be done after the call`,
+    `'${interaction.protocol.text}' calls itself outside tail position`,
     "Make the recursive 'do' the last interaction of the protocol, outside of 'par'",
   );
 }

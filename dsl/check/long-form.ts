@@ -92,7 +92,7 @@ function quorumFaults<Code>(
 function fastest<Code>({ label, by }: Collect<Code> | Distribute<Code>): Fault<Code> {
   return {
     code: "AURA1703",
-    what: `atLeast is 1, so '${label}' goes on with whoever of '${by}' is first`,
+    what: `atLeast is 1, so '${label}' continues with the first member of '${by}' to answer`,
     todo: `Write '${label}{any p ∈ ${by}}' in the session if any one will do, or wait for "all", for 2 or more, or for as many as a parameter says`,
   };
 }

@@ -205,7 +205,7 @@ function strayPart<Code>(
 function unbound<Code>(label: string): Fault<Code> {
   return {
     code: "AURA1401",
-    what: `'${label}' goes again, and no recursion of that name is around it`,
+    what: `again names '${label}', which is not an enclosing recursion`,
     todo: `Put it inside .rec("${label}", …), or name the recursion that is around it`,
   };
 }

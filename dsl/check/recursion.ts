@@ -77,7 +77,7 @@ export function checkRecursion<Code>(steps: Steps<Code>): readonly Problem<Code>
 
 function boundFaults<Code>(atMost: unknown): readonly Fault<Code>[] {
   if (canBeAmount(atMost, 1)) return [];
-  const what = `atMost is ${amountText(atMost)}, and a recursion needs a number of turns`;
+  const what = `atMost is ${amountText(atMost)}, which is not a valid number of iterations`;
   const todo = "Give a whole number from 1, or the name of a parameter";
   return [{ code: "AURA1404", what, todo }];
 }
@@ -94,12 +94,12 @@ function lastFaults<Code>({ label, last = [], steps }: Rec<Code>): readonly Faul
       return [{ code: "AURA1408", what, todo: "Name a step of the recursion that does" }];
     }
     if (kept.length === 0 || kept.some((facts) => facts?.has(name) === true)) return [];
-    const what = `last names '${name}', which is forgotten wherever 'rec ${label}' goes again`;
+    const what = `last names '${name}', which is not available where 'rec ${label}' repeats`;
     return [
       {
         code: "AURA1408",
         what,
-        todo: "Name a step on the way back that says what the next turn needs",
+        todo: "Name a step on the path that leads to again",
       },
     ];
   });

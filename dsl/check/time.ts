@@ -74,8 +74,8 @@ function reasonFaults<Code>(step: GlobalStep<Code>): readonly Fault<Code>[] {
   if (step.verb !== "abort") return [];
   const { reason } = step;
   if (typeof reason === "string" && reason.trim() !== "" && !reason.trim().endsWith(".")) return [];
-  const what = "the abort's reason is not a sentence without its full stop";
-  return [{ code: "AURA1603", what, todo: 'Write reason: "why the session is given up"' }];
+  const what = "the abort's reason must be a sentence without a final full stop";
+  return [{ code: "AURA1603", what, todo: 'Write reason: "why the session is aborted"' }];
 }
 
 export function countFaults<Code>(step: GlobalStep<Code>): readonly Fault<Code>[] {

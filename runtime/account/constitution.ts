@@ -126,16 +126,19 @@ export function faultOf(document: ConstitutionDocument): string | undefined {
   const devices = members.filter((member) => member.kind === "device");
   if (devices.length === 0) return "it has no device";
   const late = devices.find(({ votingKey: key }) => key !== undefined && key.from > height);
-  if (late !== undefined) return `the voting key of ${late.id} is for later`;
+  if (late !== undefined) return `the voting key of ${late.id} starts at a later height`;
   if (!isAscending(members.map((member) => member.id))) return "its members are out of order";
   if (!isAscending(former.map((member) => member.id))) return "its former members are out of order";
   if (!isAscending(keys.map(({ keyset }) => keyset))) return "its keys are out of order";
   const people = [...members, ...former];
   // One key under two names would let one device count twice.
   const signing = people.map(({ signingKey }) => toHex(signingKey));
-  if (new Set(signing).size < signing.length) return "two of its members have one signing key";
-  if (new Set(people.map((one) => one.id)).size < people.length) return "somebody who left is back";
-  return members.every(({ signingKey }) => isPublicKey(signingKey)) ? undefined : "a key is none";
+  if (new Set(signing).size < signing.length) return "two of its members share a signing key";
+  if (new Set(people.map((one) => one.id)).size < people.length)
+    return "it includes a removed member";
+  return members.every(({ signingKey }) => isPublicKey(signingKey))
+    ? undefined
+    : "it contains an invalid key";
 }
 
 /** Why the second constitution cannot come after the first; nothing where it can. */
@@ -144,12 +147,12 @@ export function successionFault(
   next: ConstitutionDocument,
 ): string | undefined {
   if (next.previous !== before.hash || next.height !== before.height + 1)
-    return "it comes after another one";
+    return "it has a different predecessor";
   const members = new Map(next.members.map((member) => [member.id, member]));
   const former = new Map(next.former.map((member) => [member.id, member]));
   for (const one of before.members) {
     const same = members.get(one.id) ?? former.get(one.id);
-    if (same === undefined) return `${one.id} is neither in it nor among those who left`;
+    if (same === undefined) return `${one.id} is listed neither as a member nor as removed`;
     if (!isSame(one, same)) return `${one.id} has another signing key in it`;
     // Else whoever proposes to add a tablet could take over the votes of all others with it.
     // One that had none can get a vote, as a new member can: the holders are shown it.
@@ -160,14 +163,15 @@ export function successionFault(
   for (const one of before.former) {
     const same = former.get(one.id);
     if (same === undefined || !isSame(one, same) || same.last.join() !== one.last.join())
-      return `it says something else of ${one.id}, who had left before`;
+      return `it changes the removal record of ${one.id}`;
   }
   const old = before.keys.find((key) => !canFollow(key, next.keys));
-  if (old !== undefined) return `its ${old.keyset} key was not made under a later lock`;
+  if (old !== undefined) return `its ${old.keyset} key does not have a higher fencing token`;
   const hasVoter = constitutionOf(next).voters.length > 0;
-  if (before.voters.length > 0 && !hasVoter) return "nobody has a vote in it";
+  if (before.voters.length > 0 && !hasVoter) return "it has no voting device";
   const known = new Set([...before.members, ...before.former].map((member) => member.id));
-  if (next.former.some((member) => !known.has(member.id))) return "somebody left who never came";
+  if (next.former.some((member) => !known.has(member.id)))
+    return "it removes a device that was never a member";
   return faultOf(next);
 }
 
@@ -246,7 +250,8 @@ export function amended(
   };
   const known = new Set([...before.members, ...before.former].map(({ id }) => id));
   const unknown = remove.find((id) => !known.has(id));
-  const fault = unknown === undefined ? undefined : `'${unknown}' is to leave, and never came`;
+  const fault =
+    unknown === undefined ? undefined : `'${unknown}' cannot be removed because it is not a member`;
   return checked(document, fault ?? successionFault(before, document));
 }
 
@@ -266,8 +271,8 @@ function checked(document: ConstitutionDocument, fault: string | undefined): Con
   if (issue === undefined) return constitutionOf(detached(document));
   throw new ProtocolError({
     code: "InvalidInput",
-    what: `the account cannot have this constitution: ${issue}`,
-    todo: "Change what it says there: each member has an id and keys of its own, and stays or leaves",
+    what: `invalid membership configuration: ${issue}`,
+    todo: "Give each member a unique id and keys, and remove only current members",
   });
 }
 

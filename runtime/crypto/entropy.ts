@@ -37,7 +37,7 @@ export function deriveEntropy(
   if (secret.length < MIN_SECRET_BYTES) {
     throw new ProtocolError({
       code: "InvalidInput",
-      what: `entropy was asked from a secret of ${secret.length} bytes`,
+      what: `a secret of ${secret.length} bytes is too short to derive entropy`,
       todo: `pass a secret of at least ${MIN_SECRET_BYTES} bytes`,
     });
   }

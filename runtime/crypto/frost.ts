@@ -75,7 +75,10 @@ export function edwardsOf(element: Uint8Array): Uint8Array {
   } catch {
     // Refused below, with the identity.
   }
-  throw invalid("a key is not a ristretto255 element", "pass a public package of a genesis");
+  throw invalid(
+    "a key is not a ristretto255 element",
+    "pass the public package from key generation",
+  );
 }
 
 /** Draws nonces for one signature: RFC 9591, section 5.1. */
@@ -124,8 +127,8 @@ export function frostShare(
     );
   } catch (cause) {
     if (cause instanceof ProtocolError) throw cause;
-    const what = "these nonces give no share of this signature";
-    const todo = "pass nonces that are not used, and commitments with this signer's own";
+    const what = "cannot compute a signature share with these nonces";
+    const todo = "pass unused nonces, and commitments that include this signer's";
     throw invalid(what, todo, cause);
   } finally {
     hiding.fill(0);
@@ -186,7 +189,7 @@ export function frostAggregate(
       Object.fromEntries(byId),
     );
   } catch (cause) {
-    const what = "the shares do not join to a signature";
+    const what = "the shares do not aggregate to a valid signature";
     throw invalid(what, "verify each share first, and pass one of each signer", cause);
   }
 }
@@ -227,7 +230,7 @@ function requireSigners(shared: FrostPublic, commitments: readonly FrostCommitme
     commitments.every(({ commitment }) => isFrostCommitment(commitment));
   if (isWell) return;
   throw invalid(
-    `${commitments.length} commitments do not sign for ${shared.threshold} of ${shared.size}`,
+    `${commitments.length} commitments are not a valid signing set for a ${shared.threshold}-of-${shared.size} key`,
     "pass well-formed commitments of distinct signers of the key, at least its threshold",
   );
 }

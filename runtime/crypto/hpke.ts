@@ -70,7 +70,7 @@ export async function seal(message: Sealing): Promise<Uint8Array> {
   } catch {
     throw new ProtocolError({
       code: "NotAdmitted",
-      what: "a recipient's sealing key is no key: of small order, or out of range",
+      what: "a recipient's sealing key is invalid: of small order, or out of range",
       todo: "ask the recipient for a key that it has made itself",
     });
   }
@@ -103,8 +103,8 @@ export async function open(
 function doesNotOpen(): ProtocolError {
   return new ProtocolError({
     code: "Rejected",
-    what: "a sealed message does not open with this key, purpose and place",
-    todo: "refuse it; its author sealed something else, or to someone else",
+    what: "a sealed message cannot be decrypted with this key and context",
+    todo: "reject it: it was altered or encrypted for another recipient",
   });
 }
 

@@ -51,7 +51,7 @@ export function shareAt(polynomial: Polynomial, number: number): Uint8Array {
   if (number < 1) {
     throw new ProtocolError({
       code: "InvalidInput",
-      what: "a device that is no member has no share",
+      what: "only a member of the key has a share",
       todo: "Deal the key to all who take part",
     });
   }
@@ -130,7 +130,7 @@ export function weightIn(quorum: readonly number[], number: number): bigint {
   if (!isWell || !quorum.includes(number)) {
     throw new ProtocolError({
       code: "InvalidInput",
-      what: `the shares ${quorum.join(", ")} do not join`,
+      what: `the shares ${quorum.join(", ")} cannot be combined`,
       todo: "Pass distinct shares, numbered from 1",
     });
   }

@@ -59,14 +59,14 @@ export function openAtRest(sealed: Uint8Array, key: Uint8Array, aad: Uint8Array)
     throw unreadable("it is not of this format and version", "use the version that wrote it");
   }
   if (body.length < NONCE_BYTES + TAG_BYTES) {
-    throw unreadable("it is cut short", "restore it from a backup");
+    throw unreadable("it is truncated", "restore it from a backup");
   }
   const cipher = xchacha20poly1305(key, body.subarray(0, NONCE_BYTES), lengthPrefixed(HEADER, aad));
   try {
     return cipher.decrypt(body.subarray(NONCE_BYTES));
   } catch {
     throw unreadable(
-      "the key is not the one it was sealed with, or bytes were changed",
+      "the key is wrong or the data is corrupted",
       "check the passphrase, or restore it from a backup",
     );
   }

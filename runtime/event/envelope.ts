@@ -245,26 +245,26 @@ const GUARDIAN: EventAuthorization = Object.freeze({ kind: "guardian" });
  * @param hash that of the bytes
  */
 function eventOf(value: CborValue, hash: string, bytes: Uint8Array): EventReading {
-  if (!isRecord(value)) return refused("event", "no map");
+  if (!isRecord(value)) return refused("event", "not a map");
   const { version, account, session, step, iteration, author } = value;
   const { nonce, previous, parents, epoch, type, payload, authorization, signature } = value;
   if (version !== 1) return refused("version", "not 1", faultOf(version));
   if (!isText(account, SESSION_ID)) return refused("account", NO_ID);
   if (!isText(session, SESSION_ID)) return refused("session", NO_ID);
-  if (!isText(step, PATH)) return refused("step", "no path of labels");
+  if (!isText(step, PATH)) return refused("step", "not a step path");
   if (!isCount(iteration)) return refused("iteration", NO_COUNT);
-  if (!isText(author, DEVICE_ID)) return refused("author", "no id of a device");
+  if (!isText(author, DEVICE_ID)) return refused("author", "not a device id");
   if (!isCount(nonce)) return refused("nonce", NO_COUNT);
   if (previous !== undefined && !isText(previous, EVENT_HASH)) return refused("previous", NO_HASH);
   if (!areParents(parents)) return refused("parents", NO_PARENTS);
   if (!isCount(epoch)) return refused("epoch", NO_COUNT);
-  if (!isText(type, NAME)) return refused("type", "no name of an event");
+  if (!isText(type, NAME)) return refused("type", "not an event name");
   if (payload === undefined) return refused("payload", "missing");
   const authorized = authorizationOf(authorization);
-  if (authorized === undefined) return refused("authorization", "none that is known");
+  if (authorized === undefined) return refused("authorization", "unknown kind");
   if (!isSignature(signature)) return refused("signature", "no 64 bytes");
   if (Object.keys(value).length > FIELDS - (previous === undefined ? 1 : 0))
-    return refused("event", "a field too many");
+    return refused("event", "unexpected field");
   const event = Object.freeze({
     version,
     account: shared(account),
@@ -305,7 +305,7 @@ function refused(field: string, detail: string, fault: EnvelopeFault = "Malforme
 
 const NO_ID = "not 1 to 64 hexadecimal digits";
 const NO_HASH = "not 64 hexadecimal digits";
-const NO_COUNT = `no integer from 0 to ${MAX_COUNT}`;
+const NO_COUNT = `not an integer from 0 to ${MAX_COUNT}`;
 const NO_PARENTS = `not at most ${MAX_PARENTS} hashes, each once, ascending`;
 
 function isRecord(value: CborValue | undefined): value is CborRecord {

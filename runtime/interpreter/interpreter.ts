@@ -119,15 +119,15 @@ function arrive(state: InterpreterState): Step {
 }
 
 function outdated(loop: string) {
-  const what = `the script does not say by which steps the turns of the loop '${loop}' are told`;
-  return { code: "InvalidState", what, todo: "Generate the script anew" } as const;
+  const what = `the script does not mark the iterations of the loop '${loop}'`;
+  return { code: "InvalidState", what, todo: "Run aura generate" } as const;
 }
 
 function lost(loop: string, isIdle: boolean) {
   const what = isIdle
     ? `the loop '${loop}' takes no step in a turn`
     : `the script goes back to the loop '${loop}', which is not around it`;
-  return { code: "InvalidState", what, todo: "Generate the script anew" } as const;
+  return { code: "InvalidState", what, todo: "Run aura generate" } as const;
 }
 
 /** What the role does at `node`, in the turn to which it belongs. */

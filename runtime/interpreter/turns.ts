@@ -85,8 +85,8 @@ export function overrun(
     const amounts = amountsOf(node, session, turnIn({ turns: turns.slice(0, index) }));
     if ("what" in amounts) return { ...amounts, loop };
     if (turn < amounts.atMost) continue;
-    const what = `the loop '${loop}' goes into another turn, and may take ${amounts.atMost} at most`;
-    return { code: "Infeasible", what, todo: "End the loop earlier, or allow more turns", loop };
+    const what = `the loop '${loop}' exceeded its limit of ${amounts.atMost} iterations`;
+    return { code: "Infeasible", what, todo: "End the loop earlier, or raise atMost", loop };
   }
   return undefined;
 }

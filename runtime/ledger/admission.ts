@@ -76,9 +76,10 @@ function accountFact(
 }
 
 function stepObjection({ account, session, type, authorization }: SignedEvent): Refusal | object {
-  if (session === account) return { reason: "Misplaced", detail: `${type} is no account event` };
+  if (session === account)
+    return { reason: "Misplaced", detail: `${type} is not an account event` };
   if (authorization.kind !== "vote") return {};
-  return { reason: "NotAuthorized", detail: `${type} is nothing to vote on` };
+  return { reason: "NotAuthorized", detail: `${type} cannot be authorized by a vote` };
 }
 
 /**

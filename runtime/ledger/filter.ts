@@ -122,6 +122,6 @@ function tooLarge(): ProtocolError {
   return new ProtocolError({
     code: "InvalidInput",
     what: `a filter holds more than ${MAX_PREDICATES} predicates, or nests them more than ${MAX_DEPTH} deep`,
-    todo: "say it with fewer: lists of types and authors count as one predicate",
+    todo: "simplify the filter: lists of types and authors count as one predicate",
   });
 }

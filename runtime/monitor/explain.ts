@@ -31,7 +31,7 @@ export function explain({ event, from, world, isWriteOf }: Misplaced): Breach {
   };
   const inTime = search(() => false);
   if (inTime !== undefined) {
-    const what = `it is of epoch ${event.epoch}, and its author cannot have been here before ${inTime.since}`;
+    const what = `it is dated epoch ${event.epoch}, but its author could not reach this step before ${inTime.since}`;
     return { code: "BeforeDeadline", what };
   }
   const waited = search(({ kind }) => kind !== "WriteToLedger")?.passed;
@@ -43,12 +43,15 @@ export function explain({ event, from, world, isWriteOf }: Misplaced): Breach {
       : unheard(wrote, world);
   }
   const { states, isCut } = reach(from, { ...world, passes: () => true }, MAX_STEPS);
-  if (isCut) return { code: "Skipped", what: "its author is far from having come to it" };
+  if (isCut) return { code: "Skipped", what: "its author has not reached this step" };
   const isOver = singles(states).some(({ step }) => step.instruction.kind === "Abort");
   if (isOver && event.iteration > 0) {
-    return { code: "TooManyTurns", what: `turn ${event.iteration} of this step never comes` };
+    return {
+      code: "TooManyTurns",
+      what: `iteration ${event.iteration} of this step is unreachable`,
+    };
   }
-  const what = "what its author has written before leads elsewhere";
+  const what = "its author's earlier events do not lead to this step";
   return { code: "WrongBranch", what };
 }
 

@@ -31,7 +31,7 @@ export function pinBreach(
     if (event === undefined) return breach("it names an event that its author had not seen");
     const { author } = event;
     const isPart = members.includes(author) && contributionOf(event, collect) !== undefined;
-    if (!isPart) return breach(`it names what is no event of this '${collect.label}'`, hash);
+    if (!isPart) return breach(`it names an event outside this '${collect.label}'`, hash);
     if (authors.has(author)) return breach(`it names two events of ${author}`, hash);
     if (judge(event).status !== "conforms") {
       return breach(`it names an event by which ${author} broke a rule`, hash);

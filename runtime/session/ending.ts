@@ -117,7 +117,7 @@ export class EndRecords {
     if (!isOver || this.#hasWritten(step, iteration)) return;
     throw new ProtocolError({
       code: "Aborted",
-      what: "this device has written before that its role has ended, and nothing can follow that",
+      what: "this device has already recorded the end of its role",
       todo: restart,
       where,
     });

@@ -19,7 +19,7 @@ export function giveUpInTime(context: ProtocolContext): () => void {
     context.abort(
       new ProtocolError({
         code: "Timeout",
-        what: `the session ran out of time at epoch ${expires}`,
+        what: `the session expired at epoch ${expires}`,
         todo: startAgain,
         where: { protocol, role: script.role, device: device.id },
       }),

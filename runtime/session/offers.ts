@@ -63,8 +63,8 @@ export function sealingKeysFor(
       if (latest !== undefined) return [device, latest.name];
       throw new ProtocolError({
         code: "InvalidState",
-        what: `${device} has offered no key that something could be sealed to`,
-        todo: "Let it call offerSealingKey when it starts, and await whenSealable here",
+        what: `${device} has not published a sealing key`,
+        todo: "Call offerSealingKey on that device at startup, and await whenSealable here",
         where: { device },
       });
     }),
@@ -85,8 +85,8 @@ export function* keyFor(device: string, session: Session, wait: SessionWait): Ta
   if (name === undefined) {
     throw new ProtocolError({
       code: "InvalidInput",
-      what: `something is to be sealed to ${device}, and the session names no key of it`,
-      todo: "Cast devices of the account, and open the session with the keys that they offer",
+      what: `a step is sealed to ${device}, but the session has no sealing key for it`,
+      todo: "Use devices of the account, and open the session with their published sealing keys",
       where: place,
     });
   }

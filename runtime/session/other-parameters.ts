@@ -28,7 +28,7 @@ export function explained(
   return new ProtocolError({
     code: "Infeasible",
     what: `${other.author} called ${call.script.protocol} with other parameters than this device`,
-    todo: "Compute params from what all players agree on, without clocks or randomness",
+    todo: "Compute params from Agreed values, without clocks or randomness",
     where: { protocol: session.protocol, step: call.label },
     cause: error,
   });

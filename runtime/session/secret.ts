@@ -149,8 +149,8 @@ function gone({ session, script, device }: Part): SecretStreams {
   return () => {
     throw new ProtocolError({
       code: "InvalidState",
-      what: "what this device drew for the session is gone: it was erased when its part ended, or was only in memory",
-      todo: "Start a new session; to go on after a restart, keep the device's erasable secrets in a key store",
+      what: "this device's session secret is gone: it was erased when its part ended, or was only in memory",
+      todo: "Start a new session; to resume after a restart, keep the device's erasable secrets in a key store",
       where: { protocol: session.protocol, role: script.role, device: device.id },
     });
   };

@@ -89,7 +89,7 @@ export async function drive<Result>(task: Task<Result>, off?: AbortSignal): Prom
     throw new ProtocolError({
       code: "Aborted",
       what: "this device was switched off",
-      todo: "Open it again, and join the session by its invitation: it goes on where it was",
+      todo: "Open it again and join the session's invitation to resume",
     });
   }
   return take();

@@ -172,7 +172,7 @@ function identity(folder: string, { state, events }: FolderContents) {
   }
   throw new ProtocolError({
     code: "Storage",
-    what: `${folder} holds no ledger, or no file of it says which account it is of`,
+    what: `${folder} holds no ledger, or its account record is missing`,
     todo: "name the folder that a ledger was opened in",
   });
 }

@@ -87,7 +87,7 @@ function makeFolder(path: string): void {
   } catch (cause) {
     throw new ProtocolError({
       code: "Storage",
-      what: `${path} is no folder, and cannot be made one (${String(cause)})`,
+      what: `${path} is not a folder and cannot be created (${String(cause)})`,
       todo: "name a folder that this process may write to",
       cause,
     });

@@ -12,8 +12,8 @@ export function needed<Name extends keyof NodeModules>(name: Name): NodeModules[
   if (module !== undefined) return module;
   throw new ProtocolError({
     code: "Storage",
-    what: "there are no folders where this program runs",
-    todo: "In a browser, open a device with `Home`: the tab keeps it",
+    what: "this platform has no file system",
+    todo: "In a browser, open the device with `Home`, which uses IndexedDB",
   });
 }
 

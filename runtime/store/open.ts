@@ -100,7 +100,7 @@ function unopened(folder: string, cause: unknown): ProtocolError {
   return new ProtocolError({
     code: "Storage",
     what: `the ledger in ${folder} cannot be opened (${cause instanceof Error ? cause.message : "unknown"})`,
-    todo: "free space or mend the disk, and open it again: nothing is lost",
+    todo: "free space or repair the disk, and open it again: nothing is lost",
     cause,
   });
 }
@@ -267,7 +267,7 @@ function checkReadable(folder: string, { problems }: FolderContents): void {
   throw new ProtocolError({
     code: "Storage",
     what: `${folder}/${unread.file} cannot be read (${unread.detail})`,
-    todo: "mend the disk or the file's permissions, and open the ledger again",
+    todo: "repair the disk or the file's permissions, and open the ledger again",
   });
 }
 

@@ -88,8 +88,8 @@ export class WriteBehind<Change> {
     this.#held.length = 0;
     this.#failure = new ProtocolError({
       code: "Storage",
-      what: `what this device has is not kept any more (${cause instanceof Error ? cause.message : "unknown"})`,
-      todo: "Make room, and open the device again: it has told nobody of what is lost",
+      what: `this device can no longer write to its storage (${cause instanceof Error ? cause.message : "unknown"})`,
+      todo: "Free some space and open the device again: no unsaved data was sent to peers",
       cause,
     });
     this.#onError(this.#failure);

@@ -83,7 +83,7 @@ async function greet(
   channel.send(own);
   const other = await inbox.next();
   if (other.length !== SEALING_KEY_BYTES || equalBytes(own, other))
-    throw newerMessage(HANDSHAKE, other) ?? stranger("says no hello");
+    throw newerMessage(HANDSHAKE, other) ?? stranger("sent no valid handshake");
   const { account } = ledger;
 
   const unsigned = { id: device.id, secret: device.random(32) };
@@ -97,14 +97,14 @@ async function greet(
   const reading = readCbor(opened, LIMITS);
   opening.fill(0);
   if (!reading.ok || !fits(proof, reading.value))
-    throw newerMessage(HANDSHAKE, opened) ?? stranger("gives no proof");
+    throw newerMessage(HANDSHAKE, opened) ?? stranger("sent no proof of identity");
   const theirs = reading.value;
   // Somebody in between can connect a device with itself, and a thief's copy of it knows its keys.
   if (theirs.id === device.id) throw stranger("is this very device, or a copy of it");
   const key = ledger.state.member(theirs.id)?.signingKey;
   const heard = spoken(account, other, own, theirs);
   if (key === undefined || !signatures.verify(key, heard, theirs.signature))
-    throw stranger(`does not prove to be ${theirs.id}`);
+    throw stranger(`failed to authenticate as ${theirs.id}`);
   const keys = { out: keyOf(mine, theirs), in: keyOf(theirs, mine) };
   return { peer: theirs.id, channel: encrypted(channel, inbox, keys) };
 }
@@ -175,6 +175,6 @@ function stranger(what: string): ProtocolError {
   return new ProtocolError({
     code: "NotAdmitted",
     what: `the other end of a connection ${what}`,
-    todo: "Connect to devices of this account; one that has just come has to be admitted first",
+    todo: "Connect only to devices of this account; a new device must be admitted first",
   });
 }

@@ -212,7 +212,9 @@ it("what cannot be is said before anybody does anything", async () => {
   const few = /alice cannot use the key from here: alice, bob, mallory have shares, and it takes 2/;
   await expect(account.derive(request, ["alice"])).rejects.toThrow(few);
   await expect(account.derive(request, ["bob", "mallory"])).rejects.toThrow(/this device among/);
-  await expect(account.change({ remove: ["bab"] })).rejects.toThrow(/'bab' is to leave, and never/);
+  await expect(account.change({ remove: ["bab"] })).rejects.toThrow(
+    /'bab' cannot be removed because it is not a member/,
+  );
 });
 
 it("a new device can derive a key from the moment that it has a share of it", async () => {

@@ -148,7 +148,7 @@ describe("aura ledger inspect", () => {
 
   test.each([
     ["a folder that is not there", "nowhere", /nowhere cannot be read \(.*ENOENT.*\)\./],
-    ["a folder without a ledger", ".", /holds no ledger, or no file of it says/],
+    ["a folder without a ledger", ".", /holds no ledger, or its account record is missing/],
   ])("exits with 2 for %s", async (_, where, says) => {
     const { code, out, errors } = await aura("ledger", "inspect", where);
     expect([code, out]).toEqual([2, []]);

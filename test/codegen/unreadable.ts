@@ -220,7 +220,7 @@ export const unreadable: readonly Wrong[] = [
     name: `an action with ${place}`,
     edits: [["payload: ask", `payload: () => ({ text: String(${place}) })`] as const],
     says: [
-      `poll.ts:10:79: ${place} is another place in the generated script, where this code is copied. Put the function in a module, and import it here.`,
+      `poll.ts:10:79: ${place} would refer to the generated script, into which this code is copied. Put the function in a module, and import it here.`,
     ],
   })),
   {

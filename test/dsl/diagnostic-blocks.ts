@@ -120,7 +120,7 @@ export const blockCases: readonly DiagnosticCase[] = [
     code: "AURA1401",
     name: "an again outside of its recursion",
     global: s.poll("Ask", [ask, s.again("Loop")]),
-    says: `Loop: 'Loop' goes again, and no recursion of that name is around it. Put it inside .rec("Loop", …), or name the recursion that is around it.`,
+    says: `Loop: again names 'Loop', which is not an enclosing recursion. Put it inside .rec("Loop", …), or name the recursion that is around it.`,
   },
   {
     code: "AURA1402",
@@ -155,7 +155,7 @@ export const blockCases: readonly DiagnosticCase[] = [
     code: "AURA1404",
     name: "a recursion without turns",
     global: s.poll(loop, [s.rec("Loop", asking, 0)]),
-    says: "Loop: atMost is 0, and a recursion needs a number of turns. Give a whole number from 1, or the name of a parameter.",
+    says: "Loop: atMost is 0, which is not a valid number of iterations. Give a whole number from 1, or the name of a parameter.",
   },
   {
     code: "AURA1405",
@@ -208,7 +208,7 @@ export const blockCases: readonly DiagnosticCase[] = [
         last: ["Yes", "More"],
       },
     ]),
-    says: "Out: last names 'More', which is forgotten wherever 'rec Out' goes again. Name a step on the way back that says what the next turn needs.",
+    says: "Out: last names 'More', which is not available where 'rec Out' repeats. Name a step on the path that leads to again.",
   },
   {
     code: "AURA1501",

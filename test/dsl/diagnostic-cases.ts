@@ -354,7 +354,7 @@ export const diagnosticCases: readonly DiagnosticCase[] = [
     code: "AURA1703",
     name: "a wait for whoever is first",
     global: s.poll("Answer*", [s.collect("Answer", { atLeast: 1 })]),
-    says: "Answer: atLeast is 1, so 'Answer' goes on with whoever of 'voter' is first. Write 'Answer{any p ∈ voter}' in the session if any one will do, or wait for \"all\", for 2 or more, or for as many as a parameter says.",
+    says: "Answer: atLeast is 1, so 'Answer' continues with the first member of 'voter' to answer. Write 'Answer{any p ∈ voter}' in the session if any one will do, or wait for \"all\", for 2 or more, or for as many as a parameter says.",
   },
   {
     code: "AURA1702",

@@ -109,6 +109,6 @@ export const timeCases: readonly DiagnosticCase[] = [
     code: "AURA1603",
     name: "an abort without a reason",
     global: s.poll("Ask . abort", [ask, s.abort({ reason: " " })]),
-    says: `abort: the abort's reason is not a sentence without its full stop. Write reason: "why the session is given up".`,
+    says: `abort: the abort's reason must be a sentence without a final full stop. Write reason: "why the session is aborted".`,
   },
 ];

@@ -70,5 +70,5 @@ it("of this repository uses the language and the runtime of the command", () => 
     try { inputs({ id: "c" }); } catch (error) {
       console.log(error instanceof ProtocolError, error.message);
     }`;
-  expect(printed(program)).toMatch(/^true .*that is no member has no share/);
+  expect(printed(program)).toMatch(/^true .*only a member of the key has a share/);
 });

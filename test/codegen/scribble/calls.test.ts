@@ -105,7 +105,7 @@ describe("a call of itself", () => {
     expect(
       refusalOf(main("do Q(A, B);", `aux global protocol Q(role A, role B) { ${body} }`)),
     ).toBe(
-      `test.scr:${at}: 'Q' calls itself here, and something is still to be done after the call. ` +
+      `test.scr:${at}: 'Q' calls itself outside tail position. ` +
         "Make the recursive 'do' the last interaction of the protocol, outside of 'par'.",
     );
   });
@@ -119,7 +119,7 @@ describe("a call of itself", () => {
            aux protocol R(role A, role B) { m() from A to B; do Q(A, B); }`,
         ),
       ),
-    ).toContain("test.scr:2:62: 'Q' calls itself here");
+    ).toContain("test.scr:2:62: 'Q' calls itself outside tail position");
   });
 });
 
@@ -131,7 +131,7 @@ describe("a call that does not fit", () => {
     ["do Q(A);", "'Q' has 2 roles, and the call gives 1"],
     ["do Q<T>(A, B);", "'Q' has 0 parameters, and the call gives 1"],
     ["do Q(A, A);", "one role is given for two roles of 'Q'"],
-    ["do Q(A as X, B as Z);", "nobody is given for the role 'Y' of 'Q'"],
+    ["do Q(A as X, B as Z);", "no argument is given for the role 'Y' of 'Q'"],
   ])("is refused: %s", (body, says) => {
     expect(refusalOf(main(body, others))).toMatch(/^test\.scr:1:\d+: /);
     expect(refusalOf(main(body, others))).toContain(says);
@@ -140,7 +140,7 @@ describe("a call that does not fit", () => {
   it("is refused for a role or a recursion that the callee does not have", () => {
     const callee = (body: string) =>
       refusalOf(main("rec X { do Q(A, B); }", `aux protocol Q(role A, role B) { ${body} }`));
-    expect(callee("m() from A to C;")).toContain("'C' is no role of the protocol 'Q'");
+    expect(callee("m() from A to C;")).toContain("'C' is not a role of the protocol 'Q'");
     expect(callee("m() from A to B; continue X;")).toContain(
       "no 'rec X' is around this 'continue'",
     );

@@ -124,7 +124,7 @@ describe("a file that is no Scribble", () => {
     ["/* no end", "test.scr:1:1: the comment that '/*' opens has no end. Close it: '*/'."],
     ["\n (* a (* b *)", "test.scr:2:2: the comment that '(*' opens has no end. Close it: '*)'."],
     ['type <java> "x', "test.scr:1:13: the quoted text has no end on its line. Close it: '\"'."],
-    [inP("m() → B;"), "test.scr:2:5: '→' is no character of Scribble. Take it out."],
+    [inP("m() → B;"), "test.scr:2:5: '→' is not a valid character in Scribble. Take it out."],
     [
       "global protocol P(role A, role A) {}",
       "test.scr:1:32: there are two roles 'A'. Rename one of them.",
@@ -149,11 +149,11 @@ describe("a file that is no Scribble", () => {
   });
 
   it.each([
-    [inP("m(x: int{x > 0}) from A to B;"), "test.scr:2:9: a payload type with a condition"],
-    [inP("m(P@A) from A to B;"), "test.scr:2:4: a message that hands a session on"],
+    [inP("m(x: int{x > 0}) from A to B;"), "test.scr:2:9: payload refinements"],
+    [inP("m(P@A) from A to B;"), "test.scr:2:4: session delegation"],
     [inP("rec X [n<A>: int = 0] { }"), "test.scr:2:7: a recursion with values of its own"],
-    ["nested protocol P(role A) { }", "test.scr:1:1: a nested protocol is not read"],
-    ["local protocol P at A(role A) { }", "test.scr:1:1: a local protocol is not read"],
+    ["nested protocol P(role A) { }", "test.scr:1:1: a nested protocol is not supported"],
+    ["local protocol P at A(role A) { }", "test.scr:1:1: a local protocol is not supported"],
     ["global protocol P(role A; new role B) { }", "test.scr:1:25: 'new': roles made during"],
   ])("is refused where it would be read half: %s", (text, says) => {
     expect(refusalOf(text)).toContain(says);

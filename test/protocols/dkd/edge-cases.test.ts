@@ -150,7 +150,7 @@ it("a session that runs out of time in the midst of the reveals ends then, and n
     derive(stage, session, shares, "bob", mute),
   ];
   await untilOver(stage);
-  const timeout = { code: "Timeout", what: "the session ran out of time at epoch 12", blamed: [] };
+  const timeout = { code: "Timeout", what: "the session expired at epoch 12", blamed: [] };
   for (const ending of await Promise.all(both)) expect(errorOf(ending)).toMatchObject(timeout);
   expect(stage.clock.epoch()).toBe(12);
   const carol = derive(stage, session, shares, "carol");

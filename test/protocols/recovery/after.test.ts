@@ -179,6 +179,6 @@ it("does not take the lost device back, under its name or with its key", () => {
   const again = { ...publicSide(makeDevice("grace")), id: "alice" };
   for (const back of [alice, again, { ...alice, id: "anne" }]) {
     const add = [back];
-    expect(() => changedByHand(ledger, { add })).toThrow(/who left is back|one signing key/);
+    expect(() => changedByHand(ledger, { add })).toThrow(/a removed member|share a signing key/);
   }
 });

@@ -85,7 +85,9 @@ describe("a key that devices share", () => {
 
   test("is changed only under a later lock than it was made under", () => {
     for (const late of [key("dkd", 3, 2), key("dkd", 4, 2), key("link", 0, 2)])
-      expect(failure(() => next(shared, late)).message).toMatch(/not made under a later lock/);
+      expect(failure(() => next(shared, late)).message).toMatch(
+        /does not have a higher fencing token/,
+      );
     const later = next(shared, key("dkd", 5, 2));
     expect(later.keys).toEqual([key("dkd", 5, 2), key("link", 0)]);
     expect(next(later, key("dkd", 5, 2)).keys).toEqual(later.keys);

@@ -151,7 +151,7 @@ describe("a filter", () => {
       const error = failure(() => ledger.events({ session: SESSION, ...asked }));
       expect([error.code, error.todo]).toEqual([
         "InvalidInput",
-        expect.stringContaining("say it with fewer"),
+        expect.stringContaining("simplify the filter"),
       ]);
     }
     expect(matches({ session: SESSION, ...endless }, eventOf())).toBe(false);

@@ -193,7 +193,7 @@ describe("a loop", () => {
       expect(step.instruction).toMatchObject({ kind: "Compute", turns: [{ loop: "X", turn }] });
       step = after(step, value(turn));
     }
-    const what = `the loop 'X' goes into another turn, and may take ${most} at most`;
+    const what = `the loop 'X' exceeded its limit of ${most} iterations`;
     const error = { code: "Infeasible", what, where: { step: "X" } };
     expect(step.instruction).toMatchObject({ kind: "Abort", error });
   });

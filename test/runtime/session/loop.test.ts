@@ -111,7 +111,7 @@ describe("a loop", () => {
     const endings = all(4);
     await untilOver(stage);
     const [alice, bob, carol] = (await Promise.all(endings)).map(errorOf);
-    const what = "the loop 'X' goes into another turn, and may take 3 at most";
+    const what = "the loop 'X' exceeded its limit of 3 iterations";
     for (const ending of [alice, bob, carol]) {
       expect(ending).toMatchObject({ code: "Infeasible", what });
     }

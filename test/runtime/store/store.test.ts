@@ -191,7 +191,7 @@ describe("a folder on the disk", () => {
       );
       expect([code, message]).toEqual([
         "Storage",
-        expect.stringContaining(`${folder} is no folder`),
+        expect.stringContaining(`${folder} is not a folder`),
       ]);
     }
   });

@@ -93,7 +93,9 @@ it("say when the browser is full, and let nothing out after that", async () => {
   expect(await page.evaluate(() => disk.isHeardAfter("device/small", 10))).toBe(true);
   await page.evaluate(() => disk.open("device"));
   expect(await page.evaluate(() => disk.isHeardAfter("device/large", 400_000))).toBe(false);
-  expect(await page.evaluate(() => disk.errors)).toEqual([expect.stringContaining("not kept")]);
+  expect(await page.evaluate(() => disk.errors)).toEqual([
+    expect.stringContaining("can no longer write"),
+  ]);
   await page.evaluate(() => disk.open("device"));
   expect(await page.evaluate(() => disk.found("device").length)).toBe(1);
 });

@@ -61,7 +61,8 @@ it("holds back what is said until all that came before is written, in order", as
         if (deed === "write") await disk.work();
         else if (deed === "begin to write") await settled();
         else if (deed === "say") say(true);
-        else if (errors.length > 0) expect(() => behind.add(changes)).toThrow("not kept any more");
+        else if (errors.length > 0)
+          expect(() => behind.add(changes)).toThrow("can no longer write");
         else behind.add(changes++);
       }
       while (disk.written.length < changes && errors.length === 0) await disk.work();

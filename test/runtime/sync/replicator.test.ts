@@ -292,7 +292,7 @@ describe("hostile peers", () => {
     ["a kind that is __proto__", { kind: "__proto__" }],
     ["a frame without its fields", { kind: "want" }],
     ["a session that is no id", { kind: "unclosed", sessions: ["../etc"] }],
-    ["a field too many", { kind: "want", hashes: digest, extra: 1 }],
+    ["unexpected field", { kind: "want", hashes: digest, extra: 1 }],
     ["too long a list", { kind: "closed", session: SESSION, hashes: new Uint8Array(32 * 10_001) }],
     ["half a hash", { kind: "want", hashes: new Uint8Array(31) }],
     ["a prefix that is none", { kind: "compare", parts: [{ prefix: "A", digest }] }],
