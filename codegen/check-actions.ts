@@ -20,6 +20,8 @@ const common = ["params", "session", "participants", "turn", "last"];
 const own = ["self", "device", "entropy", "signal", "account", "epoch"];
 
 const todo = "Let one role compute it, and broadcast it";
+const exemption =
+  "if it cannot affect the result, as with a cache or a logger, mark its declaration /** @deterministic */";
 
 /** Spans and counts, and what their functions are given. */
 const amounts = new Set(["within", "epochs", "atLeast", "atMost"]);
@@ -48,7 +50,7 @@ export function checkActions(
       return [
         {
           ...({ code: "AURA1807", protocol: global.name, step: step.label, what } as const),
-          todo: remedy,
+          todo: isElsewhere && fault.isExemptible === true ? `${remedy}; ${exemption}` : remedy,
           places: [place, ...(isElsewhere ? [ofStep] : [])],
         },
       ];
@@ -102,7 +104,7 @@ function faultOf(
   given: ReadonlySet<string>,
   file: SourceFile,
   exportName: string,
-): Pick<Difference, "node" | "what"> | undefined {
+): (Pick<Difference, "node" | "what"> & { readonly isExemptible?: true }) | undefined {
   const expression = expressionOf(code);
   if (expression === undefined) return undefined;
   const unknown = [...readsOf(code).names].find(([name]) => !given.has(name));
@@ -117,6 +119,7 @@ function faultOf(
   const { user, node, what } = found;
   return {
     node,
+    isExemptible: true,
     what: `${user === undefined || user === exportName ? "it" : `'${user}'`} uses ${what}`,
   };
 }

@@ -97,12 +97,16 @@ function causeAt(node: ts.Node): string | undefined {
   return ts.isPropertyAccessExpression(parent) ? localMethod(text) : undefined;
 }
 
-/** A `console` call, also behind a condition, does not affect the result. */
+/** A call of a logger, also behind a condition, does not affect the result. */
 function isLogging(node: ts.Node): boolean {
   if (ts.isIfStatement(node))
     return node.elseStatement === undefined && isLogging(node.thenStatement);
   if (ts.isBlock(node)) return node.statements.every(isLogging);
-  if (ts.isExpressionStatement(node)) return isLogging(node.expression);
+  if (ts.isExpressionStatement(node) && ts.isCallExpression(node.expression)) {
+    return /^(?:console|log|logger|debug)(?:\.(?!push|add|set)\w+)?$/.test(
+      node.expression.expression.getText(),
+    );
+  }
   return ts.isCallExpression(node) && calleeName(node).startsWith("console.");
 }
 

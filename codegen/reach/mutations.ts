@@ -1,5 +1,6 @@
 /** Code that changes a top-level value: while modules load (part of its definition), or later (state). */
 import { ts } from "ts-morph";
+import { isCache } from "./caches.ts";
 import type { ModuleGraph } from "./graph.ts";
 import { accessOn, callOf, isReference, nodesIn, topLevelOf, wrapped } from "./syntax.ts";
 import { calleeName, targetsOf, valueOf } from "./targets.ts";
@@ -31,8 +32,12 @@ class Mutations {
 
   /** Whether the value can change after the modules have loaded. */
   isState(target: CodeTarget): boolean {
-    return this.#usesOf(target).some(
-      (use) => isWritten(use) && !isPureCall(use, target) && this.#runBy(use) === undefined,
+    const uses = this.#usesOf(target);
+    return (
+      !isCache(uses) &&
+      uses.some(
+        (use) => isWritten(use) && !isPureCall(use, target) && this.#runBy(use) === undefined,
+      )
     );
   }
 

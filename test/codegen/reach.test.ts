@@ -165,6 +165,10 @@ it.each([
   'import { createHash } from "node:crypto"; export const out = createHash("sha256");',
   "export const out = (x) => x instanceof Date;",
   "const { max } = Math; export const out = max(1, 2);",
+  "const logger = pino(process.env.LEVEL); export function out() { logger.debug(1); }",
+  "let table; export const out = () => (table ??= build());",
+  "const m = new Map(); export function out(k) { if (!m.has(k)) m.set(k, f(k)); return m.get(k)!; }",
+  "const m = new Map(); export function out(k) { let v = m.get(k); if (!v) { v = f(k); m.set(k, v); } return v; }",
   "let fee = 2; export const out = fee;",
   "const zero = new Big(0); export const out = (n) => zero.add(n);",
   "class Money { n = 1; show() { return this.n.toLocaleString(); } } export const out = new Money().n;",
@@ -172,6 +176,14 @@ it.each([
   "/** @deterministic */ const cache = new Map(); export const out = (n) => cache.set(n, n);",
 ])("the determinism check accepts %s", (out) => {
   expect(compiled(out).problems).toEqual([]);
+});
+
+it.each([
+  "let first; export const out = (n) => (first ??= n);",
+  "const m = new Map(); export function out(k) { const n = m.get(k); if (k) m.set(k, n + 1); return n; }",
+  "export let out = 2; export function configure(fee) { out = fee; }",
+])("the determinism check refuses %s", (out) => {
+  expect(compiled(out).problems).toEqual([expect.stringContaining("which its module changes")]);
 });
 
 /** `«a¦b»` are spellings of the same code, `‹a¦b›` is different code, and `·` takes any whitespace or comment. */

@@ -1,0 +1,52 @@
+/** Recognises the usual forms of memoisation, which is state that does not change results. */
+import { ts } from "ts-morph";
+import { accessOn, callOf, isReference, nodesIn, topLevelOf, wrapped } from "./syntax.ts";
+
+/** Whether all `uses` of a variable are in one function, which fills it once, or once per key. */
+export function isCache(uses: readonly ts.Node[]): boolean {
+  const [owner, other] = new Set(uses.map(topLevelOf));
+  if (owner === undefined || other !== undefined) return false;
+  const isLazy = uses.every(
+    (use) => ts.isReturnStatement(wrapped(use).parent) || operatorAround(use) === "??=",
+  );
+  const methods = uses.map((use) => accessOn(use)?.key ?? "");
+  if (isLazy)
+    return !nodesIn(owner).some((node) => ts.isParameter(node) && isOutermost(node.parent));
+  if (!methods.includes("get") || !methods.every((key) => /^(?:get|has|set)$/.test(key)))
+    return false;
+  return (
+    uses.every((use) => {
+      const access = accessOn(use);
+      const call = access && callOf(access.node);
+      return call !== undefined && (access?.key !== "get" || isOnlyReturned(call, owner));
+    }) && nodesIn(owner).some(ts.isIfStatement)
+  );
+}
+
+function isOutermost(declaration: ts.Node): boolean {
+  return ts.findAncestor(declaration.parent, ts.isFunctionLike) === undefined;
+}
+
+function operatorAround(node: ts.Node): string {
+  const { parent } = wrapped(node);
+  return ts.isBinaryExpression(parent) ? parent.operatorToken.getText() : "";
+}
+
+/** A cached value is tested, stored and returned. A counter's is computed with. */
+function isOnlyReturned(read: ts.Node, owner: ts.Node): boolean {
+  const { parent } = wrapped(read);
+  if (!ts.isVariableDeclaration(parent)) return ts.isReturnStatement(parent);
+  return nodesIn(owner)
+    .filter((node) => isReference(node) && node.text === parent.name.getText())
+    .every((use) => {
+      const around = wrapped(use).parent;
+      if (ts.isPrefixUnaryExpression(around))
+        return around.operator === ts.SyntaxKind.ExclamationToken;
+      if (ts.isCallExpression(around)) return around.expression.getText().endsWith(".set");
+      return (
+        ts.isReturnStatement(around) ||
+        ts.isIfStatement(around) ||
+        /^[!=]+$/.test(operatorAround(use))
+      );
+    });
+}
