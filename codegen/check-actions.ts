@@ -93,7 +93,7 @@ function givenTo(
   const unblinds = step.verb === "local" && step.unblinds === true;
   return new Set([
     ...common,
-    ...agreedBy(roles, known),
+    ...agreedBy("callee" in step ? Object.values(step.roles) : roles, known),
     ...[combined].flat(),
     ...(unblinds ? own : []),
   ]);

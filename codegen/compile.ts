@@ -6,6 +6,7 @@ import type { DiagnosticCode } from "../dsl/check/diagnostics.ts";
 import { ProtocolError } from "../dsl/index.ts";
 import { checkActions } from "./check-actions.ts";
 import { checkHeard } from "./check-heard.ts";
+import { checkOperations } from "./check-operations.ts";
 import { checkTurns } from "./check-turns.ts";
 import { checkChoreography, unreadable } from "./problem.ts";
 import type { SourceProblem } from "./problem.ts";
@@ -69,6 +70,7 @@ export function compile(file: SourceFile, taken: Set<string> = new Set()): Compi
       ...checkActions(each, file),
       ...locals.flatMap(checkTurns),
       ...checkHeard(each, locals),
+      ...checkOperations(each),
     ];
     return { problems: broken.length > 0 ? broken : read(), locals };
   });

@@ -1,6 +1,6 @@
 /**
  * What is known where: by whom, whether it is the same on all devices, and whether it is there on
- * every path. What a branch makes known may be missing after the choice.
+ * every path. What only some branches make known may be missing after the choice.
  */
 import {
   allSteps,
@@ -18,8 +18,10 @@ interface KnownFact {
   readonly audience: readonly string[];
   /** Devices may hold different values. */
   readonly view: boolean;
-  /** Learned in a branch: there is none where another is taken. */
+  /** Learned in a branch of an earlier choice. */
   readonly inBranch: boolean;
+  /** Some branch does not make it known. */
+  readonly optional: boolean;
   /** What the members of a family wrote. */
   readonly collected: boolean;
 }
@@ -112,16 +114,21 @@ class KnowledgeWalk<Code> {
     const before = new Set(written);
     const after = new Map(facts);
     const goingOn = partsOf(step).filter(({ steps }) => steps.every(goesOn));
+    const ends: KnownFacts[] = [];
     for (const branch of partsOf(step)) {
       const own = new Set(before);
       const known = this.sequence(branch.steps, facts, own);
       for (const label of own) written.add(label);
       // What follows the choice follows a branch that goes on: that one, where there is no other.
       if (!goingOn.includes(branch)) continue;
+      ends.push(known);
       for (const [label, fact] of known) {
         if (goingOn.length === 1) after.set(label, fact);
         else if (!facts.has(label)) after.set(label, inEither(after.get(label), fact));
       }
+    }
+    for (const [label, fact] of after) {
+      if (ends.some((known) => !known.has(label))) after.set(label, { ...fact, optional: true });
     }
     return after;
   }
@@ -133,7 +140,7 @@ class KnowledgeWalk<Code> {
     >,
   ): KnownFact {
     const view = canBeMissing(step);
-    const plain = { view, inBranch: false, collected: false };
+    const plain = { view, inBranch: false, optional: false, collected: false };
     switch (step.verb) {
       case "local":
         // What each of a family computes for itself is its own; all else is one value.
@@ -183,6 +190,7 @@ function inEither(earlier: KnownFact | undefined, fact: KnownFact): KnownFact {
     audience: earlier.audience.filter((role) => fact.audience.includes(role)),
     view: earlier.view || fact.view,
     inBranch: true,
+    optional: earlier.optional || fact.optional,
     collected: earlier.collected && fact.collected,
   };
 }

@@ -122,8 +122,11 @@ function calleeOf({ name, roles, result, steps }: GlobalType<unknown>): Callee {
   return Object.freeze({ name, roles, steps, ...(result === undefined ? {} : { result }) });
 }
 
+/** Scripts generated before these rules existed import their choreography, so it must still load. */
+const generatorOnly: ReadonlySet<string> = new Set(["AURA1514", "AURA1515"]);
+
 function finish(global: GlobalType<unknown>): GlobalType<unknown> {
-  const [problem] = checkGlobal(global);
+  const problem = checkGlobal(global).find(({ code }) => !generatorOnly.has(code));
   if (problem === undefined) return Object.freeze(global);
   const { what, todo, step } = problem;
   throw new ProtocolError({

@@ -20,10 +20,12 @@ import type { CallOptions, LockOptions, OptionsOf } from "./options.ts";
 import type {
   CalledLocksFault,
   HeldLock,
+  LockHolder,
   LockToAcquire,
   LockToRelease,
   LockUse,
   LocksCalled,
+  Releasers,
 } from "./locks.ts";
 
 /** The options that every verb here needs. */
@@ -80,6 +82,15 @@ type Players<G, H extends HeadType, M, InSession> = string extends HeadOf<G>["ro
 type PlayersInSession<M, InSession> = [Exclude<keyof InSession, keyof M>] extends [never]
   ? { readonly [K in keyof M]: K extends keyof InSession ? InSession[K] : M[K] }
   : `the session says who plays '${Exclude<keyof InSession, keyof M> & string}', which is no role of what is called`;
+
+/** The role that plays the callee's `holder`, or else its only single-device role. */
+type HolderOf<G, M> = M[HolderRole<HeadOf<G>["ones"]> & keyof M] & string;
+
+type HolderRole<Role, All = Role> = Role extends "holder"
+  ? Role
+  : [All] extends [Role]
+    ? Role
+    : never;
 
 type FaultOr<Fault, T> = [Fault] extends [never] ? T : Fault;
 
@@ -211,7 +222,7 @@ export interface AcquireVerb<
         Views,
         Snoc<Steps, CallStep<L, HeadOf<G>, M, never>>,
         Declared & Known<L, ResultOf<G>> & LocksCalled<Open, DeclaredOf<G>> & LockUse<Open, Lock>,
-        Open | HeldLock<Lock>
+        Open | HeldLock<Lock> | LockHolder<Lock, HolderOf<G, M>>
       >
     : Halted;
 }
@@ -246,7 +257,7 @@ export interface ReleaseVerb<
       LockOptions<
         LockToRelease<Open, Lock>,
         G,
-        Players<G, H, M, Rest["roles"]>,
+        Releasers<Open, Lock, HolderOf<G, M> & H["ones"], Players<G, H, M, Rest["roles"]>>,
         ParamsOf<G>,
         PlayersContext<H, Facts, Views, M>
       >,
@@ -258,7 +269,7 @@ export interface ReleaseVerb<
         Views,
         Snoc<Steps, CallStep<L, HeadOf<G>, M, never>>,
         Declared & Known<L, ResultOf<G>> & LocksCalled<Open, DeclaredOf<G>> & LockUse<never, Lock>,
-        Exclude<Open, HeldLock<Lock>>
+        Exclude<Open, HeldLock<Lock> | LockHolder<Lock, string>>
       >
     : Halted;
 }

@@ -323,7 +323,7 @@ export interface Chain<
   /**
    * One role decides how it goes on, and tells it with the first step of the branch that it takes;
    * or everyone decides, from what all agree on. What a branch made known is `undefined` after the
-   * choice, where that branch was not taken.
+   * choice, where that branch was not taken. A label that every branch makes known is always there.
    */
   readonly choice: ChoiceVerb<H, Rest, Facts, Views, Steps, Declared, Open>;
 

@@ -11,6 +11,9 @@ import type { ItemsPart } from "../session/tree-type.ts";
 /** A lock that is held, among what is still open. */
 export type HeldLock<Lock extends string> = `lock ${Lock}`;
 
+/** Who holds a lock, among what is still open. */
+export type LockHolder<Lock extends string, Role extends string> = `holder ${Role} of ${Lock}`;
+
 type HeldIn<Open> = Extract<Open, HeldLock<string>>;
 
 type LockNames<Open> = Open extends HeldLock<infer Lock> ? `'${Lock}'` : never;
@@ -27,7 +30,7 @@ export type OpenInTurn<Open, Label extends string> =
 export type OpenAfterTurns<Open, Label extends string> = Exclude<Open, HeldAtTurn<Label, string>>;
 
 /** What is open after an end that nothing follows. */
-export type OpenAfterEnd<Open> = Exclude<Open, HeldLock<string>>;
+export type OpenAfterEnd<Open> = Exclude<Open, HeldLock<string> | LockHolder<string, string>>;
 
 /** The label `L`, where no lock is held; otherwise what to do. */
 export type LabelOfAbort<Expected extends string, Open extends string, L> = [HeldIn<Open>] extends [
@@ -119,6 +122,20 @@ export type LockToAcquire<Open extends string, Declared, Lock extends string> =
 /** The lock's name, where it is held; otherwise what to do. */
 export type LockToRelease<Open extends string, Lock extends string> =
   HeldLock<Lock> extends Open ? Lock : `the lock '${Lock}' is not held here: acquire it first`;
+
+/** The players `M` of a release, where `Releaser` holds the lock; otherwise what to do. */
+export type Releasers<Open, Lock extends string, Releaser extends string, M> = [
+  HolderFault<Open, Lock, Releaser>,
+] extends [never]
+  ? M
+  : HolderFault<Open, Lock, Releaser>;
+
+type HolderFault<Open, Lock extends string, Releaser extends string> =
+  Open extends LockHolder<Lock, infer Holder>
+    ? Holder extends Releaser
+      ? never
+      : `'${Holder}' holds the lock '${Lock}', and '${Releaser}' releases it: pass the same holder to the acquire and the release`
+    : never;
 
 /** Two sessions that take two locks in two orders can wait for each other. */
 type OrderFault<Declared, Orders> =

@@ -73,7 +73,17 @@ export type PartLabels<Parts> =
 export type ChoiceFacts<Parts, B> =
   IsSingle<GoingOn<Parts, B>> extends true
     ? FactsIn<B[GoingOn<Parts, B> & keyof B]>
-    : OptionalFacts<Parts, B>;
+    : JoinedFacts<OptionalFacts<Parts, B>, B[GoingOn<Parts, B> & keyof B]>;
+
+/** A label that a role knows at all of `Ends` is not optional: `keyof` a union gives the shared keys. */
+type JoinedFacts<Maybe, Ends> = keyof DeclaredIn<Ends> extends `~${string}`
+  ? Maybe
+  : SharedFacts<Maybe, FactsIn<Ends>, keyof DeclaredIn<Ends>>;
+
+type SharedFacts<Maybe, Each, Labels> = {
+  readonly [R in keyof Maybe & keyof Each]: Omit<Maybe[R], Labels & keyof Each[R]> &
+    Pick<Each[R], Labels & keyof Each[R]>;
+};
 
 type IsSingle<K, All = K> = [K] extends [never]
   ? false

@@ -9,6 +9,7 @@ import { checkBranches, checkMerges } from "./branches.ts";
 import type { ProjectRole } from "./branches.ts";
 import { checkKnowledge } from "./knowledge.ts";
 import { checkLateness } from "./lateness.ts";
+import { checkLockOutsiders } from "./lock-outsiders.ts";
 import { checkLocks } from "./locks.ts";
 import { readSession } from "./notation.ts";
 import { checkOrder } from "./order.ts";
@@ -58,7 +59,9 @@ function checkWhole<Code>(
   const branches = checkBranches(steps);
   const whole = [...branches, ...checkRecursion(steps), ...checkLocks(steps)];
   const sound = [...found, ...branches].every(({ code }) => !unprojectable.test(code));
-  return sound ? [...whole, ...checkLateness(global), ...checkMerges(global, projectRole)] : whole;
+  if (!sound) return whole;
+  const outsiders = whole.length === 0 ? checkLockOutsiders(global) : [];
+  return [...whole, ...outsiders, ...checkLateness(global), ...checkMerges(global, projectRole)];
 }
 
 /** What is wrong with roles, looks, branches or calls, so that nobody can say what a role does. */

@@ -1,6 +1,7 @@
 /** Whether what a step looks for, combines or returns is known there, and to whom it must be. */
+import { sameCode } from "../code.ts";
 import { allSteps, canBeMissing, isEventStep, receiversOf } from "../global.ts";
-import type { Broadcast, Check, GlobalStep, GlobalType, Local } from "../global.ts";
+import type { Broadcast, Check, GlobalStep, GlobalType, Local, Steps } from "../global.ts";
 import { knowledgeIn } from "../knowledge.ts";
 import type { KnownFacts } from "../knowledge.ts";
 import { everyone } from "../role.ts";
@@ -53,7 +54,7 @@ export const knowledgeRules = Object.freeze({
     title: "The result exists in every branch.",
     explanation:
       "A value from one branch is missing when another is taken. Return a value from before " +
-      "the choice, or compute one after it.",
+      "the choice or after it, or a label that every branch makes known to everyone.",
   },
   AURA1207: {
     rule: "C8",
@@ -109,14 +110,31 @@ function faultsOf<Code>(
 function pinFaults<Code>(
   { pins }: Broadcast<Code>,
   known: KnownFacts,
-  { roles }: GlobalType<Code>,
+  { roles, steps }: GlobalType<Code>,
 ): readonly Fault<Code>[] {
   if (pins === undefined) return [];
   const fact = known.get(pins);
-  const isQuorum = fact?.collected === true && fact.view && !fact.inBranch;
-  if (isQuorum && Object.keys(roles).every((role) => fact.audience.includes(role))) return [];
+  const isQuorum = fact?.collected === true && fact.view && !fact.optional;
+  if (isQuorum && Object.keys(roles).every((role) => fact.audience.includes(role))) {
+    return fact.inBranch ? unlikeCollects(pins, steps) : [];
+  }
   const what = `'${pins}' is no collect of M of N that everyone knows here`;
   return [{ code: "AURA1207", what, todo: "Name one that comes before the pin" }];
+}
+
+/** A pin after a choice is judged by one quorum and one `accept`, whichever branch was taken. */
+function unlikeCollects<Code>(label: string, steps: Steps<Code>): readonly Fault<Code>[] {
+  const also = allSteps(steps).flatMap((step) =>
+    step.verb === "collect" && step.label === label ? [step] : [],
+  );
+  const option = (["atLeast", "onTimeout", "accept"] as const).find((name) =>
+    also.some((each) => !sameCode(each[name], also[0]?.[name])),
+  );
+  if (option === undefined) return [];
+  const what = `the branches collect '${label}' with a different ${option}`;
+  return [
+    { code: "AURA1207", what, todo: "Give the collect the same options in every branch", also },
+  ];
 }
 
 function checkFaults<Code>(
@@ -158,7 +176,7 @@ function combinesFaults<Code>(
     return [{ code: "AURA1203", what, todo: "Write at: everyone, or leave combines out" }];
   }
   const fact = known.get(combines);
-  if (fact?.collected !== true || fact.inBranch) {
+  if (fact?.collected !== true || fact.optional) {
     const what = `'${combines}' is not a collect that comes before this step`;
     const todo = "Name a collect whose every quorum gives the same value";
     return [{ code: "AURA1203", what, todo }];
@@ -184,7 +202,7 @@ function resultFaults<Code>(
     const todo = "Return the label of a broadcast, or of a local step at everyone";
     return [{ code: "AURA1201", what, todo }];
   }
-  if (!fact.inBranch) return [];
+  if (!fact.optional) return [];
   const what = `the result '${result}' is learned in a branch`;
   const todo = "Return a step from before or after the choice";
   return [{ code: "AURA1206", what, todo }];

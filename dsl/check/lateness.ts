@@ -93,7 +93,9 @@ class TimeWalk<Code> {
    * as there are pairs of them, they do so in most that are left: these are taken at once.
    */
   #turns(step: Rec<Code>, lags: Lags, played: Played): Lags | undefined {
-    const most = typeof step.atMost === "number" ? step.atMost : Infinity;
+    // The caller sets a callee's bound in the params, so only its first iteration is certain.
+    const unknown = played.name === undefined ? Infinity : 1;
+    const most = typeof step.atMost === "number" ? step.atMost : unknown;
     const settled = played.roles.length ** 2 + 1;
     let start = lags;
     for (let turn = 1; ; turn += 1) {

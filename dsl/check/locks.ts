@@ -72,6 +72,29 @@ export const lockRules = Object.freeze({
       "A role omitted from the release would keep the lock, and an added role would release a " +
       "lock that it never held. Pass the same roles to both.",
   },
+  AURA1514: {
+    rule: "C15",
+    title: "A lock is released by its holder.",
+    explanation:
+      "The account ignores a release by any other device, so the lock would stay held until its " +
+      "lease ends. The holder is the callee's role named holder, or else its only single-device " +
+      "role. Pass the same role for it in the acquire and the release.",
+  },
+  AURA1515: {
+    rule: "C15",
+    title: "A role acts under a lock only once it knows that the lock is held.",
+    explanation:
+      "A role that takes no part in the acquire does not wait for it. Its next step would run " +
+      "at once, even while another session holds the lock. Let it first receive a message, " +
+      "without onTimeout, from a role that knows.",
+  },
+  AURA1516: {
+    rule: "C15",
+    title: "A release names the operation that was acquired.",
+    explanation:
+      "Releasing another operation leaves the acquired one locked until its lease ends. The " +
+      "generator compares literals and constants; a computed operation is checked at run time.",
+  },
 } as const);
 
 /** The locks that are held, in the order in which they were taken; `undefined` after the end. */
@@ -98,6 +121,8 @@ class LockWalk<Code> {
   readonly #above = new Map<string, Map<string, GlobalStep<Code>>>();
   /** What was held at the start of each recursion that is around. */
   readonly #starts = new Map<string, Held<Code>>();
+  /** An acquire in one branch → those that take the same lock in the other branches. */
+  readonly #alternatives = new Map<Acquire<Code>, readonly Acquire<Code>[]>();
 
   refuse(at: Part<Code>, fault: Fault<Code>): void {
     this.problems.push(problemAt(at, fault));
@@ -168,6 +193,11 @@ class LockWalk<Code> {
     }
     // One mistake gives one problem: go on with what all ways hold.
     const common = [...first.held].filter(([lock]) => others.every((end) => end.held.has(lock)));
+    for (const [lock, taken] of common) {
+      const all = ends.flatMap((end) => end.held.get(lock) ?? []);
+      const nested = all.flatMap((each) => this.#alternatives.get(each) ?? []);
+      this.#alternatives.set(taken, [...new Set([...all, ...nested])]);
+    }
     return new Map(common);
   }
 
@@ -312,7 +342,7 @@ class LockWalk<Code> {
     const givers = new Set(Object.values(step.roles));
     const left = [...takers].find((role) => !givers.has(role));
     const odd = left ?? [...givers].find((role) => !takers.has(role));
-    if (odd === undefined) return;
+    if (odd === undefined) return this.#sameHolder(step, taken);
     this.refuse(step, {
       code: "AURA1513",
       what:
@@ -323,6 +353,26 @@ class LockWalk<Code> {
       also: [taken],
     });
   }
+
+  #sameHolder(step: Release<Code>, taken: Acquire<Code>): void {
+    const releaser = holderOf(step);
+    const holders = [taken, ...(this.#alternatives.get(taken) ?? [])].map(holderOf);
+    const holder = holders.find((each) => each !== undefined && each !== releaser);
+    if (releaser === undefined || holder === undefined) return;
+    this.refuse(step, {
+      code: "AURA1514",
+      what: `'${holder}' holds the lock '${step.lock}', and '${releaser}' releases it`,
+      todo: "Pass the same holder to the acquire and the release",
+      also: [taken],
+    });
+  }
+}
+
+/** The role that plays the callee's `holder`, or else its only single-device role. */
+function holderOf<Code>({ callee, roles }: Nested<Code>): string | undefined {
+  const ones = Object.keys(callee.roles).filter((role) => callee.roles[role] === "one");
+  const holder = ones.find((role) => role === "holder" || ones.length === 1);
+  return holder === undefined ? undefined : roles[holder];
 }
 
 /** Whether some way through `steps` aborts, in what they call, too. */

@@ -11,10 +11,13 @@ import type { GroupEvent, GroupSigned } from "../../runtime/event/group-signed.t
 import type { Session } from "../../runtime/event/session.ts";
 import { fits } from "../../runtime/schema.ts";
 import type { DeviceAgent, SessionRun } from "../../runtime/session/agent.ts";
+import { DRAFT_PATIENCE } from "../../runtime/session/drafts.ts";
+import type { DraftVerdict } from "../../runtime/session/drafts.ts";
 import type { Group } from "../../runtime/session/group.ts";
 import { aboutKey } from "../shared-key.ts";
 import type { KeyShare, PublicPackage } from "../shared-key.ts";
 import type { SigningDevice } from "./context.ts";
+import { APPROVED_WITHOUT_SHARE, endorsementBy } from "./endorsement.ts";
 import { askedBefore, eventSigning } from "./event-signing.ts";
 import { finalizeSignature, retrySigning } from "./events.ts";
 import type { FinalizeSignature } from "./events.ts";
@@ -22,8 +25,8 @@ import { signingPackage } from "./attempt.ts";
 import type { NonceVault } from "./nonce-vault.ts";
 import { attemptsOf, signByOne } from "./sign-threshold.ts";
 
-/** Epochs in which a role of this device comes to where it can say whether it would count an event. */
-const patience = 20;
+/** As long as the coordinator waits for commitments. */
+const JUDGE_PATIENCE = 30;
 
 /** For so many epochs, a device that fell silent is asked only where it takes it. */
 const grudge = 100;
@@ -73,8 +76,13 @@ class Countersigner implements Group {
       const { from, session } = invitation;
       if (from !== session.participants.coordinator) continue;
       try {
-        const inputs = await this.#inputs();
-        if (inputs === undefined) continue;
+        const key = await this.#options.key();
+        if (key === undefined) {
+          const leave = (reason: string): void => this.#agent.decline(invitation, reason);
+          this.#judgeWithoutShare(session, from).then(leave).catch(onError);
+          continue;
+        }
+        const inputs = this.#inputs(key, () => session);
         const { result } = this.#agent.join(invitation, { inputs, ...stopping });
         const forget = (): void => inputs.nonces.forget(session.id);
         result.then(forget, forget);
@@ -85,12 +93,17 @@ class Countersigner implements Group {
   }
 
   /** Asks the devices that take part in the session, for they can judge the event. */
-  async sign(event: GroupEvent, session: Session, signal: AbortSignal): Promise<GroupSigned> {
-    const inputs = await this.#inputs();
-    const { publicPackage: shared } = inputs?.key ?? {};
-    if (inputs === undefined || shared === undefined || !isKeyOf(session, shared)) {
+  async sign(
+    event: GroupEvent,
+    session: Session,
+    signal: AbortSignal,
+    judge?: string,
+  ): Promise<GroupSigned> {
+    const key = await this.#options.key();
+    if (key === undefined || !isKeyOf(session, key.publicPackage)) {
       throw refused("this device has no share of the key that the session names", event);
     }
+    const shared = key.publicPackage;
     const players = new Set(Object.values(session.participants).flat());
     const signers = shared.members.filter((member) => players.has(member));
     if (signers.length < shared.threshold) {
@@ -99,7 +112,7 @@ class Countersigner implements Group {
     }
     const { time, ledger, device } = this.#agent;
     if (shared.threshold === 1) {
-      const group = signByOne(groupEventBytes(event), inputs.key, device.random);
+      const group = signByOne(groupEventBytes(event), key, device.random);
       return { says: event.payload, group };
     }
     // A device that runs again may have asked for another content: the others stand by the first.
@@ -107,20 +120,23 @@ class Countersigner implements Group {
     const heard = signers.filter((one) => (this.#silent.get(one) ?? 0) <= time.epoch());
     const asked = heard.length < shared.threshold ? signers : heard;
     try {
-      return await this.#ask(first, asked, inputs, signal);
+      return await this.#ask(first, asked, key, signal, judge);
     } catch (error) {
       if (signal.aborted || asked.length === signers.length) throw error;
-      return this.#ask(first, signers, inputs, signal);
+      return this.#ask(first, signers, key, signal, judge);
     }
   }
 
   async #ask(
     { session, step, iteration, type, payload, author: coordinator }: GroupEvent,
-    signer: readonly string[],
-    inputs: SigningDevice,
+    asked: readonly string[],
+    key: KeyShare,
     signal: AbortSignal,
+    judge: string | undefined,
   ): Promise<GroupSigned> {
-    const { publicPackage: shared } = inputs.key;
+    const { publicPackage: shared } = key;
+    const signer = judge === undefined || asked.includes(judge) ? asked : [...asked, judge];
+    const inputs: SigningDevice = this.#inputs(key, () => run.session, judge);
     const event = { session, step, iteration, type, payload };
     const params = { ...aboutKey(shared), attempts: attemptsOf(shared, signer), event };
     const participants = { coordinator, signer };
@@ -157,33 +173,60 @@ class Countersigner implements Group {
     }
   }
 
-  async #inputs(): Promise<SigningDevice | undefined> {
-    const key = await this.#options.key();
-    if (key === undefined) return undefined;
+  /** The reason with which a device without a share leaves: the signers may wait for its verdict. */
+  async #judgeWithoutShare(signing: Session, author: string): Promise<string> {
+    const { params, account } = signing;
+    const { signal = new AbortController().signal } = this.#options;
+    const event = fits(eventSigning.params, params) && { ...params.event, account, author };
+    const verdict = event && (await this.#foresee(event, signing, signal));
+    return verdict && verdict.accepted ? APPROVED_WITHOUT_SHARE : "it does not accept the event";
+  }
+
+  /** @param judge given if this device is the author; other signers find it in their scripts */
+  #inputs(key: KeyShare, signing: () => Session, judge?: string): SigningDevice {
     return {
       key,
       nonces: this.#options.nonces,
       approve: () => rejected("NoStatements", "this device is asked about events here"),
-      approveEvent: (event, signal) => this.#approve(event, signal),
+      approveEvent: (event, signal) => this.#approve(event, signing(), signal, judge),
     };
   }
 
-  async #approve(event: GroupEvent, signal: AbortSignal): Promise<Verdict> {
-    const verdict = await this.#foresee(event, signal);
+  async #approve(
+    event: GroupEvent,
+    signing: Session,
+    signal: AbortSignal,
+    judge?: string,
+  ): Promise<Verdict> {
+    const verdict = await this.#foresee(event, signing, signal, judge);
     if (!verdict.accepted) return verdict;
     const own = (await this.#options.approve?.(event)) ?? accepted;
     return own.accepted ? this.#agree(event) : own;
   }
 
-  /** What the roles of this device say, as soon as they can. */
-  async #foresee(event: GroupEvent, signal: AbortSignal): Promise<Verdict> {
-    const { device, time } = this.#agent;
-    if (event.author === device.id) return accepted;
+  /** The verdict of this device's roles, or of the event's judge if they do not receive it. */
+  async #foresee(
+    event: GroupEvent,
+    signing: Session,
+    signal: AbortSignal,
+    ownJudge?: string,
+  ): Promise<Verdict> {
+    const { device, time, ledger } = this.#agent;
     const late = new AbortController();
-    const cancel = time.at(time.epoch() + patience, () => late.abort());
-    const verdict = await this.#agent.foresee(event, AbortSignal.any([signal, late.signal]));
+    const cancel = time.at(time.epoch() + DRAFT_PATIENCE, () => late.abort());
+    const verdict: DraftVerdict | undefined =
+      event.author === device.id && ownJudge !== device.id
+        ? accepted
+        : await this.#agent.foresee(event, AbortSignal.any([signal, late.signal]));
     cancel();
-    return verdict ?? rejected("NotExpected", "no role of this device expects it");
+    if (verdict === undefined) return rejected("NotExpected", "no role of this device expects it");
+    const { judge = ownJudge ?? device.id } = verdict;
+    if (judge === device.id) return verdict;
+    const silent = new AbortController();
+    const stop = time.at(time.epoch() + JUDGE_PATIENCE, () => silent.abort());
+    return endorsementBy(judge, signing, ledger, AbortSignal.any([signal, silent.signal])).finally(
+      stop,
+    );
   }
 
   /** One content for a place, whatever its author asks for. */

@@ -89,6 +89,9 @@ export function openSession(spec: SessionSpec): Session {
   return Object.freeze({ id, account, protocol, digest, params, participants, ...end, origin });
 }
 
+/** Stands on the ledger in place of a call's params if they derive from a sealed value. */
+export const WITHHELD_PARAMS = "(withheld: derived from a sealed value)";
+
 /** Where in its parent a nested choreography is called, and how. */
 export interface Calling {
   /** The calling step, and its turn. */

@@ -1,7 +1,8 @@
 /** The spans and counts of a script as numbers: the one place that works them out. */
 import type { AnyAmount } from "../../dsl/amount.ts";
 import type { ProtocolErrorInit } from "../../dsl/errors.ts";
-import type { ScriptNode } from "../../dsl/projection/script.ts";
+import { allNodes } from "../../dsl/projection/script.ts";
+import type { Script, ScriptNode } from "../../dsl/projection/script.ts";
 import { membersOf } from "../event/session.ts";
 import { callAuthor } from "./instruction.ts";
 import type { ScriptSession } from "./instruction.ts";
@@ -96,6 +97,14 @@ function reasonFor(amount: AnyAmount, turn: number): string {
   if (typeof amount === "number" || amount === "all") return "";
   if (typeof amount === "string") return `, as the parameter '${amount}' says`;
   return turn === 0 ? ", as its function says" : `, as its function says of turn ${turn}`;
+}
+
+/** Whether a span or a count of the script can depend on the session's params. */
+export function usesParams({ steps, recursions = [] }: Script): boolean {
+  const amounts = allNodes(steps).flatMap((node: Written) => names.map((name) => node[name]));
+  return [...amounts, ...recursions.map(({ atMost }) => atMost)].some(
+    (amount) => amount !== undefined && amount !== "all" && typeof amount !== "number",
+  );
 }
 
 /** Whether the amounts of `node` can be others in each turn. */

@@ -68,8 +68,10 @@ export interface Wanted extends Knowledge {
 /** A collect, in the turn of which a pin names the events that count. */
 export interface Pinnable {
   readonly collect: Wanted;
-  /** How many it may not go below. */
+  /** A pin of fewer contributions breaks a rule. */
   readonly atLeast: number;
+  /** A pin of fewer does not count. Higher than `atLeast` if the collect can time out below its quorum. */
+  readonly quorum: number;
 }
 
 /** The event that a branch begins with. */

@@ -177,8 +177,9 @@ export function pinnableAt(
   if (node?.instruction !== "AwaitThreshold") return undefined;
   const wanted = wantedBy(node, state);
   const collect = { ...wanted, iteration: wanted.iteration - 1 };
-  const atLeast = node.onTimeout === undefined ? neededBy(state.performed, node.label) : 0;
-  return { collect, atLeast };
+  const needed = neededBy(state.performed, node.label);
+  const atLeast = node.onTimeout === undefined ? needed : 0;
+  return { collect, atLeast, quorum: node.atLeast === "all" ? atLeast : needed };
 }
 
 function payloadFor(

@@ -12,6 +12,7 @@
 import type { Script } from "../../dsl/projection/script.ts";
 import { membersOf } from "../event/session.ts";
 import { addressedStep } from "../event/addressed.ts";
+import { usesParams } from "../interpreter/amount.ts";
 import { start } from "../interpreter/interpreter.ts";
 import type { SignedEvent } from "../event/envelope.ts";
 import {
@@ -49,6 +50,8 @@ export interface MonitorOptions {
   readonly get: (hash: string) => SignedEvent | undefined;
   /** The device that asks, if it takes part: it need not check what it has written by its own scripts. */
   readonly self?: string;
+  /** The session was read from the ledger, where its params are withheld. */
+  readonly lacksParams?: boolean;
 }
 
 /** Where an author stands in one of its roles. */
@@ -176,6 +179,8 @@ export class SessionMonitor {
   }
 
   #beginning(script: Script, self: string): Progress {
+    // Without the params, a third party cannot tell how many events or epochs a wait needed.
+    if (this.#options.lacksParams === true && usesParams(script)) return { states: undefined };
     return { states: [localState(start(script, { ...this.#options.session, self }), 0)] };
   }
 

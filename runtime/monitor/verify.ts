@@ -4,7 +4,7 @@ import type { CborFault } from "../event/cbor.ts";
 import { type SignedEvent, unsignedBytes } from "../event/envelope.ts";
 import { MemoryLedger } from "../ledger/memory.ts";
 import type { AccountRoster } from "../account/authority.ts";
-import { readOrigin } from "../event/session.ts";
+import { WITHHELD_PARAMS, readOrigin } from "../event/session.ts";
 import { pastOf, readEvidence, writeEvidence } from "./evidence.ts";
 import type { Evidence } from "./evidence.ts";
 import type { ScriptsByRole } from "./local-types.ts";
@@ -100,7 +100,13 @@ function verifyOrder(order: Order, { roster, scripts = {} }: Judging): EvidenceV
   if (past.length !== order.past.length || past.includes(event)) {
     return refused("Irrelevant", "not all that is in it was followed by the event, each once");
   }
-  const monitor = new SessionMonitor({ session, scripts, get: (hash) => ledger.get(hash) });
+  const lacksParams = order.origin.kind === "called" && session.params === WITHHELD_PARAMS;
+  const monitor = new SessionMonitor({
+    session,
+    scripts,
+    lacksParams,
+    get: (hash) => ledger.get(hash),
+  });
   const verdict = monitor.judge(event);
   if (verdict.status !== "violates") return refused("NoFault", "the event breaks no rule");
   const { code, device, rule } = verdict.violation;

@@ -1,5 +1,5 @@
 /** One device in its account: it starts sessions of protocols, is invited to those of others, and plays its roles. */
-import type { Awaitable, Verdict } from "../../dsl/action.ts";
+import type { Awaitable } from "../../dsl/action.ts";
 import { ProtocolError } from "../../dsl/errors.ts";
 import { present } from "../../dsl/present.ts";
 import type { Protocol } from "../../dsl/protocol.ts";
@@ -22,6 +22,7 @@ import {
 } from "./beginning.ts";
 import { declineUnknownVersion } from "./decline.ts";
 import { Drafts } from "./drafts.ts";
+import type { DraftVerdict } from "./drafts.ts";
 import { Feed } from "./feed.ts";
 import { groupKeyFault, groupKeyFor } from "./group.ts";
 import type { Group } from "./group.ts";
@@ -138,7 +139,7 @@ export class DeviceAgent {
    *
    * @returns `undefined` where no role can say before the signal fires
    */
-  foresee(event: GroupEvent, signal: AbortSignal): Promise<Verdict | undefined> {
+  foresee(event: GroupEvent, signal: AbortSignal): Promise<DraftVerdict | undefined> {
     return this.#drafts.judge(event, signal);
   }
 

@@ -15,7 +15,8 @@ interface Way extends Alternative {
   readonly collector: Pick<
     Collector,
     "judge" | "events" | "accepted" | "blamed" | "faulty" | "uncounted"
-  >;
+  > &
+    Partial<Pick<Collector, "explanation">>;
 }
 
 export interface BranchCollectorOptions {
@@ -97,6 +98,10 @@ export class BranchCollector {
     const { faulty } = this;
     const all = this.#options.ways.flatMap(({ collector }) => [...collector.uncounted]);
     return new Set(all.filter((author) => !faulty.has(author) && !this.has(author)));
+  }
+
+  get explanation(): string | undefined {
+    return this.#options.ways.flatMap(({ collector }) => collector.explanation ?? [])[0];
   }
 
   blamed(): readonly Blame[] {

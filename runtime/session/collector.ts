@@ -14,6 +14,7 @@ import type { Validation } from "../event/record.ts";
 import type { Ledger } from "../ledger/ledger.ts";
 import type { SessionMonitor } from "../monitor/monitor.ts";
 import type { CausalPast } from "./causal-past.ts";
+import type { Explained } from "./views.ts";
 import { settled } from "./task.ts";
 import type { Task } from "./task.ts";
 
@@ -41,7 +42,7 @@ export interface CollectorOptions {
 
 interface Judged {
   readonly event: SignedEvent;
-  readonly verdict: Verdict;
+  readonly verdict: Verdict | Explained;
   /** What the event says. */
   readonly value?: unknown;
   /** What an event that broke a rule contradicts, and the event. */
@@ -95,6 +96,13 @@ export class Collector {
   /** Those of the authors whose event does not count, and who are not to blame for it. */
   get uncounted(): ReadonlySet<string> {
     return this.#uncounted;
+  }
+
+  /** Why the runtime left an event uncounted, if it did. */
+  get explanation(): string | undefined {
+    return [...this.#firsts.values()].flatMap(({ verdict }) =>
+      "explanation" in verdict ? [verdict.explanation] : [],
+    )[0];
   }
 
   /** Whether there is nobody to blame. */

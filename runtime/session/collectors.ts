@@ -10,7 +10,6 @@ import { draftOf, readSigned } from "../event/group-signed.ts";
 import type { GroupEvent } from "../event/group-signed.ts";
 import { openPayload, sealedEvent } from "../event/sealed.ts";
 import { membersOf } from "../event/session.ts";
-import { callAuthor } from "../interpreter/instruction.ts";
 import type { Alternative, Wanted } from "../interpreter/instruction.ts";
 import { iterationOf } from "../interpreter/counts.ts";
 import type { SessionMonitor } from "../monitor/monitor.ts";
@@ -20,6 +19,7 @@ import { Collector } from "./collector.ts";
 import type { CollectorOptions } from "./collector.ts";
 import type { CausalPast } from "./causal-past.ts";
 import { BranchCollector } from "./branch-collector.ts";
+import { Views } from "./views.ts";
 import { asPin } from "./pins.ts";
 import { settled } from "./task.ts";
 import type { Task } from "./task.ts";
@@ -34,6 +34,7 @@ export interface CollectorsOptions extends Acting {
 }
 
 export class Collectors {
+  readonly views = new Views();
   readonly #options: CollectorsOptions;
   readonly #byKey = new Map<string, Collector>();
   /** The same by the slot that they look at. */
@@ -224,7 +225,7 @@ export class Collectors {
     };
     const { signal } = this.#options;
     const context = actionContext(this.#options, wanted, () => signal, { author, earlier });
-    return callAuthor(accept, detached(payload), context);
+    return this.views.judge(accept, detached(payload), context);
   }
 
   /** What this role's check says of an event that is not here yet; `undefined` where it does not wait for it. */

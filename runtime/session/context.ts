@@ -17,13 +17,14 @@ import type { Device } from "../event/device.ts";
 import { callAuthor } from "../interpreter/instruction.ts";
 import type { Ending, Instruction, InstructionResult } from "../interpreter/instruction.ts";
 import type { SignedEvent } from "../event/envelope.ts";
-import type { GroupEvent } from "../event/group-signed.ts";
 import type { Ledger } from "../ledger/ledger.ts";
 import type { ScriptsByRole } from "../monitor/local-types.ts";
 import { SessionMonitor } from "../monitor/monitor.ts";
-import { draftVerdict } from "./drafts.ts";
 import type { Drafts } from "./drafts.ts";
 import type { Group } from "./group.ts";
+import { Guards } from "./guards.ts";
+import type { CallSite } from "./guards.ts";
+import { stayForVetoes, vetoesIn } from "./veto.ts";
 import type { Observer } from "./notices.ts";
 import { Notices } from "./notices.ts";
 import {
@@ -74,6 +75,8 @@ export interface ContextOptions {
   readonly save?: (result: unknown) => Awaitable<void>;
   /** The session that this one is nested in: when it is given up, this one is too. */
   readonly around?: ProtocolContext;
+  /** How `around` called this session. */
+  readonly call?: CallSite;
 }
 
 type Of<Kind extends Instruction["kind"]> = Extract<Instruction, { readonly kind: Kind }>;
@@ -81,6 +84,7 @@ type Performable = Exclude<Instruction, Ending | Of<"RunSubProtocol" | "Fork">>;
 
 export class ProtocolContext {
   readonly options: ContextOptions & { readonly secret: RoleSecret };
+  readonly guards: Guards;
   readonly #past: CausalPast;
   readonly #monitor: SessionMonitor;
   readonly #collectors: Collectors;
@@ -128,15 +132,16 @@ export class ProtocolContext {
       givenUp: this.givenUp(),
       pause: secret.pause,
       aborts: (from, isOptional) => this.aborts(from, isOptional),
+      vetoes: (family) => vetoesIn(this, family),
       ending: () => this.#endRecords.ending(this.#agreement),
     });
     this.#stops = [
       ledger.subscribe((event) => this.#take(event), { session: session.id }),
       ledger.onRetract((event) => this.#lose(event), { session: session.id }),
     ];
-    const judge = (event: GroupEvent) =>
-      draftVerdict(event, { ...world, collectors: this.#collectors });
-    const left = options.drafts?.add({ session: session.id, judge });
+    const collectors = this.#collectors;
+    this.guards = new Guards(this.options, collectors, this.#waits);
+    const left = options.drafts?.add({ ...world, self: device.id, scripts, collectors });
     if (left !== undefined) this.#stops.push(left);
     if (options.around === undefined) this.#obey(options);
   }
@@ -186,7 +191,7 @@ export class ProtocolContext {
     yield* this.#collectors.judgeTheRest();
     // A role that runs again has returned before: what it returned stands.
     const isRoot = around === undefined && !this.#endRecords.isCompleted();
-    const reason = isRoot ? ((yield* this.#confirm(step)) ?? this.#waits.over(step)) : undefined;
+    const reason = isRoot ? ((yield* this.#confirm(step)) ?? (yield* this.#stay(step))) : undefined;
     if (reason !== undefined) throw this.abort(reason);
     if (isRoot) yield* settled(this.options.save?.(result));
     if (around !== undefined) around.#nested.push(this);
@@ -194,6 +199,14 @@ export class ProtocolContext {
     const payload = { role, blamed: plainBlames(this.blamed()) };
     this.#write({ step: completedStep(role), event: SessionCompleted, payload });
     this.#notices.tell(step, { kind: "returned" });
+    const { drafts, device, scripts } = this.options;
+    if (scripts !== undefined) drafts?.retain({ ...this.options, self: device.id, scripts });
+  }
+
+  /** Stays while this role can still veto; returns why the session failed, if it did. */
+  *#stay(step: string): Task<ProtocolError | undefined> {
+    const failure = (): ProtocolError | undefined => this.#failure ?? this.#waits.over(step);
+    return (yield* stayForVetoes(this.#ended(), this.#waits.waiting(step), failure)) ?? failure();
   }
 
   /** Fires when the role gives up, or one around it does. */

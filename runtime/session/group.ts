@@ -12,8 +12,10 @@ import type { Session } from "../event/session.ts";
 import type { Ledger } from "../ledger/ledger.ts";
 import { accountSays } from "../membership/account-says.ts";
 import { nodesWithin } from "../monitor/local-types.ts";
+import type { ScriptsByRole } from "../monitor/local-types.ts";
 import type { TimeSource } from "../time/time-source.ts";
 import { answerOf } from "./answer.ts";
+import { judgeOf } from "./drafts.ts";
 import type { Task } from "./task.ts";
 import { lookingForAbort } from "./wait.ts";
 import type { SessionWait } from "./wait.ts";
@@ -25,13 +27,28 @@ export interface Group {
    * device that asked for another content in that place before, that one: the others stand by it.
    *
    * @param signal fires when it is not wanted any more
+   * @param judge the only device that runs the step's `accept`, if there is one: its approval is required
    * @throws ProtocolError where too few devices sign
    */
   readonly sign: (
     event: GroupEvent,
     session: Session,
     signal: AbortSignal,
+    judge?: string,
   ) => Awaitable<GroupSigned>;
+}
+
+export interface ApprovalRequest {
+  readonly event: GroupEvent;
+  readonly session: Session;
+  readonly judge: string | undefined;
+  readonly wait: SessionWait;
+}
+
+/** A group that asks its devices inside the author's task, so that a simulation stays deterministic. */
+export interface PollingGroup extends Group {
+  /** @throws ProtocolError if too few devices approve */
+  readonly awaitApproval: (request: ApprovalRequest) => Task<void>;
 }
 
 /** The key set of the account whose key signs. */
@@ -91,7 +108,8 @@ export async function groupKeyFault(
 
 interface Asking {
   readonly session: Session;
-  readonly group?: Group | undefined;
+  readonly scripts?: ScriptsByRole;
+  readonly group?: Group | PollingGroup | undefined;
   /** When the session is over, no signature is wanted. */
   readonly wait: SessionWait;
 }
@@ -106,7 +124,7 @@ interface Asking {
 export function* signedByGroup(
   type: AnyEvent,
   event: GroupEvent,
-  { session, group, wait }: Asking,
+  { session, scripts = {}, group, wait }: Asking,
 ): Task<unknown> {
   const refused = (what: string, todo: string): ProtocolError =>
     new ProtocolError({ code: "InvalidState", what, todo, where: wait.place });
@@ -114,8 +132,10 @@ export function* signedByGroup(
     const what = `the group is to sign ${type.name}, and this device has no way to ask it`;
     throw refused(what, "Give its DeviceAgent a group, as countersigning makes one");
   }
+  const judge = judgeOf(event, { session, scripts });
+  if ("awaitApproval" in group) yield* group.awaitApproval({ event, session, judge, wait });
   const end = yield* answerOf(
-    (signal) => group.sign(event, session, signal()),
+    (signal) => group.sign(event, session, signal(), judge),
     lookingForAbort(wait),
   );
   if ("over" in end) throw end.over;

@@ -7,6 +7,7 @@ import { validatePayload } from "../event/record.ts";
 import type { Session } from "../event/session.ts";
 import type { Ledger } from "../ledger/ledger.ts";
 import type { Pinnable } from "../interpreter/instruction.ts";
+import { pinShortfall } from "../interpreter/short-pin.ts";
 import { pinBreach, pinnedBy } from "../monitor/pins.ts";
 import type { PinWorld } from "../monitor/pins.ts";
 import { violation } from "../monitor/rules.ts";
@@ -57,6 +58,9 @@ export function asPin(
       return "issue" in valid ? valid : { value: pinnedBy(payload, pins(), get) };
     },
     judge: (value, author) => {
+      // No blame: honest format 1 devices pin whatever arrived.
+      const explanation = pinShortfall(value, pins());
+      if (explanation !== undefined) return { accepted: false, explanation };
       const open = isCollected(value) ? value.map(require).filter(isPromise) : [];
       if (open.length === 0) return options.judge(value, author);
       return Promise.all(open).then(() => options.judge(value, author));

@@ -117,7 +117,8 @@ function* runSteps(context: ProtocolContext, first: Step): Task<Ended> {
   for (let step = first; ;) {
     const { instruction, state } = step;
     if (isEnding(instruction)) return { state, instruction };
-    step = proceed(state, yield* perform(context, instruction));
+    const result = yield* context.guards.run(state, instruction, (each) => perform(context, each));
+    step = proceed(state, result);
   }
 }
 
@@ -157,14 +158,16 @@ function* runNested(
   const { options } = context;
   const { script, onAbort } = call;
   try {
-    const session = childSession(options.session, call);
+    const callee = yield* context.guards.callee(call, childSession(options.session, call));
+    const { session } = callee;
     requireBeginning([script], session);
     announce({ ...options, session });
     const scripts = calledScripts(
       options.scripts ?? { [options.script.role]: options.script },
       call.label,
     );
-    const { result } = yield* roleTask({ ...options, script, scripts, session, around: context });
+    const { result } = yield* roleTask({ ...options, ...callee, script, scripts, around: context });
+    context.guards.locks.record(session, result);
     return { kind: "SubProtocol", result };
   } catch (thrown) {
     if (!(thrown instanceof ProtocolError)) throw thrown;

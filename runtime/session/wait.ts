@@ -49,7 +49,8 @@ export interface QuorumWait extends Timed {
   readonly divided: () => ProtocolError | undefined;
 }
 
-type Judging = Pick<Collector, "accepted" | "blamed" | "count" | "faulty" | "has" | "uncounted">;
+type Judging = Pick<Collector, "accepted" | "blamed" | "count" | "faulty" | "has" | "uncounted"> &
+  Partial<Pick<Collector, "explanation">>;
 
 export type Contributions = readonly Contribution<unknown>[];
 
@@ -147,7 +148,7 @@ export function* sleepUntil(
 }
 
 /** Why the session is over, where so many have left the family that may end it. */
-function vetoed(wait: SessionWait, vetoes: number): ProtocolError | undefined {
+export function vetoed(wait: SessionWait, vetoes: number): ProtocolError | undefined {
   const { left, first } = wait.aborts();
   const by = [...new Set(left)].sort();
   if (by.length < vetoes) return undefined;
@@ -289,7 +290,8 @@ function tooFew(wait: QuorumWait): ProtocolError {
   const { faulty, uncounted } = notCounted(wait);
   const able = members.length - faulty.size - uncounted.size;
   const few = `only ${able} of ${members.length} devices can still contribute, and ${count} are needed`;
-  const noes = `what ${[...uncounted].sort().join(", ")} wrote does not count`;
+  const why = collector.explanation === undefined ? "" : ` (${collector.explanation})`;
+  const noes = `what ${[...uncounted].sort().join(", ")} wrote does not count${why}`;
   const refused = members.length === 1 ? `the event of ${members.join("")} was refused` : few;
   const what = uncounted.size === 0 ? refused : members.length === 1 ? noes : `${few}: ${noes}`;
   const blamed = collector.blamed();

@@ -289,9 +289,13 @@ export class Planner {
   }
 
   /** Enough of a family end the session while others sleep: each of them gives up of itself. */
-  #vetoes(standing: Standing, { veto }: Pending<"WaitEpochs">): readonly PlannedMove[] {
+  #vetoes(standing: Standing, { veto, label }: Pending<"WaitEpochs">): readonly PlannedMove[] {
     if (veto === undefined) return [];
     const { session, state } = standing.place;
+    // A family that does not sleep stays in the session and can veto from wherever it is.
+    if (!this.#setting.performs(state.script.protocol, veto.by, label)) {
+      return [this.#fails(standing, [], "Aborted", `is vetoed by ${veto.by}`)];
+    }
     const among = membersOf(state.session.participants, veto.by);
     const when = [{ slots: [abortSlot(session)], among, least: veto.atLeast }];
     const own = among.includes(this.#self)

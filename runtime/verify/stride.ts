@@ -10,6 +10,7 @@ import type {
   Turn,
 } from "../interpreter/instruction.ts";
 import { proceed, start } from "../interpreter/interpreter.ts";
+import { shortPin } from "../interpreter/short-pin.ts";
 import type { PlacePath, Pending, Place } from "./place.ts";
 import { badWorld } from "./world.ts";
 import type { WorldSetting } from "./world.ts";
@@ -139,6 +140,8 @@ export class Stride {
   #alone({ state, instruction }: Step, session: string): InstructionResult | undefined {
     switch (instruction.kind) {
       case "Compute": {
+        const refusal = shortPin({ state, instruction });
+        if (refusal !== undefined) return refusal;
         const { firsts, open, names } = instruction;
         const isOpen = [firsts, open, names].some((each) => each !== undefined);
         if (isOpen || !this.#isFused) return undefined;

@@ -71,6 +71,13 @@ export class WorldSetting {
     return this.#options.meaning?.(protocol, label) ?? {};
   }
 
+  /** Whether a role of the protocol, or of one that it calls, takes part in the step. */
+  performs(protocol: string, role: string, label: string): boolean {
+    return withCalled(this.players.map(({ script }) => script))
+      .filter((script) => script.protocol === protocol && script.role === role)
+      .some(({ steps }) => allNodes(steps).some((node) => node.label === label));
+  }
+
   isTracked(label: string): boolean {
     return this.#tracked.has(label);
   }
@@ -195,6 +202,7 @@ function trackedIn(
   const nodes = withCalled(scripts).flatMap((script) =>
     allNodes(script.steps).map((node) => ({ node, protocol: script.protocol })),
   );
+  const pinned = nodes.flatMap(({ node }) => ("pins" in node ? [node.pins] : []));
   const results = (steps: ScriptBody) =>
     allNodes(steps).flatMap((node) =>
       node.instruction === "Return" && node.label !== undefined ? [node.label] : [],
@@ -203,6 +211,10 @@ function trackedIn(
   for (const { node, protocol } of nodes) {
     // Who of a family writes is worked out alike, as a choice by everyone is.
     if ("only" in node) node.agreed?.forEach((label) => tracked.add(label));
+    // Whether a pin has its quorum depends on what an optional collect gathered.
+    const isOptional = node.instruction === "AwaitThreshold" && node.onTimeout !== undefined;
+    if (isOptional && node.atLeast !== "all" && pinned.includes(node.label))
+      tracked.add(node.label);
     if (node.instruction !== "Branch") continue;
     for (const label of meaning(protocol, node.label).from ?? []) tracked.add(label);
   }

@@ -1,4 +1,5 @@
 /** Files that `aura check` refuses before any rule of the language, and what it says of each. */
+import { lockSource } from "../codegen/lock-source.ts";
 import { edited, rightSource } from "../codegen/workbench.ts";
 import type { DiagnosticCode } from "../../dsl/check/diagnostics.ts";
 
@@ -144,6 +145,14 @@ export const fileCases: readonly FileCase[] = [
     text: blurred,
     exit: 1,
     says: "poll.ts:22:46: step Count: 'voter' is not told of each turn of 'rec Loop', so that it can have 'Tell' of another, and everyone computes this from it. Tell 'voter' something in each turn, or let one role broadcast what it makes of 'Tell'. (AURA1808)",
+  },
+  {
+    code: "AURA1516",
+    name: "a release of another operation",
+    path: "poll.ts",
+    text: lockSource('() => ({ operation: "dor" })'),
+    exit: 1,
+    says: "poll.ts:12:92: step Give: the lock 'keys' is acquired for the operation 'door' and released for 'dor'. Name the same operation in both. (AURA1516)",
   },
   {
     code: "AURA1803",

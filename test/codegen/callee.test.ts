@@ -167,7 +167,7 @@ export const reshare = choreography("reshare", {
 describe("of a nested choreography is known", () => {
   it("its head, its result and its steps", () => {
     writeTrip(bench);
-    const [lock] = readIn(bench, tripPath).global.steps;
+    const [, , lock] = readIn(bench, tripPath).global.steps;
     expect(lock).toMatchObject({
       callee: {
         name: "op-locking",

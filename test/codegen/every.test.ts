@@ -52,7 +52,6 @@ describe("reading", () => {
     expect(global).not.toHaveProperty("result");
     const [within, epochs] = [5, "({ params }) => Math.min(params.rounds, parts.longest)"];
     expect(global.steps.filter(({ verb }) => verb !== "choice").map(plain)).toEqual([
-      { verb: "acquire", label: "Lock", ...lock },
       { verb: "broadcast", label: "Ask", by: "agent", event: "Ask", payload: "parts.ask", within },
       {
         verb: "send",
@@ -64,6 +63,7 @@ describe("reading", () => {
         payload: "({ to }) => ({ to })",
         within,
       },
+      { verb: "acquire", label: "Lock", ...lock },
       {
         verb: "distribute",
         label: "Deal",
@@ -263,7 +263,7 @@ describe("the digest of every verb", () => {
   it.each([
     ["another decision", "decide: parts.haggle", "decide: parts.other"],
     ["another sentence of an abort", "nobody said", "somebody said"],
-    ["arrows in the session", "Lock . Ask . Hint", "Lock → Ask → Hint"],
+    ["arrows in the session", "Ask . Hint . Lock", "Ask → Hint → Lock"],
   ])("stays with %s", async (_, from, to) => {
     writeTrip(bench, [from, to]);
     expect((await bench.aura("generate", tripPath)).errors).toEqual([]);

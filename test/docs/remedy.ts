@@ -37,6 +37,12 @@ export const audit = choreography("audit", {
   params: type<object>(),
   abort: Abandoned,
 }).broadcast("Found", { by: "leader", event: Said, payload: ask, within: 5 }).returns("Found");
+export const unlock = choreography("unlock", {
+  roles: { leader: one, helper: many },
+  session: "Freed",
+  params: type<object>(),
+  abort: Abandoned,
+}).broadcast("Freed", { by: "leader", event: Said, payload: ask, within: 5 }).returns("nothing");
 export const isFair = () => accepted;
 export const unused = everyone;
 `;

@@ -141,6 +141,21 @@ export const lockCases: readonly DiagnosticCase[] = [
     says: "Sub: the lock 'doors' is taken while 'keys' is held, and elsewhere the other way round. Take the locks in one order everywhere: else two sessions wait for each other. Also: B.",
   },
   {
+    code: "AURA1514",
+    name: "a release by another holder",
+    global: s.poll("Take . Give", [
+      { ...take, roles: { leader: "chair", helper: "clerk" } },
+      { ...give, roles: { leader: "clerk", helper: "chair" } },
+    ]),
+    says: "Give: 'chair' holds the lock 'keys', and 'clerk' releases it. Pass the same holder to the acquire and the release. Also: Take.",
+  },
+  {
+    code: "AURA1515",
+    name: "a role that acts before the lock is held",
+    global: s.poll("Take . Work . Give", [take, s.local("Work", "clerk"), give]),
+    says: "Work, role clerk: 'clerk' takes no part in acquiring the lock 'keys', so it can act in 'Work' before the lock is held. Send 'clerk' a message after the acquire, or move the step out of the critical section.",
+  },
+  {
     code: "AURA1513",
     name: "a taker that is not told of the release",
     global: s.poll("Take . Give", [take, { ...give, roles: { leader: "clerk", helper: "voter" } }]),

@@ -1,16 +1,104 @@
-/** The group of a simulated account. Its devices sign whatever one of them writes, as if none of them looked. */
+/**
+ * The group of a simulated account. One key stands in for FROST, but the conditions are those of real
+ * devices: a threshold of participants accepts the event, its judge among them, and one payload per slot.
+ */
+import { accepted, rejected } from "../../../dsl/action.ts";
+import type { Verdict } from "../../../dsl/action.ts";
+import { ProtocolError } from "../../../dsl/errors.ts";
 import { labelled } from "../../crypto/hash.ts";
 import { signatures } from "../../crypto/signature.ts";
+import { getOrMake } from "../../event/get-or-make.ts";
 import { groupEventBytes } from "../../event/group-signed.ts";
-import type { Group } from "../../session/group.ts";
+import type { GroupEvent, GroupSigned } from "../../event/group-signed.ts";
+import { DRAFT_PATIENCE, Drafts } from "../../session/drafts.ts";
+import type { ApprovalRequest, PollingGroup } from "../../session/group.ts";
+import type { Task } from "../../session/task.ts";
+import { lookUntil, lookingForAbort, startAgain } from "../../session/wait.ts";
 
 const { publicKey, secretKey } = signatures.keyPair(labelled("aura/simulator/group/v1"));
 
 export const simulatedGroupKey: Uint8Array = publicKey;
 
-export const simulatedGroup: Group = Object.freeze({
-  sign: (event) => ({
-    says: event.payload,
-    group: signatures.sign(secretKey, groupEventBytes(event)),
-  }),
-} satisfies Group);
+export class SimulatedGroup implements PollingGroup {
+  readonly #threshold: number;
+  readonly #drafts = new Map<string, Drafts>();
+  readonly #signed = new Map<string, GroupSigned>();
+
+  constructor(threshold: number) {
+    this.#threshold = threshold;
+  }
+
+  draftsOf(device: string): Drafts {
+    return getOrMake(this.#drafts, device, () => new Drafts());
+  }
+
+  sign(event: GroupEvent): GroupSigned {
+    const slot = [event.session, event.step, event.iteration, event.author].join(" ");
+    return getOrMake(this.#signed, slot, () => ({
+      says: event.payload,
+      group: signatures.sign(secretKey, groupEventBytes(event)),
+    }));
+  }
+
+  *awaitApproval({ event, session, judge, wait }: ApprovalRequest): Task<void> {
+    const players = [...new Set(Object.values(session.participants).flat())];
+    const needed = Math.min(this.#threshold, players.length);
+    if (needed === 1) return;
+    const verdicts = new Map<string, Verdict>();
+    if (judge !== event.author) verdicts.set(event.author, accepted);
+    const missing = (): readonly string[] => players.filter((id) => !verdicts.has(id));
+    const suffice = (signers: readonly string[]): boolean =>
+      signers.length >= needed && (judge === undefined || signers.includes(judge));
+    const failure = (code: "Aborted" | "Timeout", why: string): ProtocolError => {
+      const what = `the group did not sign ${event.type}: ${why}`;
+      const silent = code === "Timeout" ? missing() : [];
+      return new ProtocolError({
+        code,
+        what,
+        todo: startAgain,
+        where: wait.place,
+        missing: silent,
+      });
+    };
+    const aborted = lookingForAbort(wait);
+    const look = (): ProtocolError | "approved" | undefined => {
+      const approving = players.filter((id) => verdicts.get(id)?.accepted === true);
+      if (suffice(approving)) return "approved";
+      if (suffice([...approving, ...missing()])) return aborted.look();
+      const refusals = [...verdicts].flatMap(([id, verdict]) =>
+        verdict.accepted ? [] : [`${id} (${verdict.reason ?? "uncounted"})`],
+      );
+      return failure("Aborted", `refused by ${refusals.join(", ")}`);
+    };
+    const stops: (() => void)[] = [];
+    try {
+      const end = yield* lookUntil({
+        ...aborted,
+        listen: (hear) => stops.push(...players.map((id) => this.draftsOf(id).subscribe(hear))),
+        judge: () => this.#poll(event, missing(), verdicts),
+        look,
+        deadline: wait.time.epoch() + DRAFT_PATIENCE,
+        late: () => failure("Timeout", `no answer from ${missing().join(", ")}`),
+        missing,
+      });
+      if (end !== "approved") throw end;
+    } finally {
+      for (const stop of stops) stop();
+    }
+  }
+
+  *#poll(
+    event: GroupEvent,
+    devices: readonly string[],
+    verdicts: Map<string, Verdict>,
+  ): Task<void> {
+    for (const id of devices) {
+      try {
+        const verdict = yield* this.draftsOf(id).verdictOn(event);
+        if (verdict !== undefined) verdicts.set(id, verdict);
+      } catch {
+        verdicts.set(id, rejected("ActionFailed", "its accept threw"));
+      }
+    }
+  }
+}

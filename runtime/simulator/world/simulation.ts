@@ -27,7 +27,7 @@ import type { Replicator } from "../../sync/replicator.ts";
 import { Chance } from "./chance.ts";
 import { SimulatedDevice, unknownDevice } from "./device.ts";
 import { SimulatedDisk } from "./disk.ts";
-import { simulatedGroup as group } from "./group.ts";
+import { SimulatedGroup } from "./group.ts";
 import { SimulatedNetwork } from "./network.ts";
 import type { NetworkOptions, NetworkStats } from "./network.ts";
 import { SimulatedRole } from "./role.ts";
@@ -199,8 +199,9 @@ export class Simulation {
       const { keys, ledger, time } = first.device;
       announce({ session: begun.session, device: keys, ledger, time });
     }
+    const group = new SimulatedGroup(setting.threshold);
     return parts.map(({ device, script }) =>
-      this.#play(device, { script, scripts: trial.scripts, ...begun }),
+      this.#play(device, { script, scripts: trial.scripts, ...begun }, group),
     );
   }
 
@@ -338,6 +339,7 @@ export class Simulation {
   #play(
     device: SimulatedDevice,
     part: Begun & { readonly script: Script; readonly scripts: ScriptsByRole },
+    group: SimulatedGroup,
   ): SimulatedRole {
     const { keys, time } = device;
     const { notice: observe, scriptOf } = this.#options;
@@ -345,7 +347,8 @@ export class Simulation {
     const play = function* (signal: AbortSignal): Task<Outcome> {
       const { ledger, keeper } = device;
       const inputs = part.inputs(keys, time, keeper);
-      const world = { ...part, script, device: keys, inputs, ledger, time, signal, group };
+      const drafts = group.draftsOf(device.id);
+      const world = { ...part, script, device: keys, inputs, ledger, time, signal, group, drafts };
       return yield* scriptTask(observe === undefined ? world : { ...world, observe });
     };
     const { scheduler } = this;

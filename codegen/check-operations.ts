@@ -1,0 +1,69 @@
+/** Rule AURA1516, for operations written as literals or constants. The runtime checks computed ones. */
+import { ts } from "ts-morph";
+import { allSteps } from "../dsl/global.ts";
+import type { SourceProblem } from "./problem.ts";
+import { graphOf } from "./reach/graph.ts";
+import type { ModuleGraph } from "./reach/graph.ts";
+import { keyOf, unwrapped } from "./reach/syntax.ts";
+import { targetsOf, valueOf } from "./reach/targets.ts";
+import type { SourceChoreography } from "./read/choreography.ts";
+import { expressionOf } from "./read/source.ts";
+import type { SourceCode } from "./read/source.ts";
+
+export function checkOperations({ global }: SourceChoreography): readonly SourceProblem[] {
+  const steps = allSteps(global.steps);
+  return steps.flatMap((release): readonly SourceProblem[] => {
+    if (release.verb !== "release") return [];
+    const released = operationOf(release.params);
+    // One choreography that both takes and releases may be told which by its `operation`.
+    const acquired = steps.flatMap((step) => {
+      if (step.verb !== "acquire" || step.lock !== release.lock) return [];
+      return [step.callee.name === release.callee.name ? undefined : operationOf(step.params)];
+    });
+    const mayMatch = acquired.some((each) => each === undefined || each === released);
+    if (released === undefined || mayMatch) return [];
+    return [
+      {
+        code: "AURA1516",
+        protocol: global.name,
+        step: release.label,
+        what: `the lock '${release.lock}' is acquired for the operation '${acquired[0]}' and released for '${released}'`,
+        todo: "Name the same operation in both",
+        places: [release.params.place],
+      },
+    ];
+  });
+}
+
+/** The `operation` that a params function returns, if the source shows it. */
+function operationOf(params: SourceCode): string | undefined {
+  const expression = expressionOf(params);
+  if (expression === undefined) return undefined;
+  const graph = graphOf(expression.getSourceFile());
+  const result = resultOf(expression.compilerNode, graph);
+  if (result === undefined || !ts.isObjectLiteralExpression(result)) return undefined;
+  const field = result.properties.findLast(
+    (each) => ts.isSpreadAssignment(each) || keyOf(each.name) === "operation",
+  );
+  const value = resultOf(field, graph);
+  return value !== undefined && ts.isStringLiteralLike(value) ? value.text : undefined;
+}
+
+/** Looks through constants, and through functions that only return an expression. */
+function resultOf(
+  code: ts.Node | undefined,
+  graph: ModuleGraph,
+  seen: readonly ts.Node[] = [],
+): ts.Node | undefined {
+  if (code === undefined || seen.includes(code)) return undefined;
+  const node = valueOf(code) ?? unwrapped(code);
+  const follow = (next: ts.Node | undefined): ts.Node | undefined =>
+    resultOf(next, graph, [...seen, code]);
+  if (ts.isFunctionLike(node)) return "body" in node ? follow(node.body) : undefined;
+  if (ts.isBlock(node))
+    return node.statements.length === 1 ? follow(node.statements[0]) : undefined;
+  if (ts.isReturnStatement(node)) return follow(node.expression);
+  if (!ts.isIdentifier(node)) return node;
+  const [target] = targetsOf(node, graph);
+  return target?.kind === "code" ? follow(target.part) : undefined;
+}

@@ -1,0 +1,127 @@
+/** A role outside an `acquire` skips it, so only a later message tells it that the lock is held. */
+import { isEventStep, receiversOf } from "../global.ts";
+import type { Acquire, Call, GlobalStep, GlobalType, Release, Steps } from "../global.ts";
+import { everyone } from "../role.ts";
+import { problemAt } from "./problem.ts";
+import type { Problem } from "./problem.ts";
+
+/** A role that cannot know yet that a lock is held. */
+interface Outsider {
+  readonly role: string;
+  readonly lock: string;
+}
+
+type Outsiders = readonly Outsider[];
+
+export function checkLockOutsiders<Code>(global: GlobalType<Code>): readonly Problem<Code>[] {
+  const walk = new OutsiderWalk<Code>(Object.keys(global.roles), true);
+  walk.sequence(global.steps, []);
+  return [...walk.early].map(([step, { role, lock }]) =>
+    problemAt(step, {
+      code: "AURA1515",
+      what: `'${role}' takes no part in acquiring the lock '${lock}', so it can act in '${step.label}' before the lock is held`,
+      todo: `Send '${role}' a message after the acquire, or move the step out of the critical section`,
+      role,
+    }),
+  );
+}
+
+class OutsiderWalk<Code> {
+  /** The steps in which an outsider acts first. */
+  readonly early = new Map<GlobalStep<Code>, Outsider>();
+  readonly #roles: readonly string[];
+  /** A callee's own locks are checked where it is declared. */
+  readonly #isRoot: boolean;
+  readonly #agains = new Map<string, Outsiders>();
+
+  constructor(roles: readonly string[], isRoot: boolean) {
+    this.#roles = roles;
+    this.#isRoot = isRoot;
+  }
+
+  sequence(steps: Steps<Code>, outsiders: Outsiders): Outsiders {
+    return steps.reduce((now, step) => this.#after(step, now), outsiders);
+  }
+
+  #after(step: GlobalStep<Code>, before: Outsiders): Outsiders {
+    if (isEventStep(step)) {
+      const after = this.#act(step, step.by, before);
+      if (step.onTimeout !== undefined) return after;
+      return after.filter(({ role }) => !receiversOf(step, this.#roles).includes(role));
+    }
+    switch (step.verb) {
+      case "local":
+        return step.at === everyone ? before : this.#act(step, step.at, before);
+      case "choice": {
+        const decided = this.#act(step, step.by, before);
+        return distinct(step.branches.flatMap(({ steps }) => this.sequence(steps, decided)));
+      }
+      case "rec": {
+        const end = this.sequence(step.steps, before);
+        const added = this.#agains.get(step.label)?.filter((each) => !has(before, each)) ?? [];
+        this.#agains.delete(step.label);
+        return added.length === 0 ? end : this.#after(step, distinct([...before, ...added]));
+      }
+      case "again":
+        this.#agains.set(step.label, [...(this.#agains.get(step.label) ?? []), ...before]);
+        return [];
+      case "parallel": {
+        const ends = step.blocks.map(({ steps }) => this.sequence(steps, before));
+        const remains = (each: Outsider): boolean => ends.every((end) => has(end, each));
+        return distinct(ends.flat().filter((each) => !before.includes(each) || remains(each)));
+      }
+      case "call":
+        return this.#call(step, before);
+      case "acquire":
+      case "release":
+        return this.#lock(step, before);
+      case "abort":
+        return [];
+      case "wait":
+      case "check":
+        return before;
+    }
+  }
+
+  /** Reports each outsider once. */
+  #act(step: GlobalStep<Code>, actor: string, outsiders: Outsiders): Outsiders {
+    const early = outsiders.find(({ role }) => role === actor);
+    if (early !== undefined) this.early.set(step, early);
+    return outsiders.filter(({ role }) => role !== actor);
+  }
+
+  #lock(step: Acquire<Code> | Release<Code>, before: Outsiders): Outsiders {
+    const players = Object.values(step.roles);
+    if (step.verb === "release") return before.filter(({ lock }) => lock !== step.lock);
+    // Taking a second lock synchronizes its players.
+    const after = before.filter(
+      ({ role, lock }) =>
+        !players.includes(role) || players.every((each) => has(before, { role: each, lock })),
+    );
+    const others = this.#isRoot ? this.#roles.filter((role) => !players.includes(role)) : [];
+    return [...after, ...others.map((role) => ({ role, lock: step.lock }))];
+  }
+
+  #call(step: Call<Code>, before: Outsiders): Outsiders {
+    const inCallee = ({ role, lock }: Outsider): Outsiders =>
+      Object.keys(step.roles).flatMap((name) =>
+        step.roles[name] === role ? [{ role: name, lock }] : [],
+      );
+    const entering = before.flatMap(inCallee);
+    if (entering.length === 0) return before;
+    const inner = new OutsiderWalk<unknown>(Object.keys(step.callee.roles), false);
+    const end = inner.sequence(step.callee.steps, entering);
+    const [early] = inner.early.values();
+    if (early !== undefined) return this.#act(step, step.roles[early.role] ?? "", before);
+    if (step.onAbort !== undefined) return before;
+    return before.filter((each) => inCallee(each).every((inside) => has(end, inside)));
+  }
+}
+
+function has(outsiders: Outsiders, { role, lock }: Outsider): boolean {
+  return outsiders.some((each) => each.role === role && each.lock === lock);
+}
+
+function distinct(outsiders: Outsiders): Outsiders {
+  return outsiders.filter((each, index) => !has(outsiders.slice(0, index), each));
+}

@@ -1,0 +1,48 @@
+/**
+ * Only the receiver of an addressed event can run its `accept`. The other signers wait until the
+ * signing session shows that this device, the judge, has approved.
+ */
+import { accepted, rejected } from "../../dsl/index.ts";
+import type { Verdict } from "../../dsl/index.ts";
+import { abortedStep } from "../../runtime/event/record.ts";
+import { membersOf } from "../../runtime/event/session.ts";
+import type { Session } from "../../runtime/event/session.ts";
+import type { Ledger } from "../../runtime/ledger/ledger.ts";
+import { abortPayload, fits } from "../../runtime/schema.ts";
+
+/** Wire constant: the reason with which an approving judge leaves if it cannot sign. */
+export const APPROVED_WITHOUT_SHARE = "it accepts the event and has no key share";
+
+/** Resolves with the judge's verdict, or with a rejection when `signal` fires. */
+export function endorsementBy(
+  judge: string,
+  signing: Session,
+  ledger: Ledger,
+  signal: AbortSignal,
+): Promise<Verdict> {
+  return new Promise((resolve) => {
+    const look = (): void => {
+      const verdict = verdictOf(judge, signing, ledger);
+      if (verdict === undefined && !signal.aborted) return;
+      unsubscribe();
+      signal.removeEventListener("abort", look);
+      resolve(verdict ?? rejected("ReceiverSilent", `${judge} has not judged the event`));
+    };
+    const unsubscribe = ledger.subscribe(look, { session: signing.id });
+    signal.addEventListener("abort", look);
+    look();
+  });
+}
+
+function verdictOf(judge: string, signing: Session, ledger: Ledger): Verdict | undefined {
+  if (!membersOf(signing.participants, "signer").includes(judge)) {
+    return rejected("ReceiverNotAsked", `${judge} must judge the event and was not asked`);
+  }
+  const events = ledger.events({ session: signing.id, authors: [judge] });
+  // A signer commits to its nonces only after it has approved.
+  if (events.some(({ step }) => step === "Commit")) return accepted;
+  const left = events.find(({ step }) => step === abortedStep("signer"))?.payload;
+  if (left === undefined) return undefined;
+  if (fits(abortPayload, left) && left.reason.endsWith(APPROVED_WITHOUT_SHARE)) return accepted;
+  return rejected("ReceiverRefused", `${judge} does not accept the event`);
+}

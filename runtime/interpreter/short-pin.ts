@@ -1,0 +1,23 @@
+/** A collect with `onTimeout: "absent"` can end below its quorum. A pin of it must not. */
+import { nodeOf } from "./frames.ts";
+import type { InstructionResult, Pinnable, Step } from "./instruction.ts";
+import { failed, pinnableAt } from "./request.ts";
+
+/** Why these contributions cannot be pinned; `undefined` if they are a quorum. */
+export function pinShortfall(pinned: unknown, { collect, quorum }: Pinnable): string | undefined {
+  if (!Array.isArray(pinned) || pinned.length >= quorum) return undefined;
+  return `a pin of '${collect.label}' needs ${quorum} contributions, and only ${pinned.length} counted`;
+}
+
+/** The answer for an author about to pin too few: an optional pin is skipped, any other aborts. */
+export function shortPin({ state, instruction }: Step): InstructionResult | undefined {
+  if (instruction.kind !== "Compute" || instruction.names !== undefined) return undefined;
+  const node = nodeOf(state.frames);
+  const pins = node?.instruction === "WriteToLedger" ? pinnableAt(node.pins, state) : undefined;
+  if (pins === undefined || pins.quorum === pins.atLeast) return undefined;
+  const what = pinShortfall(state.facts[pins.collect.label], pins);
+  if (what === undefined) return undefined;
+  if (instruction.open !== undefined) return { kind: "Overtaken" };
+  const todo = 'Start a new session, or collect with atLeast: "all" to pin however many arrive';
+  return { kind: "Failed", error: failed(state, { code: "Aborted", what, todo }).error };
+}
