@@ -2,6 +2,10 @@
 export { AccountDevice } from "./account/device.ts";
 export type {
   AccountDeviceOptions,
+  KeyChange,
+  KeyChangeOptions,
+  NewKey,
+  RemovalOptions,
   KeySharing,
   OwnLockOptions,
   NewRecovery,
@@ -34,3 +38,5 @@ export type { Format0Evaluation, Format0Request } from "./format0-derivation.ts"
 export { keptDevice } from "./disk/kept-device.ts";
 export { KeyStore } from "./disk/key-store.ts";
 export type { KeyStoreOptions } from "./disk/key-store.ts";
+export type { PendingWork } from "./account/reconcile.ts";
+export type { AccountStatus, KeyStatus, RecoveryStatus } from "./account/status.ts";

@@ -114,6 +114,18 @@ export class KeptShares {
     });
   }
 
+  /** Every share that this device holds, oldest first. */
+  all(): Promise<readonly KeyShare[]> {
+    return this.#load();
+  }
+
+  /** Erases this device's share of a package. */
+  erase(hash: Uint8Array): Promise<void> {
+    return this.#inTurn(async () =>
+      this.#write((await this.#load()).filter((share) => !isOf(share, hash))),
+    );
+  }
+
   async #load(): Promise<readonly KeyShare[]> {
     return (await loadValues(this.#secrets, file, keyShares, damaged)) ?? [];
   }

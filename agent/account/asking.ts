@@ -16,7 +16,7 @@ export async function askWhileWanted<Answer>(
   { ledger, signal: closing, isLate }: Wanted,
   ask: (asking: Asking) => Awaitable<Answer>,
 ): Promise<Answer | undefined> {
-  if (isLate()) return undefined;
+  if (isLate() || closing.aborted) return undefined;
   const late = new AbortController();
   const signal = AbortSignal.any([late.signal, closing]);
   const stop = ledger.subscribe(() => isLate() && late.abort());

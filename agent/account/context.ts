@@ -34,7 +34,8 @@ export function respondTo<Params, Who extends Participants, Inputs, Result>(
   // A derived signal avoids Node's listener-leak warning on the shared one.
   const invitations = agent.invitations(protocol).until(AbortSignal.any([signal]));
   const listen = async (): Promise<void> => {
-    for await (const invitation of invitations) respond(invitation).catch(onError);
+    for await (const invitation of invitations)
+      respond(invitation).catch((error: unknown) => signal.aborted || onError(error));
   };
   listen().catch(onError);
 }
@@ -53,4 +54,9 @@ export function declineIfImpersonated<Params, Who extends Participants, Inputs, 
   const isImpersonated = proposer === device.id && invitation.from !== device.id;
   if (isImpersonated) agent.decline(invitation, "this device has not proposed that");
   return isImpersonated;
+}
+
+/** Runs the cleanup when the device closes. A derived signal avoids Node's listener-leak warning on the shared one. */
+export function onClose(signal: AbortSignal, cleanup: () => void): void {
+  AbortSignal.any([signal]).addEventListener("abort", cleanup);
 }

@@ -1,6 +1,7 @@
 /** A device of an account. It assembles the operations in `operations/` and delegates to them. */
 import { KeptShares, NonceVault, countersigning } from "../../protocols/index.ts";
 import type {
+  Asking,
   CountedValues,
   DerivedKey,
   DkdRequest,
@@ -14,7 +15,7 @@ import type {
   PresenceTicket,
   Proposal,
 } from "../../runtime/index.ts";
-import type { AccountContext } from "./context.ts";
+
 import { AccountKeys } from "./keys.ts";
 import type { ApprovalOptions, CallOptions } from "./calls.ts";
 import { Counters } from "./operations/count.ts";
@@ -25,7 +26,9 @@ import { Encryption } from "./operations/encrypt.ts";
 import type { EncryptionOptions } from "./operations/encrypt.ts";
 import { Links } from "./operations/link.ts";
 import type { LinkOfferOptions, LinkOffers, OfferedLink } from "./operations/link.ts";
-import { KeyChanges } from "./operations/key-changes.ts";
+import { keyContext } from "./key-change/context.ts";
+import type { KeyContext } from "./key-change/context.ts";
+import { KeyChanges } from "./key-change/key-changes.ts";
 import { Locks } from "./operations/lock.ts";
 import { Recoveries } from "./operations/recover.ts";
 import { Rewrap } from "./operations/rewrap.ts";
@@ -37,7 +40,9 @@ import type {
   AccountDeviceOptions,
   OwnLockOptions,
   NewRecovery,
-  NewSharing,
+  KeyChangeOptions,
+  NewKey,
+  RemovalOptions,
   SlowSharing,
   NewStatement,
   OwnLock,
@@ -45,6 +50,8 @@ import type {
   SignedStatement,
 } from "./options.ts";
 import { Reconciler } from "./reconcile.ts";
+import { statusOf } from "./status.ts";
+import type { AccountStatus } from "./status.ts";
 
 /** One for a device, for as long as the process lives: others may need its help at any time. */
 export class AccountDevice {
@@ -54,7 +61,7 @@ export class AccountDevice {
   readonly keeper: AccountKeeper;
   /** What it has of the keys. */
   readonly shares: KeptShares;
-  readonly #context: AccountContext;
+  readonly #context: KeyContext;
   readonly #keyChanges: KeyChanges;
   readonly #recoveries: Recoveries;
   readonly #closing = new AbortController();
@@ -74,7 +81,8 @@ export class AccountDevice {
     const keys = new AccountKeys({ device: device.id, ledger, time, shares, signal });
     const group = countersigning({ key: () => keys.present("sig"), nonces, onError, signal });
     const agent = new DeviceAgent({ ...options, off: signal, group });
-    const approve = (proposal: Proposal): Promise<boolean> => this.#keyChanges.approve(proposal);
+    const approve = (proposal: Proposal, asking: Asking): Promise<boolean> =>
+      this.#keyChanges.consent.toVote(proposal, asking);
     const keeper = new AccountKeeper({ device, ledger, time, approve, onError });
     signal.addEventListener("abort", () => keeper.close());
     const reconciler = new Reconciler({ ledger, time, signal, onError });
@@ -82,7 +90,6 @@ export class AccountDevice {
     this.agent = agent;
     this.keeper = keeper;
     this.shares = shares;
-    this.#context = context;
 
     this.#locks = new Locks(context);
     this.#locks.respond();
@@ -102,10 +109,24 @@ export class AccountDevice {
     if (ledger.state.member(device.id) !== undefined) agent.offerSealingKey().catch(onError);
     keys.forgetPast(onError);
 
-    this.#keyChanges = new KeyChanges(context, this.#locks);
-    this.#keyChanges.respond();
-    this.#recoveries = new Recoveries(context);
-    this.#recoveries.respond();
+    this.#context = keyContext(context, this.#locks);
+    this.#keyChanges = new KeyChanges(this.#context);
+    this.#recoveries = new Recoveries(this.#context, this.#keyChanges.resharings);
+  }
+
+  /** Each key's holders, threshold and guardians, whether the account is recoverable, and what is pending. */
+  status(): Promise<AccountStatus> {
+    return statusOf(this.#context, this.#recoveries);
+  }
+
+  /** Waits until the keys that a former member held have been reshared. */
+  reshared({ signal }: Pick<KeyChangeOptions, "signal"> = {}): Promise<void> {
+    return this.#keyChanges.removals.reshared(signal);
+  }
+
+  /** After this device has adopted a recovery, waits until every entrusted key is back and old tickets are refused. */
+  recovered({ signal }: Pick<KeyChangeOptions, "signal"> = {}): Promise<void> {
+    return this.#recoveries.completion.completed(signal);
   }
 
   /** Retries pending follow-up work now. Call it when `connected` changes; `Home` does. */
@@ -127,7 +148,7 @@ export class AccountDevice {
    *
    * @param keyset its name: from `dkd`, `derive` makes keys; with `sig`, the devices sign together
    */
-  makeKey(keyset: string, sharing: Sharing): Promise<void> {
+  makeKey(keyset: string, sharing: NewKey): Promise<void> {
     return this.#keyChanges.makeKey(keyset, sharing);
   }
 
@@ -139,7 +160,7 @@ export class AccountDevice {
    * @param present ids of the devices that are on; all that stay, where absent
    * @throws ProtocolError `InvalidState` where the account has no such key, or another device has replaced it meanwhile
    */
-  replaceKey(keyset: string, sharing: NewSharing, present?: readonly string[]): Promise<void> {
+  replaceKey(keyset: string, sharing: SlowSharing, present?: readonly string[]): Promise<void> {
     return this.#keyChanges.replaceKey(keyset, sharing, present);
   }
 
@@ -158,21 +179,27 @@ export class AccountDevice {
   }
 
   /**
-   * Has a device leave the account, and shares each key anew that it has a share of: what it has is worth nothing then.
+   * Removes a device or a guardian, and reshares every key that it holds at the same threshold.
    *
-   * @param present ids of the devices that are on; where absent, all that stay, and the one that leaves if they are no quorum
+   * @param options or just `present`
+   * @throws ProtocolError `InvalidInput` if a threshold would have to drop and `options.threshold` does not allow it
    */
-  removeDevice(id: string, present?: readonly string[]): Promise<void> {
-    return this.#keyChanges.removeDevice(id, present);
+  removeDevice(id: string, options?: readonly string[] | RemovalOptions): Promise<void> {
+    return this.#keyChanges.removeDevice(id, options);
   }
 
   /**
-   * Gives guardians shares of a key, beside those that the devices have: as many as their threshold can have new devices
-   * take the place of lost ones.
+   * Gives guardians shares of one or more keys, with which a threshold of them can recover the account. Waits up to
+   * two weeks for guardians that are offline.
    *
-   * @param present ids of the devices that are on; all, where absent
+   * @param present restricts the devices that deal
+   * @throws ProtocolError `InvalidInput` for a member that is not a guardian
    */
-  entrust(keyset: string, guardians: Sharing, present?: readonly string[]): Promise<void> {
+  entrust(
+    keyset: string | readonly string[],
+    guardians: Sharing & KeyChangeOptions,
+    present?: readonly string[],
+  ): Promise<void> {
     return this.#keyChanges.entrust(keyset, guardians, present);
   }
 
@@ -213,7 +240,7 @@ export class AccountDevice {
 
   /** @throws ProtocolError `InvalidState` where this device has no share by which it could recover the account */
   async requireRecovering(): Promise<void> {
-    await this.#context.keys.need("dkd");
+    await this.#recoveries.sponsorShare();
   }
 
   /**

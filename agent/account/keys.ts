@@ -6,7 +6,6 @@ import { equalBytes } from "../../runtime/crypto/hash.ts";
 import { show } from "../../runtime/event/show.ts";
 import { accountSays } from "../../runtime/index.ts";
 import type { GroupKey, Ledger, TimeSource } from "../../runtime/index.ts";
-import type { NewSharing } from "./options.ts";
 
 /** Epochs in which a message comes that was written already. */
 const patience = 10;
@@ -102,11 +101,6 @@ export class AccountKeys {
     throw this.refused(`the account has no ${keyset} key; it has ${has}`, todo);
   }
 
-  /** @throws ProtocolError `InvalidState` where another key has taken its place */
-  requireSame({ keyset, groupKey }: GroupKey): void {
-    if (!equalBytes(this.require(keyset).groupKey, groupKey)) throw this.outdone(keyset);
-  }
-
   /** Another device was first. */
   outdone(keyset: string): ProtocolError {
     const todo = "Use that one; replace it only if it was stolen, too";
@@ -120,29 +114,16 @@ export class AccountKeys {
    */
   async need(keyset: string): Promise<KeyShare> {
     this.require(keyset);
-    // After a recovery the account still goes by a package of devices that are lost.
-    const share = (await this.present(keyset)) ?? (await this.#options.shares.latest(keyset));
-    if (share !== undefined && this.isOwn(share)) return share;
+    const share = await this.usable(keyset);
+    if (share !== undefined) return share;
     const todo = "Have a device that has one share the key anew, with this one among the members";
     throw this.refused(`this device has no share of the account's ${keyset} key`, todo);
   }
 
-  /** The keys of which a device has a share, and who has them with it. */
-  async sharedWith(device: string): Promise<readonly PublicPackage[]> {
-    const all = await Promise.all(this.#all.map(({ keyset }) => this.need(keyset)));
-    return all.map((one) => one.publicPackage).filter(({ members }) => members.includes(device));
-  }
-
-  /** Who is to have a key, as it was where nothing else is said: those who leave the account have it no more. */
-  async shared(
-    keyset: string,
-    { members, threshold, remove = [] }: NewSharing,
-  ): Promise<Required<NewSharing>> {
-    if (members !== undefined && threshold !== undefined) return { members, threshold, remove };
-    const { publicPackage: before } = await this.need(keyset);
-    const next = members ?? before.members.filter((id) => !remove.includes(id));
-    const needed = threshold ?? Math.min(before.threshold, next.length);
-    return { members: next, threshold: needed, remove };
+  /** This device's current share, or else its latest: after a recovery, the account still names the lost devices' package. */
+  async usable(keyset: string): Promise<KeyShare | undefined> {
+    const share = (await this.present(keyset)) ?? (await this.#options.shares.latest(keyset));
+    return share !== undefined && this.isOwn(share) ? share : undefined;
   }
 
   /**

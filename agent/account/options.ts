@@ -34,6 +34,11 @@ export interface Policy {
   readonly derive: (derivation: Derivation, asking: Asking) => Awaitable<Verdict>;
   /** Whether these devices are to share a key: one that there is, or a new one. */
   readonly reshare: (resharing: KeySharing, asking: Asking) => Awaitable<Verdict>;
+  /**
+   * The single question for `makeKey`, `replaceKey`, `reshare`, `removeDevice` and `entrust`. Without it, and for a
+   * proposer that has not upgraded, `reshare` and `change` are asked instead.
+   */
+  readonly keyChange?: (change: KeyChange, asking: Asking) => Awaitable<boolean>;
   /** Whether the account is to sign a statement that another device asks for. Where absent, this one signs none. */
   readonly sign?: (asked: StatementAsked, asking: Asking) => Awaitable<Verdict>;
   /** Whether to help link the account with another one. Without it, this device refuses. */
@@ -78,10 +83,41 @@ export interface NewSharing extends Partial<Sharing> {
   readonly remove?: readonly string[];
 }
 
-/** Devices that are seldom on at the same time can share a key anew, too. */
-export interface SlowSharing extends NewSharing {
-  /** As `Starting.pace`: 3600, where an epoch is a second, and it may take days. */
+export interface KeyChangeOptions {
+  /** Withdraws the change, and its question on the other devices. */
+  readonly signal?: AbortSignal | undefined;
+  /** For devices that are seldom online together, as `Starting.pace`: 3600 turns seconds into hours. */
   readonly pace?: number;
+}
+
+export interface SlowSharing extends NewSharing, KeyChangeOptions {}
+
+export interface NewKey extends Sharing, KeyChangeOptions {
+  /** Whether the guardians who hold the account's other keys get this one too. Defaults to true. */
+  readonly entrust?: boolean;
+}
+
+export interface RemovalOptions extends KeyChangeOptions {
+  /** Restricts the devices that take part. */
+  readonly present?: readonly string[];
+  /** The lowest acceptable threshold, for keys whose threshold exceeds the devices that remain. */
+  readonly threshold?: number;
+}
+
+/** A change of keys, as shown to the user before any share moves. */
+export interface KeyChange {
+  readonly operation: "make" | "replace" | "reshare" | "remove" | "entrust";
+  readonly proposer: string;
+  readonly keys: readonly {
+    readonly keyset: string;
+    /** For `entrust`, these two describe the guardians; otherwise the devices. */
+    readonly before?: Sharing;
+    readonly after: Sharing;
+    /** The guardians who also get a newly generated key. */
+    readonly guardians?: Sharing;
+  }[];
+  /** Members who leave the account. */
+  readonly remove: readonly string[];
 }
 
 export interface OwnLockOptions {
@@ -118,4 +154,5 @@ export interface SignedStatement {
 }
 
 /** What a guardian asks the others for. */
-export type NewRecovery = Pick<RecoveryPlan, "add" | "remove" | "threshold">;
+export type NewRecovery = Pick<RecoveryPlan, "add" | "remove" | "threshold"> &
+  Pick<KeyChangeOptions, "signal">;

@@ -5,7 +5,8 @@
 import type { Awaitable } from "../../dsl/action.ts";
 import { ProtocolError } from "../../dsl/index.ts";
 import { present } from "../../dsl/present.ts";
-import { recordStep } from "../../runtime/event/record.ts";
+import { openedStep, recordStep } from "../../runtime/event/record.ts";
+import { FORMAT_SESSION } from "../../runtime/format/support.ts";
 import type { Ledger, TimeSource } from "../../runtime/index.ts";
 
 /** Follow-up work that is not done yet. */
@@ -38,6 +39,11 @@ interface ReconcilerOptions {
   readonly onError: (error: unknown) => void;
 }
 
+interface Waiting {
+  readonly deadline?: number;
+  readonly signal?: AbortSignal | undefined;
+}
+
 interface Attempts {
   count: number;
   isRunning: boolean;
@@ -54,6 +60,7 @@ export class Reconciler {
   readonly #options: ReconcilerOptions;
   readonly #followUps: FollowUp[] = [];
   readonly #attempts = new Map<string, Attempts>();
+  readonly #waiters = new Set<() => void>();
   #isStale = false;
   #isPassing = false;
   #cancelTimer = (): void => undefined;
@@ -62,11 +69,18 @@ export class Reconciler {
     this.#options = options;
     const { ledger, signal } = options;
     const stop = ledger.subscribe(({ session, step }) => {
-      if (session === ledger.account || recordStep(step) !== undefined) this.wake();
+      if (
+        session === ledger.account ||
+        session === FORMAT_SESSION ||
+        step === openedStep ||
+        recordStep(step) !== undefined
+      )
+        this.wake();
     });
     signal.addEventListener("abort", () => {
       stop();
       this.#cancelTimer();
+      this.wake();
     });
   }
 
@@ -77,6 +91,7 @@ export class Reconciler {
 
   /** Schedules a pass. Account events and the start and end of sessions do so by themselves. */
   wake(): void {
+    for (const notify of this.#waiters) notify();
     this.#isStale = true;
     if (this.#isPassing) return;
     this.#isPassing = true;
@@ -88,6 +103,40 @@ export class Reconciler {
   retry(): void {
     for (const attempts of this.#attempts.values()) attempts.retryAt = 0;
     this.wake();
+  }
+
+  /**
+   * Waits for a condition on the state that the reconciler watches.
+   *
+   * @returns false if the deadline comes first
+   * @throws ProtocolError `Aborted` if the signal fires or the device closes first
+   */
+  async until(
+    condition: () => Awaitable<boolean>,
+    { deadline = Infinity, signal }: Waiting = {},
+  ): Promise<boolean> {
+    const { time, signal: closing } = this.#options;
+    let resume = (): void => undefined;
+    const notify = (): void => resume();
+    const cancel = deadline === Infinity ? undefined : time.at(deadline, notify, "deadline");
+    this.#waiters.add(notify);
+    signal?.addEventListener("abort", notify);
+    try {
+      for (;;) {
+        const changed = new Promise<void>((resolve) => (resume = resolve));
+        if (closing.aborted)
+          throw aborted("the device was closed", "Open it again: unfinished work then continues");
+        if (signal?.aborted === true)
+          throw aborted("the call was cancelled", "Call it again if it is still wanted");
+        if (await condition()) return true;
+        if (time.epoch() >= deadline) return false;
+        await changed;
+      }
+    } finally {
+      cancel?.();
+      this.#waiters.delete(notify);
+      signal?.removeEventListener("abort", notify);
+    }
   }
 
   async pending(): Promise<readonly PendingWork[]> {
@@ -154,4 +203,8 @@ export class Reconciler {
   #report(error: unknown): void {
     if (!this.#options.signal.aborted) this.#options.onError(error);
   }
+}
+
+function aborted(what: string, todo: string): ProtocolError {
+  return new ProtocolError({ code: "Aborted", what, todo });
 }

@@ -183,6 +183,7 @@ export class Home {
       await this.account.recover({ add, remove, threshold: 1 });
       // Until this device has moved to where the account goes on.
       await this.#inTurn(() => Promise.resolve());
+      await this.account.recovered();
     };
     const recovered = recover();
     recovered.catch(() => undefined);

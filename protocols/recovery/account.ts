@@ -5,6 +5,7 @@ import type { DeviceMember } from "../../runtime/account/constitution.ts";
 import { isOver } from "../../runtime/account/sessions.ts";
 import { equalBytes } from "../../runtime/crypto/hash.ts";
 import { abortedStep } from "../../runtime/event/record.ts";
+import { membersOf } from "../../runtime/event/session.ts";
 import type { Ledger } from "../../runtime/ledger/ledger.ts";
 import { changedByHand } from "../../runtime/membership/by-hand.ts";
 import { fits } from "../../runtime/schema.ts";
@@ -92,6 +93,9 @@ export function attemptsBeside(
   const others = ledger.state
     .sessions()
     .filter(({ id, protocol }) => protocol === "recovery" && id !== session);
+  const { voters, former } = ledger.state.constitution;
+  // A recovery that has given its new devices their votes is over, even if its end records are missing.
+  const settled = new Set([...voters, ...former].map(({ id }) => id));
   return others.map((other) => {
     const { id, status } = other;
     const left = (role: string): ReadonlySet<string> =>
@@ -102,7 +106,8 @@ export function attemptsBeside(
       .filter(({ payload }) => fits(approval, payload) && payload.approves);
     const approved = [...new Set(yes.map(({ author }) => author))];
     return {
-      isOver: isOver(other),
+      isOver:
+        isOver(other) || membersOf(other.participants, "seeker").some((one) => settled.has(one)),
       approvedBy: approved.filter((guardian) => !left("guardian").has(guardian)),
       isVetoed: status === "Aborted" && approved.length >= threshold && left("owner").size > 0,
     };
@@ -123,4 +128,11 @@ export function termsOf(
   const isFirst = !attemptsBeside(ledger, recovering).some(({ isVetoed }) => isVetoed);
   if (isFirst) return { cooldown: shortest, vetoes: 1 };
   return { cooldown: 3 * shortest, vetoes: ledger.state.constitution.quorum };
+}
+
+/** Whether the guardian's approval of the recovery is on the ledger. */
+export function hasApproved(ledger: Ledger, session: string, guardian: string): boolean {
+  return ledger
+    .events({ session, type: GuardianApproval.name, authors: [guardian] })
+    .some(({ payload }) => fits(approval, payload) && payload.approves);
 }

@@ -29,7 +29,10 @@ export function planRecovery(
   sponsor: string,
   { ledger, shared, add, remove, threshold, cooldown }: RecoveryPlan,
 ) {
-  const { members: guardians, threshold: quorum } = shared;
+  const guardians = shared.members.filter((id) =>
+    ledger.state.constitution.former.every((one) => one.id !== id),
+  );
+  const quorum = shared.threshold;
   const terms = termsOf(ledger, { session: "", guardians, threshold: quorum }, cooldown);
   const params: RecoveryParams = {
     ...aboutKey(shared),

@@ -63,7 +63,11 @@ export interface ResharingDevice {
    *
    * @param leaving the `remove` of when it began
    */
-  readonly adopt?: (key: GroupKey, leaving: readonly string[]) => Awaitable<unknown>;
+  readonly adopt?: (
+    key: GroupKey,
+    leaving: readonly string[],
+    asking?: Asking,
+  ) => Awaitable<unknown>;
   /** Device ids of those who leave the account with that. */
   readonly remove?: readonly string[];
 }

@@ -20,16 +20,14 @@ export interface ProposeResharing {
   readonly commitments: readonly Uint8Array[];
 }
 
-export const ProposeResharing = event(
-  "ProposeResharing",
-  record<ProposeResharing>({
-    account: text(),
-    keyset: text(),
-    members: list(deviceId, { max: 64 }),
-    commitments: elements,
-  }),
-  "device",
-);
+export const proposeResharing = record<ProposeResharing>({
+  account: text(),
+  keyset: text(),
+  members: list(deviceId, { max: 64 }),
+  commitments: elements,
+});
+
+export const ProposeResharing = event("ProposeResharing", proposeResharing, "device");
 
 /** A member makes keys for this session, one a dealer, by which it can be dealt to. */
 export interface JoinResharing {
@@ -45,11 +43,12 @@ export const JoinResharing = event(
 /** A dealer shares its share of the key. */
 export interface DistributeSubShare extends Dealing {}
 
-export const DistributeSubShare = event(
-  "DistributeSubShare",
-  record<DistributeSubShare>({ coefficients: elements, shares: sealedShares }),
-  "device",
-);
+export const distributeSubShare = record<DistributeSubShare>({
+  coefficients: elements,
+  shares: sealedShares,
+});
+
+export const DistributeSubShare = event("DistributeSubShare", distributeSubShare, "device");
 
 /** A member has its share of the new package; or it shows which dealers gave it none. */
 export interface AcknowledgeSubShares {
@@ -58,11 +57,12 @@ export interface AcknowledgeSubShares {
   readonly complaints: readonly Complaint[];
 }
 
-export const AcknowledgeSubShares = event(
-  "AcknowledgeSubShares",
-  record<AcknowledgeSubShares>({ proof: bytes({ max: 64 }), complaints }),
-  "device",
-);
+export const acknowledgeSubShares = record<AcknowledgeSubShares>({
+  proof: bytes({ max: 64 }),
+  complaints,
+});
+
+export const AcknowledgeSubShares = event("AcknowledgeSubShares", acknowledgeSubShares, "device");
 
 /** All members have their shares: the account can go on to the new package. */
 export interface FinalizeResharing {

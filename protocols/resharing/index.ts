@@ -7,7 +7,17 @@ export { protectedResharing, resharing } from "./choreography.ts";
 export { protectedResharing as protectedResharingProtocol } from "./generated/protected-resharing.protocol.ts";
 export { resharing as resharingProtocol } from "./generated/resharing.protocol.ts";
 export type { ProtectedParams, Resharing, ResharingDevice, ResharingParams } from "./context.ts";
-export * from "./events.ts";
+export {
+  AbortResharing,
+  AcknowledgeSubShares,
+  BeginResharing,
+  CompleteResharing,
+  DistributeSubShare,
+  FinalizeResharing,
+  JoinResharing,
+  ProposeResharing,
+  beginResharing,
+} from "./events.ts";
 
 /** The local scripts of resharing, by role. */
 export const resharingScripts = Object.freeze({ proposer, dealer, member });

@@ -5,6 +5,7 @@
 import { constitutionOf, successionFault } from "../account/constitution.ts";
 import type { Constitution } from "../account/constitution.ts";
 import type { AccountRoster } from "../account/authority.ts";
+import { endorsements, endorsingQuorum } from "../account/endorsement.ts";
 import { toHex } from "../crypto/hash.ts";
 import type { SignedEvent } from "../event/envelope.ts";
 import { objectionTo, voteFault } from "../ledger/admission.ts";
@@ -35,7 +36,9 @@ export function historyOf(ledger: Ledger, devices: readonly string[]): History {
   }
   const all = [...new Set([...lineage, ...earlier])].toSorted((a, b) => a.height - b.height);
   const end = all.findIndex((one) => devices.every((id) => memberOf(one, id) !== undefined));
-  const last = all[end] ?? constitution;
+  const endorsed = endorsements.read(ledger);
+  // A recovery admits its new devices one constitution before the one that the guardians endorse.
+  const last = all[recoveryAt(all, end + 1, endorsed).length > 0 ? end + 1 : end] ?? constitution;
   const before = all.slice(0, all.indexOf(last));
   const votes = ledger.events({ session: account, type: "AdoptConstitution" });
   const needed = [...before, last].flatMap((one, at, chain) => {
@@ -43,7 +46,7 @@ export function historyOf(ledger: Ledger, devices: readonly string[]): History {
     if (previous === undefined) return [];
     const own = votes.filter((vote) => isVoteFor(vote, previous, one));
     const firsts = new Map(own.map((vote) => [vote.author, vote])).values();
-    return [...firsts].slice(0, previous.quorum);
+    return [...[...firsts].slice(0, previous.quorum), ...recoveryAt(chain, at, endorsed)];
   });
   return { roster: { account, constitution: last, earlier: before }, votes: needed };
 }
@@ -68,7 +71,15 @@ export function changesOf({ roster, votes }: History): readonly AccountChange[] 
     const votedBy = [...new Set(own.map(({ author }) => author))].toSorted();
     if (previous !== undefined && votedBy.length > 0 && votedBy.length < previous.quorum)
       return `${votedBy.join(" and ")} alone cannot make change ${height}`;
-    changes.push({ height, says: saysOf(one, previous), votedBy });
+    const endorsed = [at, at + 1].flatMap((index) => recoveryAt(chain, index, votes));
+    for (const endorsement of endorsed) left.delete(endorsement);
+    const guardians = endorsed.map(({ author }) => author).toSorted();
+    const says = saysOf(one, previous);
+    changes.push(
+      guardians.length > 0
+        ? { height, says: `${says} in a recovery`, votedBy: guardians }
+        : { height, says, votedBy },
+    );
   }
   if (left.size > 0) return "a vote in it is none, or not signed by its device";
   return changes;
@@ -97,6 +108,22 @@ function orderFault(before: Constitution, next: Constitution): string | undefine
 /** Whoever belongs to the account or did before: nobody has another key later, or the id of somebody else. */
 export function memberOf({ members, former }: Constitution, id: string) {
   return [...members, ...former].find((member) => member.id === id);
+}
+
+/** The guardians' endorsements that prove the constitution at this index to be the result of a recovery. */
+function recoveryAt(
+  chain: readonly Constitution[],
+  index: number,
+  events: readonly SignedEvent[],
+): readonly SignedEvent[] {
+  const [base, admitted, recovered] = [chain[index - 2], chain[index - 1], chain[index]];
+  if (
+    base === undefined ||
+    admitted?.previous !== base.hash ||
+    recovered?.previous !== admitted.hash
+  )
+    return [];
+  return endorsingQuorum(events, base, recovered);
 }
 
 function isVoteFor(vote: SignedEvent, before: Constitution, next: Constitution): boolean {

@@ -64,6 +64,11 @@ export type Joining<Brought, Result> = {
    * again, with the same result, where the device went off meanwhile and joins again.
    */
   readonly save?: (result: Result) => Awaitable<void>;
+  /**
+   * In a session with `expires`, this device waits until then for the events that it cannot do without, whatever the
+   * steps' `within`. Unlike `pace`, it stretches no pause. At the end, it does not wait for devices that never took part.
+   */
+  readonly untilExpiry?: boolean;
 } & (unknown extends Brought
   ? { readonly inputs?: undefined }
   : {
@@ -71,7 +76,7 @@ export type Joining<Brought, Result> = {
       readonly inputs: Brought;
     });
 
-type Bringing<Result> = Pick<Joining<unknown, Result>, "signal" | "save"> & {
+type Bringing<Result> = Pick<Joining<unknown, Result>, "signal" | "save" | "untilExpiry"> & {
   readonly inputs?: unknown;
 };
 
@@ -285,6 +290,7 @@ export class DeviceAgent {
       readonly signal?: AbortSignal;
       readonly observe?: Observer;
       readonly save?: (result: unknown) => Awaitable<void>;
+      readonly waitUntil?: number | undefined;
     },
   ): Promise<OutcomesByRole<Scripts>> {
     requireBeginning(Object.values(scripts), session);
@@ -322,7 +328,7 @@ export class DeviceAgent {
   #play(
     { scripts }: { readonly scripts: ScriptsByRole },
     session: Session,
-    { inputs, signal, save }: Bringing<unknown>,
+    { inputs, signal, save, untilExpiry }: Bringing<unknown>,
   ): SessionRun<unknown> {
     requireBeginning(Object.values(scripts), session);
     this.#requirePart(session);
@@ -348,6 +354,7 @@ export class DeviceAgent {
     const running = this.#run(session, scripts, inputs, {
       observe,
       signal: AbortSignal.any(signals),
+      waitUntil: untilExpiry === true ? session.expires : undefined,
       // All roles return the same.
       save: (made) => (saving ??= Promise.resolve(save?.(made))),
     });

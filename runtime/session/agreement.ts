@@ -23,6 +23,8 @@ export interface AgreementOptions {
   readonly device: string;
   readonly monitor: SessionMonitor;
   readonly past: CausalPast;
+  /** Whether to finish without devices that have written nothing, whatever their role. */
+  readonly skipsAbsent?: boolean;
 }
 
 interface Counted {
@@ -121,7 +123,8 @@ export class Agreement {
     if (shared.length === 0) return shared;
     const events = this.#eventsOf(device);
     const last = events.at(-1);
-    if (last === undefined) return this.isOptional(role) ? [] : shared;
+    if (last === undefined)
+      return this.#options.skipsAbsent === true || this.isOptional(role) ? [] : shared;
     const ends = new Set([completedStep(role), abortedStep(role)]);
     if (events.some(({ step }) => ends.has(step))) return [];
     return shared.filter(({ event }) => !monitor.hasCounted(last, event));

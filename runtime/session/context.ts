@@ -73,6 +73,8 @@ export interface ContextOptions {
   readonly off?: AbortSignal;
   /** Keeps the result: a role that says it is done cannot lose it any more. */
   readonly save?: (result: unknown) => Awaitable<void>;
+  /** No required wait times out before this epoch: see `Joining.untilExpiry`. */
+  readonly waitUntil?: number | undefined;
   /** The session that this one is nested in: when it is given up, this one is too. */
   readonly around?: ProtocolContext;
   /** How `around` called this session. */
@@ -118,9 +120,15 @@ export class ProtocolContext {
     this.#monitor = monitor;
     this.#collectors = new Collectors({ ...world, inputs, place, signal: this.#givenUp.signal });
     this.#endRecords = new EndRecords(world);
-    this.#agreement = new Agreement({ ...world, scripts, device: device.id });
+    this.#agreement = new Agreement({
+      ...world,
+      skipsAbsent: options.waitUntil !== undefined,
+      scripts,
+      device: device.id,
+    });
     this.#notices = new Notices(this.options, this.#collectors);
     this.#waits = new Waits({
+      waitUntil: options.waitUntil,
       ledger,
       session,
       time,

@@ -19,7 +19,10 @@ import {
 } from "./wait.ts";
 import type { Aborts, Contributions, Looking, QuorumWait, SessionWait, Timed } from "./wait.ts";
 
-export interface WaitsOptions extends Pick<ContextOptions, "ledger" | "session" | "time"> {
+export interface WaitsOptions extends Pick<
+  ContextOptions,
+  "ledger" | "session" | "time" | "waitUntil"
+> {
   readonly collectors: Collectors;
   readonly agreement: Agreement;
   readonly notices: Notices;
@@ -148,7 +151,7 @@ export class Waits {
     count: number,
   ): QuorumWait {
     const { collectors } = this.#options;
-    const timed = this.#within({ ...wanted, within }, count);
+    const timed = this.#within({ ...wanted, within }, count, onTimeout !== undefined);
     return {
       ...timed,
       deadline: this.#deadlines.get(slotOf(wanted)) ?? timed.deadline,
@@ -173,10 +176,12 @@ export class Waits {
       within,
     }: Pick<Wanted, "label" | "from" | "only"> & { readonly within: number },
     count: number,
+    isOptional: boolean = false,
   ): Timed {
-    const { time, session } = this.#options;
+    const { time, session, waitUntil = 0 } = this.#options;
+    const deadline = Math.max(time.epoch() + within, isOptional ? 0 : waitUntil);
     const members = only === undefined ? membersOf(session.participants, from) : [only];
-    return { ...this.waiting(label, from), members, deadline: time.epoch() + within, count };
+    return { ...this.waiting(label, from), members, deadline, count };
   }
 }
 

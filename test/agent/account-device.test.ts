@@ -176,7 +176,8 @@ it("where nothing comes of a resharing, the next one need not wait for the end o
   });
   isWary = false;
   await until(found(bob).reshare("dkd", sharing, names));
-  expect(found(bob).constitution.keys).toMatchObject([{ keyset: "dkd", token: 2 }]);
+  // The refused attempt never took the lock.
+  expect(found(bob).constitution.keys).toMatchObject([{ keyset: "dkd", token: 1 }]);
 });
 
 it("a device that restarts while it shares a key has the account go by the new package", async () => {

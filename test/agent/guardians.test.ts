@@ -108,7 +108,7 @@ it("guardians are asked again about what came to nothing", async () => {
     next.open(roster, [sponsor, friend]);
     return sponsor.account.recover({ add: { last: votingKey }, remove: ["phone"], threshold: 1 });
   };
-  await expect(recover()).rejects.toMatchObject({ code: "Timeout" });
+  await expect(recover()).rejects.toThrow(/last refused the recovery/);
   await expect.poll(() => friend.ledger.state.member("last")).toBeUndefined();
   next.isWanted = () => true;
   recover().catch(() => undefined);

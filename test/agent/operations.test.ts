@@ -79,10 +79,7 @@ it.each<[string, () => Promise<unknown>]>([
   ["deriving", () => alice.derive({ application: "mail", context: "" }, ["alice", "carol"])],
   ["signing", () => alice.sign(statement, ["alice", "carol"])],
   ["a new key", () => alice.makeKey("other", { members: names, threshold: 2 })],
-  [
-    "sharing anew",
-    () => alice.entrust("dkd", { members: names, threshold: 3 }, ["alice", "carol"]),
-  ],
+  ["sharing anew", () => alice.reshare("dkd", { members: names, threshold: 3 })],
 ])("a question about %s is withdrawn when its session is over", async (_, begin) => {
   const signal = await questionOf(begin);
   expect(signal.aborted).toBe(false);

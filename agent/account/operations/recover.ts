@@ -1,241 +1,336 @@
-/**
- * How a device takes part in the recovery of its account: as a guardian, as a new device, or as one that can object. Its
- * holder is asked once.
- */
+/** This device's part in a recovery session: as sponsor, guardian, new device, or an owner's device that can veto. */
+import { ProtocolError, accepted, rejected } from "../../../dsl/index.ts";
+import type { Verdict } from "../../../dsl/index.ts";
+import { present } from "../../../dsl/present.ts";
 import type { Protocol } from "../../../dsl/protocol.ts";
-import { accepted } from "../../../dsl/index.ts";
 import {
   isRecovering,
   planRecovery,
-  recoveredRoster,
   recoveringRoster,
   recoveryProtocol,
   recoveryRequest,
 } from "../../../protocols/index.ts";
-import type { AccountRecovery, KeyShare, RecoveryDevice } from "../../../protocols/index.ts";
-import { recoveryParams } from "../../../protocols/recovery/context.ts";
-import type { SessionState } from "../../../runtime/account/sessions.ts";
-import {
-  abortedStep,
-  completedStep,
-  openedStep,
-  readRecord,
-} from "../../../runtime/event/record.ts";
-import { rolesPlayedBy } from "../../../runtime/event/session.ts";
-import { changedBack, votingKeyMade } from "../../../runtime/index.ts";
+import type { KeyShare, RecoveryDevice } from "../../../protocols/index.ts";
+import { membersOf } from "../../../runtime/event/session.ts";
+import { votingKeyMade } from "../../../runtime/index.ts";
 import type { Invitation, SessionRun } from "../../../runtime/index.ts";
-import { fits } from "../../../runtime/schema.ts";
-import { respondTo } from "../context.ts";
-import type { AccountContext } from "../context.ts";
 import { askWhileWanted } from "../asking.ts";
+import { respondTo } from "../context.ts";
+import { WEEK } from "../key-change/context.ts";
+import type { KeyContext } from "../key-change/context.ts";
 import type { NewRecovery } from "../options.ts";
+import { RecoveryCompletion } from "../recovery/completion.ts";
+import type { Attempt } from "../recovery/log.ts";
+import { RecoveryOutcomes } from "../recovery/outcome.ts";
+import { confirmRecovery } from "../recovery/release.ts";
+import { abortedBy, authorsOf } from "../session-log.ts";
+import { guardiansOf, idsOf, withoutFormer } from "../sharing.ts";
+import type { Resharings } from "./reshare.ts";
 
 type RecoveryInvitation =
-  typeof recoveryProtocol extends Protocol<infer Params, infer Who, infer Brought, infer Result>
-    ? Invitation<Params, Who, Brought, Result>
+  typeof recoveryProtocol extends Protocol<infer Params, infer Who, infer Inputs, infer Result>
+    ? Invitation<Params, Who, Inputs, Result>
     : never;
 
-/**
- * What a guardian's device keeps of a session: that its holder has compared the code, and that it has admitted the new
- * devices for the session's sake.
- */
-type Mark = "compared" | "admitted";
-
-function nameOf(mark: Mark, session: string): string {
-  return `${mark}-${session}`;
-}
+/** Epochs that a guardian listens for a veto after it starts, before it deals. */
+const CATCH_UP = 5;
 
 export class Recoveries {
-  readonly #context: AccountContext;
+  readonly outcomes: RecoveryOutcomes;
+  readonly completion: RecoveryCompletion;
+  readonly #context: KeyContext;
+  readonly #resharings: Resharings;
+  readonly #startedAt: number;
 
-  constructor(context: AccountContext) {
+  constructor(context: KeyContext, resharings: Resharings) {
     this.#context = context;
+    this.#resharings = resharings;
+    this.#startedAt = context.time.epoch();
+    this.outcomes = new RecoveryOutcomes(context);
+    this.completion = new RecoveryCompletion(context, resharings);
+    respondTo(context, recoveryProtocol, (invitation) => this.#respond(invitation));
   }
 
-  respond(): void {
-    this.resume().catch(this.#context.onError);
-    respondTo(this.#context, recoveryProtocol, (invitation) => this.answer(invitation));
+  /** This guardian's share of the key that the session hands over; `dkd` if possible, the only one format 1 knows. */
+  async sponsorShare(): Promise<KeyShare> {
+    const { ledger, packages, shares, keys, device } = this.#context;
+    const keysets = ledger.state.constitution.keys.map(({ keyset }) => keyset);
+    if (keysets.length === 0) keys.require("dkd");
+    if (!guardiansOf(ledger).includes(device.id))
+      throw keys.refused(
+        "only a guardian can start a recovery",
+        "Call recover on a guardian's device",
+      );
+    let what = "this guardian has no share of any of the account's keys";
+    for (const keyset of ["dkd", ...keysets]) {
+      const recorded = packages.ofGuardians(keyset);
+      const share = await (recorded === undefined
+        ? shares.latest(keyset)
+        : shares.of(recorded.hash));
+      if (share === undefined || !keys.isOwn(share)) continue;
+      const holders =
+        recorded === undefined
+          ? withoutFormer(ledger, share.publicPackage).members
+          : packages.holdersOf(recorded);
+      const { threshold } = share.publicPackage;
+      if (holders.length >= threshold) return share;
+      what = `the ${keyset} key takes ${threshold} guardians, and is now held only by ${holders.join(", ")}`;
+    }
+    throw keys.refused(
+      what,
+      "Ask another guardian, or call entrust on a device that holds the key",
+    );
   }
 
-  async recover(recovery: NewRecovery): Promise<void> {
+  /** Resolves once `onRoster` has been given the recovered roster. */
+  async recover({ signal, ...recovery }: NewRecovery): Promise<void> {
+    const { ledger, agent, device, time, recoveries, reconciler, signal: closing } = this.#context;
+    const share = await this.sponsorShare();
+    let id = "";
+    const inputs = await this.#inputs(share, () => id);
+    const plan = planRecovery(device.id, {
+      ...recovery,
+      ledger,
+      shared: share.publicPackage,
+      cooldown: inputs.cooldown,
+    });
+    const expires = time.epoch() + plan.params.cooldown + 2 * WEEK;
+    const run = agent.start(recoveryProtocol, {
+      ...plan,
+      inputs,
+      expires,
+      untilExpiry: true,
+      ...present({ signal }),
+    });
+    id = run.session.id;
+    const attempt = { ...run.session, params: plan.params, leader: device.id, caller: undefined };
+    await this.outcomes.markAdmitted(id);
+    const ended = this.#supervise(run, attempt);
+    try {
+      await reconciler.until(() => ended.aborted || recoveries.isCommitted(attempt));
+      await this.outcomes.follow(attempt);
+    } catch (error) {
+      // An application may close this device in `onRoster`.
+      if (!closing.aborted) throw error;
+    }
+    if (recoveries.isCommitted(attempt)) return;
+    await run.result.catch((error: unknown) => {
+      throw time.epoch() >= expires ? this.#expired(attempt) : error;
+    });
+  }
+
+  /** The members whose next step the session needs. */
+  waitingFor(attempt: Attempt): readonly string[] {
+    const { ledger, recoveries, packages } = this.#context;
+    const { threshold } = attempt.params;
+    const guardians = this.#remainingGuardians(attempt);
+    const answered = authorsOf(ledger, attempt, "guardian", "CollectGuardianApproval").filter(
+      (id) => guardians.includes(id),
+    );
+    if (answered.length < threshold) return guardians.filter((id) => !answered.includes(id));
+    const child = packages.resharings.all().find(({ caller }) => caller === attempt.id);
+    if (child === undefined) return [];
+    const dealt = recoveries.dealersOf(attempt);
+    const isDealing =
+      authorsOf(ledger, child, "member", "Join").length > 0 && dealt.length < threshold;
+    return isDealing
+      ? answered.filter((id) => !dealt.includes(id))
+      : [attempt.leader, ...membersOf(attempt.participants, "seeker")];
+  }
+
+  #expired(attempt: Attempt): ProtocolError {
+    const missing = this.waitingFor(attempt).filter((id) => id !== attempt.leader);
+    return new ProtocolError({
+      code: "Timeout",
+      what: `the recovery expired while waiting for ${missing.join(", ") || "its participants"}`,
+      todo: "Call recover again, and ask them to come online and answer",
+      missing,
+    });
+  }
+
+  /** Leaving at the expiry is no refusal. */
+  #remainingGuardians(attempt: Attempt): readonly string[] {
+    const { ledger, time } = this.#context;
+    const left =
+      time.epoch() < (attempt.expires ?? Infinity) ? abortedBy(ledger, attempt, "guardian") : [];
+    return membersOf(attempt.participants, "guardian").filter((id) => !left.includes(id));
+  }
+
+  /**
+   * Lets the sponsor end a session that cannot succeed, instead of waiting for it to expire.
+   *
+   * @returns a signal that fires when this device's part has ended
+   */
+  #supervise(run: SessionRun<unknown>, attempt: Attempt): AbortSignal {
+    const { reconciler, ledger, device, recoveries } = this.#context;
+    const ended = new AbortController();
+    const stop = ledger.subscribe(
+      ({ author }) => author !== device.id && void Promise.resolve().then(check),
+      { session: attempt.id },
+    );
+    const check = (): void => {
+      if (attempt.leader !== device.id || recoveries.isCommitted(attempt)) return;
+      const able = new Set([
+        ...this.#remainingGuardians(attempt),
+        ...recoveries.dealersOf(attempt),
+      ]);
+      const refusers =
+        able.size < attempt.params.threshold
+          ? abortedBy(ledger, attempt, "guardian")
+          : abortedBy(ledger, attempt, "seeker");
+      if (
+        this.#isVetoed(attempt) &&
+        recoveries.dealersOf(attempt).length < attempt.params.threshold
+      )
+        run.cancel(
+          `vetoed: the user of ${abortedBy(ledger, attempt, "owner").join(", ")} does not want it`,
+        );
+      else if (refusers.length > 0)
+        run.cancel(`${refusers.join(", ")} refused the recovery or left it`);
+    };
+    const end = (): void => {
+      stop();
+      ended.abort();
+      reconciler.wake();
+    };
+    run.result.then(end, end);
+    check();
+    return ended.signal;
+  }
+
+  /** Only an approved attempt counts as vetoed, because that is what raises the terms of the next one. */
+  #isVetoed(attempt: Attempt): boolean {
     const { ledger } = this.#context;
-    const guardians = (await this.#context.keys.need("dkd")).publicPackage;
-    const joining = await this.joining();
-    const { cooldown } = joining.inputs;
-    const { id } = this.#context.agent.device;
-    const plan = planRecovery(id, { ...recovery, ledger, shared: guardians, cooldown });
-    await this.follow(this.#context.agent.start(recoveryProtocol, { ...plan, ...joining }));
+    const { vetoes, threshold } = attempt.params;
+    return (
+      abortedBy(ledger, attempt, "owner").length >= vetoes &&
+      authorsOf(ledger, attempt, "guardian", "CollectGuardianApproval").length >= threshold
+    );
   }
 
-  /** What the device brings: to a session, by its id, or to one that it is about to open. */
-  async joining(session?: string) {
-    const { agent, shares, keys, policy } = this.#context;
-    const { device, ledger } = agent;
-    const key = await shares.latest("dkd");
-    const publicVotingKey = await votingKeyMade(device);
-    const inputs: RecoveryDevice = {
+  async #inputs(key: KeyShare | undefined, session: () => string): Promise<RecoveryDevice> {
+    const { device, ledger, policy } = this.#context;
+    return {
       account: ledger.account,
       ledger,
       cooldown: policy.recovery?.cooldown ?? 1,
-      confirm: (...asked) => this.#confirm(session, ...asked),
-      // The holder has confirmed the recovery that it belongs to.
-      approve: () => accepted,
-      save: (share: KeyShare) => keys.saveReshared(share),
-      ...(key === undefined ? {} : { key }),
-      ...(publicVotingKey === undefined ? {} : { publicVotingKey }),
+      confirm: (request, asking) => confirmRecovery(this.#context, session(), request, asking),
+      approve: () => this.#mayDeal(session()),
+      save: (share) => this.#resharings.inputs(key, session()).save(share),
+      ...present({ key, publicVotingKey: await votingKeyMade(device) }),
     };
-    return { inputs };
   }
 
-  /** Goes on with the account that comes of it, or goes back to the one before. */
-  async follow({ session, result }: SessionRun<AccountRecovery>): Promise<void> {
-    const { agent, onRoster, signal } = this.#context;
-    if (session.participants["sponsor"] === agent.device.id)
-      await this.#mark("admitted", session.id);
-    const recovery = await result.catch(async (error: unknown) => {
-      // A device that is switched off in the midst of it goes on later.
-      if (!signal.aborted) await this.#goBack(session.id);
-      throw error;
+  /** A guardian that was offline while its cooldown ran out may not have heard a veto yet. */
+  async #mayDeal(session: string): Promise<Verdict> {
+    const { reconciler, recoveries, ledger, device } = this.#context;
+    if (this.#resharings.hasWritten(session, "DistributeSubShare")) return accepted;
+    const [approval] = ledger.events({
+      session,
+      step: "CollectGuardianApproval",
+      authors: [device.id],
     });
-    onRoster?.(recoveredRoster(agent.ledger, recovery));
+    if ((approval?.epoch ?? 0) < this.#startedAt)
+      await reconciler.until(() => false, { deadline: this.#startedAt + CATCH_UP });
+    const attempt = recoveries.sessions.get(session);
+    return attempt === undefined || this.#isVetoed(attempt)
+      ? rejected("Vetoed", "the owner has vetoed the recovery")
+      : accepted;
   }
 
-  /** When the device starts: does what `follow` would have, where the power went right after a recovery's end. */
-  async resume(): Promise<void> {
-    const { agent, onRoster, signal } = this.#context;
-    const { ledger, device } = agent;
-    for (const state of ledger.state.sessions()) {
-      if (state.protocol !== recoveryProtocol.name) continue;
-      const recovery = this.#pending(state.id);
-      const ending = this.#endingOf(state);
-      if (ending === undefined) continue;
-      await device.erasable.erase(nameOf("compared", state.id));
-      if (signal.aborted) return;
-      if (recovery === undefined) await device.erasable.erase(nameOf("admitted", state.id));
-      else if (ending === "completed") return onRoster?.(recoveredRoster(ledger, recovery));
-      else await this.#goBack(state.id);
-    }
-  }
-
-  /** What a session is to make of the account, as long as its new devices are in it without a vote. */
-  #pending(session: string): AccountRecovery | undefined {
-    const { ledger } = this.#context.agent;
-    const [opened] = ledger.events({ session, step: openedStep }).map(readRecord);
-    const params = opened?.kind === "opened" ? opened.session.params : undefined;
-    if (!fits(recoveryParams, params) || !isRecovering(ledger, params)) return undefined;
-    const voters = new Set(ledger.state.constitution.voters.map(({ id }) => id));
-    return params.add.some(({ device }) => !voters.has(device)) ? params : undefined;
-  }
-
-  /** How it ended for a guardian or a new device. That it is completed, a device believes nobody but itself. */
-  #endingOf({ id: session, status, participants }: SessionState) {
-    const { ledger, device } = this.#context.agent;
-    const roles = rolesPlayedBy(participants, device.id);
-    if (roles.length === 0 || roles.includes("owner")) return undefined;
-    const hasSaid = (step: string): boolean =>
-      ledger.events({ session, step, authors: [device.id] }).length > 0;
-    if (roles.map(completedStep).every(hasSaid)) return "completed";
-    return status === "Aborted" || roles.map(abortedStep).some(hasSaid) ? "failed" : undefined;
-  }
-
-  /** Any member can open a session that fails: that takes back nothing that was done for another. */
-  async #goBack(session: string): Promise<void> {
-    const { agent, onRoster, signal } = this.#context;
-    if (!(await this.#has("admitted", session)) || signal.aborted) return;
-    const before = changedBack(agent.ledger.state.roster);
-    const [admitted] = this.#pending(session)?.add ?? [];
-    if (before === undefined || admitted === undefined) return;
-    // Only the last change can be taken back.
-    if (before.constitution.members.every(({ id }) => id !== admitted.device)) onRoster?.(before);
-  }
-
-  async answer(invitation: RecoveryInvitation): Promise<void> {
-    const { agent, onError } = this.#context;
+  async #respond(invitation: RecoveryInvitation): Promise<void> {
+    const { agent, recoveries, shares, ledger, device, signal } = this.#context;
     const { session, roles } = invitation;
-    const fault = this.#faultOf(invitation);
-    if (fault !== undefined) return agent.decline(invitation, fault);
-    if (roles.includes("guardian") && !isRecovering(agent.ledger, session.params))
-      return this.#begin(invitation);
-    const run = agent.join(invitation, await this.joining(session.id));
-    if (roles.includes("owner")) return this.#ask(run, invitation);
-    // Whoever asked for it hears why it came to nothing.
-    const reason = run.result.then(
-      () => undefined,
-      (error: unknown) => error,
-    );
-    this.follow(run).catch(async (error: unknown) => {
-      if (error !== (await reason)) onError(error);
-    });
-    if (roles.includes("seeker")) await this.#ask(run, invitation);
-  }
-
-  /** Why the session is no recovery. Whoever opened it has chosen the roles, and its result changes the account without a vote. */
-  #faultOf({ session: { id, params, participants }, roles }: RecoveryInvitation) {
-    const { state } = this.#context.agent.ledger;
-    const { sponsor, guardian, seeker } = participants;
-    const isGuardian = (one: string): boolean => state.member(one)?.kind === "guardian";
-    const isOld = (one: string): boolean =>
-      isGuardian(one) || state.constitution.voters.some((voter) => voter.id === one);
-    if (![sponsor, ...guardian].every(isGuardian)) return "it names a guardian who is none";
-    if ([...seeker, ...params.add.map(({ device }) => device)].some(isOld))
-      return "it names a new device that is not new";
-    const isForeign = roles.includes("sponsor") && !this.#hasOpened(id);
-    return isForeign ? "this guardian has not asked for it" : undefined;
-  }
-
-  #hasOpened(session: string): boolean {
-    const { ledger, device } = this.#context.agent;
-    return ledger.events({ session, step: openedStep, authors: [device.id] }).length > 0;
-  }
-
-  async #has(mark: Mark, session: string): Promise<boolean> {
-    return (await this.#context.agent.device.erasable.load(nameOf(mark, session))) !== undefined;
-  }
-
-  async #mark(mark: Mark, session: string): Promise<void> {
-    await this.#context.agent.device.erasable.save(nameOf(mark, session), Uint8Array.of(1));
-  }
-
-  /** Has the guardian's device take the new ones in, once its holder has compared the code. Then it is invited again. */
-  async #begin(invitation: RecoveryInvitation): Promise<void> {
-    const { agent, onRoster, signal } = this.#context;
-    const { id: session, params } = invitation.session;
-    const request = recoveryRequest(invitation.session, agent.ledger);
-    const { ledger } = agent;
-    const isLate = (): boolean => ledger.state.session(session)?.status === "Aborted";
-    const isWanted = await askWhileWanted({ ledger, signal, isLate }, (asking) =>
-      this.#confirm(session, request, asking),
+    const attempt = recoveries.sessions.get(session.id);
+    // Guardians refuse a session that its sponsor has not opened; an owner's refusal is a veto.
+    if (attempt === undefined) return agent.decline(invitation, "its sponsor has not asked for it");
+    if (recoveries.isCommitted(attempt)) {
+      const steps = ["DistributeSubShare", "Acknowledge", "Finalize"];
+      if (!steps.some((step) => this.#resharings.hasWritten(session.id, step))) return;
+    } else {
+      const fault = this.#faultOf(invitation);
+      if (fault !== undefined) return agent.decline(invitation, fault);
+      if (roles.includes("sponsor")) await this.outcomes.markAdmitted(session.id);
+      else if (roles.includes("guardian") && !(await this.#admit(invitation, attempt))) return;
+    }
+    const inputs = await this.#inputs(
+      await shares.of(session.params.packageHash),
+      () => session.id,
     );
     if (signal.aborted) return;
-    if (isWanted !== true) return agent.decline(invitation, "this guardian does not approve of it");
-    await this.#mark("admitted", session);
-    const cards = params.add.map(({ device: id, signingKey }) => ({ id, signingKey }));
-    onRoster?.(recoveringRoster(agent.ledger, cards));
+    const run = agent.join(invitation, { inputs, untilExpiry: true });
+    this.#supervise(run, attempt);
+    if (roles.includes("guardian") || recoveries.isCommitted(attempt)) return;
+    const isSurvivor =
+      roles.includes("owner") && session.params.remove.every((one) => one.device !== device.id);
+    const isWanted = await this.#ask(invitation, attempt, isSurvivor);
+    if (isWanted === false && ledger.state.member(device.id) !== undefined)
+      run.cancel(`the user of ${device.id} does not want it`);
   }
 
-  /** Asks whoever has the device, who can end the recovery until the cooldown is over. */
-  async #ask(
-    run: SessionRun<AccountRecovery>,
+  /** @param isSurvivor a device that stays must still answer after the commit */
+  #ask(
     { session, roles }: RecoveryInvitation,
-  ): Promise<void> {
-    const { agent, policy } = this.#context;
-    const over = new AbortController();
-    const end = (): void => over.abort();
-    run.result.then(end, end);
-    const request = recoveryRequest(session, roles.includes("seeker") ? agent.ledger : undefined);
-    if ((await policy.recovery?.isWanted(request, over)) === true) return;
-    run.cancel(`whoever has ${agent.device.id} does not want it`);
+    attempt: Attempt,
+    isSurvivor: boolean,
+  ): Promise<boolean | undefined> {
+    const { ledger, signal, recoveries, time } = this.#context;
+    const isLate = (): boolean =>
+      recoveries.isCommitted(attempt)
+        ? !isSurvivor
+        : !recoveries.sessions.isOpen(attempt, time.epoch());
+    return askWhileWanted({ ledger, signal, isLate }, (asking) =>
+      confirmRecovery(
+        this.#context,
+        session.id,
+        recoveryRequest(session, roles.includes("owner") ? undefined : ledger),
+        asking,
+      ),
+    );
   }
 
-  /** Asks a guardian's holder, once in a session. */
-  async #confirm(
-    session: string | undefined,
-    ...asked: Parameters<RecoveryDevice["confirm"]>
-  ): Promise<boolean> {
-    const { policy } = this.#context;
-    if (session !== undefined && (await this.#has("compared", session))) return true;
-    const isWanted = (await policy.recovery?.isWanted(...asked)) ?? false;
-    if (isWanted && session !== undefined) await this.#mark("compared", session);
-    return isWanted;
+  /** Admits the new devices once this guardian's user has compared the code. Returns whether to join the session. */
+  async #admit(invitation: RecoveryInvitation, attempt: Attempt): Promise<boolean> {
+    const { agent, ledger, onRoster, reconciler, recoveries, signal, time } = this.#context;
+    const { params } = attempt;
+    // The code depends on the constitution, so catch up with the ledger and with earlier attempts first.
+    const height = Math.min(...params.add.map(({ votingKey }) => votingKey.from)) - 2;
+    const isCurrent = async (): Promise<boolean> =>
+      ledger.state.constitution.height >= height &&
+      !(await this.outcomes.isAdmittedForOther(attempt));
+    await reconciler.until(isCurrent, { deadline: time.epoch() + 2 * CATCH_UP });
+    if (isRecovering(ledger, params)) return true;
+    if (await this.outcomes.isAdmittedForOther(attempt)) {
+      agent.decline(invitation, "this guardian takes part in another recovery");
+      return false;
+    }
+    const isWanted = await this.#ask(invitation, attempt, false);
+    if (signal.aborted || recoveries.isCommitted(attempt)) return false;
+    if (isWanted !== true) {
+      agent.decline(invitation, "this guardian does not approve of it");
+      return false;
+    }
+    await this.outcomes.markAdmitted(attempt.id);
+    onRoster?.(
+      recoveringRoster(
+        ledger,
+        params.add.map(({ device: id, signingKey }) => ({ id, signingKey })),
+      ),
+    );
+    return reconciler.until(() => isRecovering(ledger, params));
+  }
+
+  /** The opener has chosen the roles, and the result changes the account without a vote. */
+  #faultOf({ session: { params, participants } }: RecoveryInvitation): string | undefined {
+    const { ledger } = this.#context;
+    const { sponsor, guardian, seeker } = participants;
+    const guardians = guardiansOf(ledger);
+    const old = [...guardians, ...idsOf(ledger.state.constitution.voters)];
+    if (![sponsor, ...guardian].every((id) => guardians.includes(id)))
+      return "it names a guardian that the account does not have";
+    const added = [...seeker, ...params.add.map(({ device }) => device)];
+    return added.some((id) => old.includes(id))
+      ? "it names a new device that is not new"
+      : undefined;
   }
 }

@@ -2,7 +2,7 @@
 import { ProtocolError } from "../../../dsl/index.ts";
 import { show } from "../../../runtime/event/show.ts";
 import { heldKey } from "../../shared-key.ts";
-import { attemptsBeside, termsOf } from "../account.ts";
+import { attemptsBeside, hasApproved, termsOf } from "../account.ts";
 import type { Approved, RecoveryContext } from "../context.ts";
 import type { GuardianApproval } from "../events.ts";
 import { recoveryRequest } from "../request.ts";
@@ -14,6 +14,8 @@ import { recoveryRequest } from "../request.ts";
  */
 export async function approve(context: RecoveryContext): Promise<GuardianApproval> {
   const { device, self, params, participants, signal } = context;
+  // On a replay the account may have moved on, and the checks below would no longer pass.
+  if (hasApproved(device.ledger, context.session, self)) return { approves: true };
   heldKey(context);
   const fault = faultOf(context);
   if (fault !== undefined) throw refused(self, fault);

@@ -1,5 +1,6 @@
 /** What the proposer says. It has no say in who gets what. */
 import { ProtocolError } from "../../../dsl/index.ts";
+import { askingIn } from "../../approval.ts";
 import { heldKey, packageHash } from "../../shared-key.ts";
 import { faultOf } from "../checks.ts";
 import type { Packaged, Reshared, ResharingContext } from "../context.ts";
@@ -42,6 +43,6 @@ export async function complete(context: Reshared): Promise<CompleteResharing> {
       where: { device: context.self },
     });
   }
-  await device.adopt(key, device.remove ?? []);
+  await device.adopt(key, device.remove ?? [], askingIn(context));
   return { packageHash: hash, token };
 }

@@ -1,0 +1,336 @@
+/** Asks this device's user about a plan once, and applies the answer to the sessions and votes that carry it out. */
+import { accepted, rejected } from "../../../dsl/index.ts";
+import type { Verdict } from "../../../dsl/index.ts";
+import { present } from "../../../dsl/present.ts";
+import { groupKeyOf } from "../../../protocols/index.ts";
+import type { Asking, Resharing } from "../../../protocols/index.ts";
+import type { KeyPlan, PlannedKey } from "../../../protocols/key-change/context.ts";
+import { amended } from "../../../runtime/account/constitution.ts";
+import { equalBytes } from "../../../runtime/crypto/hash.ts";
+import { show } from "../../../runtime/event/show.ts";
+import type { GroupKey, Proposal } from "../../../runtime/index.ts";
+import { askWhileWanted } from "../asking.ts";
+import type { KeyChange } from "../options.ts";
+import type { DueWork } from "../reconcile.ts";
+import {
+  guardiansOf,
+  idsOf,
+  isSameSet,
+  isSameSharing,
+  sharingOf,
+  withoutFormer,
+} from "../sharing.ts";
+import { ROUND_TRIP, generatesKey } from "./context.ts";
+import type { KeyContext, Plan } from "./context.ts";
+import { answersTo, reply } from "./quorums.ts";
+import type { Answer } from "./quorums.ts";
+import { dueSharing, holdersOf, sourceOf } from "./targets.ts";
+
+const YES: Answer = { deals: true, votes: true };
+const NO: Answer = { deals: false, votes: false };
+
+export class Consent {
+  readonly #context: KeyContext;
+
+  constructor(context: KeyContext) {
+    this.#context = context;
+    context.reconciler.add({ kind: "consent", due: () => this.#dueAnswers() });
+  }
+
+  /** Whether this device takes part in generating the key. */
+  async toGenerate(request: Resharing, asking: Asking): Promise<Verdict> {
+    const { policy, keys } = this.#context;
+    const replaces = keys.named(request.keyset) !== undefined;
+    return (await this.#planned(request, true)) ?? policy.reshare({ ...request, replaces }, asking);
+  }
+
+  /** Whether this device deals its share. Without a plan, the user is asked now. */
+  async toDeal(request: Resharing, asking: Asking): Promise<Verdict> {
+    const { policy, keys, ledger } = this.#context;
+    if (isSameSharing(request, dueSharing(this.#context, request.keyset))) return accepted;
+    const planned = await this.#planned(request, false);
+    if (planned !== undefined) return planned;
+    const verdict = await policy.reshare({ ...request, replaces: false }, asking);
+    const isEntrusting = request.members.every((id) => guardiansOf(ledger).includes(id));
+    const lowers =
+      !isEntrusting && request.threshold < (keys.named(request.keyset)?.threshold ?? 0);
+    if (!verdict.accepted || !lowers) return verdict;
+    const proposal = this.#preview(request.proposer, { keys: [request], remove: [] });
+    return (await policy.change(proposal, asking))
+      ? accepted
+      : rejected("LowerThreshold", "the user refuses a lower threshold");
+  }
+
+  /** Whether this device votes for the proposal. */
+  async toVote(proposal: Proposal, withdrawn: Asking): Promise<boolean> {
+    const { ledger, policy, signal: closing } = this.#context;
+    const known =
+      proposal.added.length === 0
+        ? await this.#knownVote(proposal).catch((error: unknown) => {
+            if (closing.aborted) return false;
+            throw error;
+          })
+        : undefined;
+    if (known !== undefined) return known;
+    const signal = AbortSignal.any([closing, withdrawn.signal]);
+    const isLate = (): boolean => ledger.state.constitution.height >= proposal.next.height;
+    return (
+      (await askWhileWanted({ ledger, signal, isLate }, (asking) =>
+        policy.change(proposal, asking),
+      )) ?? false
+    );
+  }
+
+  /** The vote that follows from a plan or from the account's state; `undefined` if the user has to decide. */
+  async #knownVote({ from, keys: proposed, removed }: Proposal): Promise<boolean | undefined> {
+    const { keys, policy, device } = this.#context;
+    const [key, ...more] = proposed;
+    if (more.length > 0) return undefined;
+    const isKeyOnly = key !== undefined && removed.length === 0;
+    if (isKeyOnly && (await keys.isExpected(key, from))) return true;
+    const request = key && (await this.#describe(key, from));
+    if (key !== undefined && request === undefined) return undefined;
+    const isNew =
+      key !== undefined && show(keys.named(key.keyset)?.groupKey) !== show(key.groupKey);
+    if (isKeyOnly && !isNew && isSameSharing(request, dueSharing(this.#context, key.keyset)))
+      return true;
+    // `policy.change` is shown the public key, which did not exist when the plan was answered.
+    if (isNew && policy.keyChange === undefined && from !== device.id) return undefined;
+    const plan = this.#openPlans(from).findLast(
+      ({ params }) =>
+        params.operation !== "entrust" &&
+        (isKeyOnly || isSameSet(params.remove, idsOf(removed))) &&
+        (request === undefined ? !generatesKey(params) : this.#covers(params, request, isNew)),
+    );
+    return plan && ((await this.#answered(plan))?.votes ?? false);
+  }
+
+  /** Who would hold the proposed key, if the proposal describes its package truthfully and has the lock's token. */
+  async #describe(key: GroupKey, proposer: string): Promise<Resharing | undefined> {
+    const { packages, shares, keys, ledger, device, reconciler, time } = this.#context;
+    const own = (await shares.of(key.packageHash))?.publicPackage;
+    const hasToken = (): boolean => {
+      const lock = ledger.state.lock("resharing");
+      if (keys.named(key.keyset) === undefined) return key.token === 0;
+      return lock?.holder === proposer && lock.token === key.token;
+    };
+    // The proposal can overtake the events that it rests on.
+    if (
+      this.#openPlans(proposer).length > 0 ||
+      dueSharing(this.#context, key.keyset) !== undefined
+    ) {
+      const hasArrived = (): boolean =>
+        hasToken() && (own ?? packages.find(key.packageHash)) !== undefined;
+      await reconciler.until(hasArrived, { deadline: time.epoch() + ROUND_TRIP });
+    }
+    const shared = own ?? packages.find(key.packageHash);
+    if (shared === undefined || !hasToken() || show(key) !== show(groupKeyOf(shared, key.token)))
+      return undefined;
+    if (own === undefined && shared.members.includes(device.id)) return undefined;
+    return { ...sharingOf(shared), keyset: key.keyset, proposer };
+  }
+
+  async #planned(request: Resharing, isNew: boolean): Promise<Verdict | undefined> {
+    const plan = this.#openPlans(request.proposer).findLast(({ params }) =>
+      this.#covers(params, request, isNew),
+    );
+    if (plan === undefined) return undefined;
+    const answer = await this.#answered(plan);
+    return answer?.deals === true
+      ? accepted
+      : rejected(answer?.reason ?? "NoConsent", "the user has not consented");
+  }
+
+  #covers(plan: KeyPlan, request: Resharing, isNew: boolean): boolean {
+    const named = this.#context.keys.named(request.keyset);
+    const key = plan.keys.find(({ keyset }) => keyset === request.keyset);
+    if (key === undefined || generatesKey(plan) !== isNew || !isSameSharing(key, request))
+      return false;
+    return !isOutdated(plan, key, named);
+  }
+
+  #openPlans(proposer?: string): readonly Plan[] {
+    const { plans, time, device, ledger } = this.#context;
+    return plans
+      .open(time.epoch())
+      .filter(
+        ({ leader, caller, params }) =>
+          caller === undefined &&
+          leader === (proposer ?? leader) &&
+          params.asked.includes(device.id),
+      )
+      .filter((plan) => ledger.state.member(plan.leader)?.kind === "device");
+  }
+
+  #ownAnswer(plan: Plan): Answer | undefined {
+    return answersTo(this.#context, plan).get(this.#context.device.id);
+  }
+
+  async #answered(plan: Plan): Promise<Answer | undefined> {
+    const { reconciler, plans, time } = this.#context;
+    await reconciler.until(
+      () => this.#ownAnswer(plan) !== undefined || !plans.isOpen(plan, time.epoch()),
+    );
+    return this.#ownAnswer(plan);
+  }
+
+  #dueAnswers(): readonly DueWork[] {
+    const { ledger, device } = this.#context;
+    if (ledger.state.member(device.id)?.kind !== "device") return [];
+    return this.#openPlans()
+      .filter(
+        (plan) =>
+          plan.params.height <= ledger.state.constitution.height &&
+          this.#ownAnswer(plan) === undefined,
+      )
+      .map((plan) => ({
+        subject: plan.id,
+        waitingFor: [device.id],
+        run: () => this.#answer(plan),
+      }));
+  }
+
+  async #answer(plan: Plan): Promise<void> {
+    const { ledger, plans, time, signal, device, onError } = this.#context;
+    if (!answersTo(this.#context, plan).has(device.id)) reply(this.#context, plan);
+    const isLate = (): boolean => !plans.isOpen(plan, time.epoch());
+    const answer = await askWhileWanted({ ledger, signal, isLate }, (asking) =>
+      this.#ask(plan, asking),
+    ).catch((error: unknown) => {
+      if (signal.aborted || isLate()) return undefined;
+      onError(error);
+      return { ...NO, reason: "its policy threw an error" };
+    });
+    if (answer !== undefined && !signal.aborted) reply(this.#context, plan, answer);
+  }
+
+  async #ask(plan: Plan, asking: Asking): Promise<Answer> {
+    const { policy, device, keys } = this.#context;
+    const { params, leader } = plan;
+    if (!this.#isTruthful(params)) return { ...NO, reason: "the plan does not match the account" };
+    const dealt = params.keys.filter((key) =>
+      (generatesKey(params) ? key : sourceOf(this.#context, key.keyset))?.members.includes(
+        device.id,
+      ),
+    );
+    let answer = YES;
+    if (!this.#isImplied(params)) {
+      if (policy.keyChange === undefined) answer = await this.#askSeparately(plan, dealt, asking);
+      else if (leader !== device.id || params.automatic)
+        answer = (await policy.keyChange(this.#question(plan), asking)) ? YES : NO;
+    }
+    for (const { keyset } of generatesKey(params) ? [] : dealt) {
+      if ((await keys.usable(keyset)) === undefined)
+        return { ...answer, deals: false, reason: `it has lost its share of the ${keyset} key` };
+    }
+    return answer;
+  }
+
+  /** Whether the plan's label, which the user is shown, fits what it does. */
+  #isTruthful({ operation, keys, remove }: KeyPlan): boolean {
+    const { state } = this.#context.ledger;
+    const kind = operation === "entrust" ? "guardian" : "device";
+    return (
+      remove.every((id) => state.member(id) !== undefined) &&
+      keys.every(
+        ({ keyset, before, members }) =>
+          members.every((id) => state.member(id)?.kind === kind) &&
+          (operation === "make"
+            ? before === undefined
+            : before !== undefined && this.#context.keys.named(keyset) !== undefined),
+      )
+    );
+  }
+
+  /** For a policy without `keyChange`: `reshare` for each key that this device deals, then `change` if it applies. */
+  async #askSeparately(
+    { params, leader: proposer }: Plan,
+    dealt: readonly PlannedKey[],
+    asking: Asking,
+  ): Promise<Answer> {
+    const { policy, device } = this.#context;
+    const isOwn = proposer === device.id;
+    let answer: Answer = { deals: dealt.length > 0, votes: true };
+    for (const key of isOwn && generatesKey(params) ? [] : dealt) {
+      const request = {
+        ...sharingOf(key),
+        keyset: key.keyset,
+        proposer,
+        replaces: params.operation === "replace",
+      };
+      const verdict = await policy.reshare(request, asking);
+      if (verdict.accepted) continue;
+      answer = { deals: false, votes: true, ...present({ reason: verdict.reason?.slice(0, 200) }) };
+      break;
+    }
+    if (isOwn || generatesKey(params) || params.operation === "entrust") return answer;
+    const isRoutine = ({ members, threshold, before }: PlannedKey): boolean =>
+      members.includes(device.id) && threshold >= (before?.threshold ?? 0);
+    if (params.remove.length === 0 && params.keys.every(isRoutine)) return answer;
+    return (await policy.change(this.#preview(proposer, params), asking)) ? answer : NO;
+  }
+
+  /** Whether the plan only refreshes guardians that hold the key, or that this user approved when it was generated. */
+  #isImplied({ operation, automatic, keys }: KeyPlan): boolean {
+    const { packages, plans, ledger, policy } = this.#context;
+    if (operation !== "entrust" || !automatic) return false;
+    return keys.every((key) => {
+      const current = packages.ofGuardians(key.keyset);
+      if (current !== undefined && packages.isOfCurrentKey(current))
+        return isSameSharing(key, withoutFormer(ledger, current));
+      const approved = plans
+        .all()
+        .filter((plan) => generatesKey(plan.params) && this.#ownAnswer(plan)?.deals === true);
+      const latest = approved
+        .toSorted((a, b) => a.params.height - b.params.height)
+        .flatMap(({ params }) => params.keys)
+        .findLast(({ keyset }) => keyset === key.keyset);
+      return policy.keyChange !== undefined && isSameSharing(key, latest?.guardians);
+    });
+  }
+
+  #question({ params: { operation, keys, remove }, leader: proposer }: Plan): KeyChange {
+    const described = keys.map((key) => {
+      const { keyset, guardians } = key;
+      const held =
+        operation === "entrust"
+          ? this.#context.packages.ofGuardians(keyset)
+          : key.before && holdersOf(this.#context, keyset);
+      return {
+        keyset,
+        after: sharingOf(key),
+        ...present({ before: held && sharingOf(held), guardians }),
+      };
+    });
+    return { operation, proposer, keys: described, remove };
+  }
+
+  /** The proposal that would follow. Its package hashes are the current ones, since no share has moved yet. */
+  #preview(from: string, { keys: planned, remove }: Pick<KeyPlan, "keys" | "remove">): Proposal {
+    const { ledger } = this.#context;
+    const keys = planned.map(({ keyset, threshold }) => {
+      const named = this.#context.keys.require(keyset);
+      return { ...named, threshold, token: named.token + 1 };
+    });
+    const next = amended(ledger.state.constitution, { keys, remove }, (id) => ledger.ends(id));
+    return {
+      from,
+      next,
+      added: [],
+      removed: next.former.filter(({ id }) => remove.includes(id)),
+      keys,
+    };
+  }
+}
+
+/** Whether the key has changed so much since the plan was made that consent to it no longer applies. */
+export function isOutdated(
+  { operation }: KeyPlan,
+  { before, threshold }: PlannedKey,
+  named: GroupKey | undefined,
+): boolean {
+  if (before === undefined || named === undefined) return (before ?? named) !== undefined;
+  const wasRaised =
+    operation !== "entrust" && named.threshold > Math.max(before.threshold, threshold);
+  return wasRaised || !equalBytes(before.groupKey, named.groupKey);
+}

@@ -1,0 +1,60 @@
+/** What the operations on keys share, beyond the account's context. */
+import { protectedResharingProtocol } from "../../../protocols/index.ts";
+import type { ProtectedParams } from "../../../protocols/index.ts";
+import { protectedParams } from "../../../protocols/resharing/context.ts";
+import { keyPlan } from "../../../protocols/key-change/context.ts";
+import type { KeyPlan } from "../../../protocols/key-change/context.ts";
+import { keyChange } from "../../../protocols/key-change/generated/key-change.protocol.ts";
+import { formatOf } from "../../../runtime/format/support.ts";
+import type { AccountContext } from "../context.ts";
+import type { Locks } from "../operations/lock.ts";
+import { Packages } from "../packages.ts";
+import { RecoveryLog } from "../recovery/log.ts";
+import { SessionLog } from "../session-log.ts";
+import type { LoggedSession } from "../session-log.ts";
+
+/** Epochs to wait for a person: a week, where an epoch is a second. */
+export const WEEK = 7 * 86_400;
+/** Epochs to wait for a device that is online. */
+export const ROUND_TRIP = 30;
+
+export type Plan = LoggedSession<KeyPlan>;
+
+export interface KeyContext extends AccountContext {
+  readonly locks: Locks;
+  readonly packages: Packages;
+  readonly plans: SessionLog<KeyPlan>;
+  readonly lockedResharings: SessionLog<ProtectedParams>;
+  readonly recoveries: RecoveryLog;
+}
+
+export function keyContext(context: AccountContext, locks: Locks): KeyContext {
+  const packages = new Packages(context);
+  const plans = new SessionLog(context, {
+    protocol: keyChange.name,
+    params: keyPlan,
+    leader: "proposer",
+  });
+  const lockedResharings = new SessionLog(context, {
+    protocol: protectedResharingProtocol.name,
+    params: protectedParams,
+    leader: "proposer",
+  });
+  return {
+    ...context,
+    locks,
+    packages,
+    plans,
+    lockedResharings,
+    recoveries: new RecoveryLog(context, packages),
+  };
+}
+
+/** Whether the member answers plans and runs follow-up work. Format 1 devices do neither. */
+export function isUpgraded({ ledger }: AccountContext, id: string): boolean {
+  return formatOf(ledger, id) >= 2;
+}
+
+export function generatesKey({ operation }: KeyPlan): boolean {
+  return operation === "make" || operation === "replace";
+}

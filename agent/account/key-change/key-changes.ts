@@ -1,0 +1,86 @@
+/** Connects the operations on keys: each drafts a plan, and carries it out once the proposer has consent. */
+import { amended } from "../../../runtime/account/constitution.ts";
+import { Entrusting } from "../operations/entrust.ts";
+import { KeyGeneration } from "../operations/keygen.ts";
+import { Removals } from "../operations/remove.ts";
+import { Resharings } from "../operations/reshare.ts";
+import type { KeyChangeOptions, NewKey, RemovalOptions, Sharing, SlowSharing } from "../options.ts";
+import { Consent } from "./consent.ts";
+import { generatesKey } from "./context.ts";
+import type { KeyContext } from "./context.ts";
+import { recordOwnPackages } from "./drafts.ts";
+import { Proposer } from "./proposer.ts";
+import type { Draft, Execution, Proposing } from "./proposer.ts";
+
+export class KeyChanges {
+  readonly consent: Consent;
+  readonly resharings: Resharings;
+  readonly removals: Removals;
+  readonly #context: KeyContext;
+  readonly #proposer: Proposer;
+  readonly #generation: KeyGeneration;
+  readonly #entrusting: Entrusting;
+
+  constructor(context: KeyContext) {
+    this.#context = context;
+    this.consent = new Consent(context);
+    this.resharings = new Resharings(context, this.consent);
+    this.#generation = new KeyGeneration(context, this.consent);
+    this.#proposer = new Proposer(context, (execution) => this.#execute(execution));
+    this.removals = new Removals(context, this.resharings, this.#proposer);
+    this.#entrusting = new Entrusting(context, this.resharings, this.#proposer);
+  }
+
+  makeKey(keyset: string, key: NewKey): Promise<void> {
+    return this.#propose(async () => this.#generation.draftNew(keyset, key), key);
+  }
+
+  replaceKey(keyset: string, sharing: SlowSharing, present?: readonly string[]): Promise<void> {
+    return this.#propose(() => this.#generation.draftReplacement(keyset, sharing), {
+      ...sharing,
+      present,
+    });
+  }
+
+  reshare(keyset: string, sharing: SlowSharing, present?: readonly string[]): Promise<void> {
+    return this.#propose(() => this.resharings.draft(keyset, sharing), { ...sharing, present });
+  }
+
+  removeDevice(id: string, given: readonly string[] | RemovalOptions = {}): Promise<void> {
+    const options: RemovalOptions = "length" in given ? { present: given } : given;
+    return this.#propose(() => this.removals.draft(id, options.threshold), options);
+  }
+
+  entrust(
+    keysets: string | readonly string[],
+    guardians: Sharing & KeyChangeOptions,
+    present?: readonly string[],
+  ): Promise<void> {
+    return this.#propose(() => this.#entrusting.draft([keysets].flat(), guardians), {
+      ...guardians,
+      present,
+    });
+  }
+
+  async #propose(draft: () => Promise<Draft | undefined>, options: Proposing): Promise<void> {
+    const { ledger } = this.#context;
+    await this.#proposer.propose(async () => {
+      await recordOwnPackages(this.#context);
+      const drafted = await draft();
+      if (drafted === undefined) return undefined;
+      // Throws for a removal that the account could not adopt.
+      amended(ledger.state.constitution, { remove: drafted.remove }, () => []);
+      return {
+        ...drafted,
+        remove: drafted.remove.filter((id) => ledger.state.member(id) !== undefined),
+      };
+    }, options);
+    await this.#entrusting.settle();
+  }
+
+  #execute(execution: Execution): Promise<void> {
+    const { params } = execution.plan;
+    if (generatesKey(params)) return this.#generation.execute(execution);
+    return (params.operation === "entrust" ? this.#entrusting : this.resharings).execute(execution);
+  }
+}

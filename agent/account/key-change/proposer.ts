@@ -1,0 +1,313 @@
+/** Takes this device's plans from consent to completion. No lock is held while people decide. */
+import { ProtocolError } from "../../../dsl/index.ts";
+import { present } from "../../../dsl/present.ts";
+import type { KeyChangeDevice, KeyPlan } from "../../../protocols/key-change/context.ts";
+import { keyChange } from "../../../protocols/key-change/generated/key-change.protocol.ts";
+import { isHeld } from "../../../runtime/account/locks.ts";
+import { requirePace } from "../../../runtime/session/beginning.ts";
+import { declineIfImpersonated, onlineMembers, respondTo } from "../context.ts";
+import type { KeyChangeOptions } from "../options.ts";
+import type { DueWork } from "../reconcile.ts";
+import { idsOf, requireSharing } from "../sharing.ts";
+import { isOutdated } from "./consent.ts";
+import { ROUND_TRIP, WEEK, generatesKey, isUpgraded } from "./context.ts";
+import type { KeyContext, Plan } from "./context.ts";
+import {
+  answersTo,
+  blockers,
+  hasConsented,
+  quorumsOf,
+  refusersOf,
+  remainingKeys,
+} from "./quorums.ts";
+import type { Test } from "./quorums.ts";
+
+export type Draft = Pick<KeyPlan, "operation" | "keys" | "remove">;
+
+export interface Proposing extends KeyChangeOptions {
+  readonly present?: readonly string[] | undefined;
+  readonly automatic?: boolean;
+}
+
+/** One attempt to carry a plan out. */
+export interface Execution {
+  readonly plan: Plan;
+  /** Whether a device has consented and is online. */
+  readonly isReady: Test;
+  readonly signal: AbortSignal;
+}
+
+const ATTEMPTS = 4;
+
+export class Proposer {
+  readonly #context: KeyContext;
+  readonly #execute: (execution: Execution) => Promise<void>;
+  /** Calls in progress, oldest first. */
+  readonly #queue = new Set<object>();
+
+  constructor(context: KeyContext, execute: (execution: Execution) => Promise<void>) {
+    this.#context = context;
+    this.#execute = execute;
+    const { agent, reconciler, plans, time } = context;
+    // The new key may exist already, and replacing it a second time would lose what was derived from it.
+    const interrupted = plans
+      .open(time.epoch())
+      .filter(
+        (plan) =>
+          plan.params.operation === "replace" &&
+          this.#blockers(plan, hasConsented(context, plan)).length === 0,
+      );
+    respondTo(context, keyChange, async (invitation) => {
+      const { id, participants } = invitation.session;
+      if (declineIfImpersonated(context, invitation, participants.proposer)) return;
+      if (idsOf(interrupted).includes(id)) agent.decline(invitation, "a restart interrupted it");
+      else agent.join(invitation, { inputs: this.#steps(false) });
+    });
+    reconciler.add({ kind: "key-change", due: () => this.#pending() });
+  }
+
+  /** Runs calls in order, except that one that waits for people holds the next up only briefly. */
+  async inTurn(work: () => Promise<void>, signal?: AbortSignal): Promise<void> {
+    const { reconciler, time } = this.#context;
+    const ticket = {};
+    const deadline = time.epoch() + ROUND_TRIP * this.#queue.size;
+    this.#queue.add(ticket);
+    try {
+      await reconciler.until(() => [...this.#queue][0] === ticket, { deadline, signal });
+      await work();
+    } finally {
+      this.#queue.delete(ticket);
+      reconciler.wake();
+    }
+  }
+
+  /** @param draft called when it is this call's turn; returns `undefined` if nothing is left to do */
+  propose(draft: () => Promise<Draft | undefined>, options: Proposing): Promise<void> {
+    const { agent, device } = this.#context;
+    const { signal } = options;
+    return this.inTurn(async () => {
+      const drafted = await draft();
+      if (drafted === undefined) return;
+      const params = this.#plan(drafted, options);
+      await agent.start(keyChange, {
+        params,
+        participants: { proposer: device.id },
+        expires: params.deadline + 2 * WEEK,
+        inputs: this.#steps(true),
+        ...present({ signal }),
+      }).result;
+    }, signal);
+  }
+
+  #plan(draft: Draft, { present: listed, pace = 1, automatic = false }: Proposing): KeyPlan {
+    const { ledger, time, device, keys } = this.#context;
+    const { height, devices } = ledger.state.constitution;
+    if (ledger.state.member(device.id)?.kind !== "device")
+      throw keys.refused(
+        "only a device of the account can change its keys or members",
+        "Call this on one of the account's devices",
+      );
+    requirePace(keyChange, pace);
+    const deadline = time.epoch() + Math.max(WEEK, 2 * ROUND_TRIP * pace);
+    const plan = { ...draft, asked: [], height, deadline, pace, automatic };
+    this.#requireCurrent(plan);
+    const quorums = quorumsOf(this.#context, plan);
+    const receivers = draft.keys.flatMap(({ members }) => members);
+    const available = idsOf(devices).filter(
+      (id) => id === device.id || (listed?.includes(id) ?? true),
+    );
+    for (const { duty, devices: group, count } of quorums) {
+      const missing = group.filter((id) => !available.includes(id));
+      if (duty === "receives" || group.length - missing.length >= count) continue;
+      const what = `it takes ${count} devices with a ${duty === "votes" ? "vote" : "share"}, and ${group.length - missing.length} are online`;
+      throw this.#unavailable("InvalidState", what, missing);
+    }
+    const staying = available.filter((id) => id === device.id || !draft.remove.includes(id));
+    const online = onlineMembers(this.#context);
+    const needsLeaver =
+      blockers(quorums, (id) => staying.includes(id) && online.includes(id)).length > 0;
+    const asked = idsOf(devices)
+      .filter((id) => (needsLeaver ? available : staying).includes(id) || receivers.includes(id))
+      .filter((id) => quorums.some((quorum) => quorum.devices.includes(id)));
+    return { ...plan, asked };
+  }
+
+  #steps(isFresh: boolean): KeyChangeDevice {
+    const planOf = (session: string): Plan => {
+      const plan = this.#context.plans.get(session);
+      if (plan === undefined) throw new TypeError("a running plan is not on the ledger");
+      return plan;
+    };
+    return {
+      awaitConsent: async (session, signal) => {
+        if (isFresh) await this.#reach(planOf(session), signal);
+        await this.#ready(planOf(session), signal);
+      },
+      apply: (session, signal) => this.#apply(planOf(session), signal),
+    };
+  }
+
+  /** Fails early if the question reaches too few devices: nobody is there to answer it. */
+  async #reach(plan: Plan, signal: AbortSignal): Promise<void> {
+    const { reconciler, time } = this.#context;
+    const silent = (): readonly string[] => {
+      const [answers, isReady] = [answersTo(this.#context, plan), this.#isReady(plan)];
+      return this.#blockers(
+        plan,
+        (id, duty) => answers.has(id) || (!isUpgraded(this.#context, id) && isReady(id, duty)),
+      );
+    };
+    const deadline = time.epoch() + ROUND_TRIP * plan.params.pace;
+    if (await reconciler.until(() => silent().length === 0, { deadline, signal })) return;
+    throw this.#unavailable(
+      "Timeout",
+      `${describe(plan.params)} cannot reach ${silent().join(", ")}`,
+      silent(),
+    );
+  }
+
+  /** Waits until enough devices have consented and are online. */
+  async #ready(plan: Plan, signal: AbortSignal): Promise<void> {
+    const { reconciler, device } = this.#context;
+    const waitingFor = (): readonly string[] => this.#blockers(plan, this.#isReady(plan));
+    const isReady = (): boolean => {
+      if (this.#isDone(plan.params)) return true;
+      this.#requireCurrent(plan.params);
+      this.#requireUnrefused(plan);
+      return waitingFor().length === 0;
+    };
+    if (await reconciler.until(isReady, { deadline: plan.params.deadline, signal })) return;
+    throw new ProtocolError({
+      code: "Timeout",
+      what: `${describe(plan.params)} expired while waiting for ${waitingFor().join(", ")}`,
+      todo: "Try again, answer the question on these devices and keep them online",
+      where: { device: device.id },
+      missing: waitingFor(),
+    });
+  }
+
+  async #apply(plan: Plan, signal: AbortSignal): Promise<void> {
+    const { ledger, reconciler, time, device } = this.#context;
+    const { state } = ledger;
+    const usesLock =
+      plan.params.keys.length > 0 && !["make", "entrust"].includes(plan.params.operation);
+    for (let attempt = 1; ; attempt++) {
+      if (usesLock) await this.#awaitLock(signal);
+      await this.#ready(plan, signal);
+      if (this.#isDone(plan.params)) return;
+      const [{ height }, token] = [state.constitution, state.nextToken("resharing")];
+      const isReady = this.#isReady(plan);
+      try {
+        return await this.#execute({ plan, isReady, signal });
+      } catch (error) {
+        if (!(error instanceof ProtocolError) || error.blamed.length > 0 || attempt === ATTEMPTS)
+          throw error;
+        const missedLock =
+          usesLock &&
+          (state.nextToken("resharing") === token || state.lock("resharing")?.holder !== device.id);
+        const timedOut = error.code === "Timeout" || error.what.includes('"Timeout: ');
+        const isTransient = missedLock || timedOut || state.constitution.height > height;
+        if (!isTransient || time.epoch() >= plan.params.deadline) throw error;
+        await reconciler.until(() => false, { deadline: time.epoch() + attempt, signal });
+      }
+    }
+  }
+
+  /** Waits for the key lock's holder, and for a resharing of this device that a restart has resumed. */
+  async #awaitLock(signal: AbortSignal): Promise<void> {
+    const { ledger, reconciler, time, device, lockedResharings } = this.#context;
+    const isIdle = (): boolean =>
+      lockedResharings.open(time.epoch()).every(({ leader }) => leader !== device.id);
+    await reconciler.until(isIdle, { signal });
+    const isFree = (): boolean => !isHeld(ledger.state.lock("resharing"), time.epoch());
+    await reconciler.until(isFree, {
+      deadline: ledger.state.lock("resharing")?.until ?? 0,
+      signal,
+    });
+  }
+
+  #isReady(plan: Plan): Test {
+    const [consented, online] = [hasConsented(this.#context, plan), onlineMembers(this.#context)];
+    return (id, duty) => consented(id, duty) && (plan.params.pace > 1 || online.includes(id));
+  }
+
+  #blockers(plan: Plan, test: Test): readonly string[] {
+    return blockers(quorumsOf(this.#context, plan.params), test);
+  }
+
+  #isDone(plan: KeyPlan): boolean {
+    const { state } = this.#context.ledger;
+    return (
+      remainingKeys(this.#context, plan).length === 0 &&
+      plan.remove.every((id) => state.member(id) === undefined)
+    );
+  }
+
+  #requireCurrent(plan: KeyPlan): void {
+    const { keys, ledger } = this.#context;
+    for (const key of remainingKeys(this.#context, plan)) {
+      requireSharing(ledger, key, plan.operation === "entrust" ? "guardian" : "device");
+      if (!isOutdated(plan, key, keys.named(key.keyset))) continue;
+      if (generatesKey(plan)) throw keys.outdone(key.keyset);
+      throw keys.refused(
+        `the ${key.keyset} key has changed meanwhile`,
+        "Check status(), and try again if the change is still wanted",
+      );
+    }
+  }
+
+  #requireUnrefused(plan: Plan): void {
+    const answers = answersTo(this.#context, plan);
+    const refusers = refusersOf(this.#context, plan).map((id) => {
+      const reason = answers.get(id)?.reason;
+      return reason === undefined ? id : `${id} (${JSON.stringify(reason)})`;
+    });
+    if (refusers.length === 0) return;
+    throw new ProtocolError({
+      code: "Aborted",
+      what: `${describe(plan.params)} was refused by ${refusers.join(", ")}`,
+      todo: "Try again when they can agree",
+    });
+  }
+
+  #unavailable(
+    code: "InvalidState" | "Timeout",
+    what: string,
+    missing: readonly string[],
+  ): ProtocolError {
+    const todo =
+      missing.length === 0
+        ? "Recover the key through the guardians, or generate another with replaceKey"
+        : `Bring ${missing.join(", ")} online and try again, or pass pace to wait longer. For a permanently lost device, use Home.lost or a recovery`;
+    return new ProtocolError({
+      code,
+      what,
+      todo,
+      missing,
+      where: { device: this.#context.device.id },
+    });
+  }
+
+  #pending(): readonly DueWork[] {
+    const { plans, time } = this.#context;
+    return plans.open(time.epoch()).map((plan) => {
+      const online = onlineMembers(this.#context);
+      const offline = plan.params.keys
+        .flatMap(({ members }) => members)
+        .filter((id) => !online.includes(id));
+      const waitingFor = [...new Set([...this.#blockers(plan, this.#isReady(plan)), ...offline])];
+      return { subject: describe(plan.params), waitingFor };
+    });
+  }
+}
+
+function describe({ operation, keys, remove }: KeyPlan): string {
+  if (operation === "remove") return `removing ${remove.join(", ")}`;
+  const verb = {
+    make: "generating",
+    replace: "replacing",
+    reshare: "resharing",
+    entrust: "entrusting",
+  }[operation];
+  return `${verb} the ${keys.map(({ keyset }) => keyset).join(" and the ")} key`;
+}

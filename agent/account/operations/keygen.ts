@@ -1,0 +1,153 @@
+/** Distributed key generation: a new key, or one that replaces another. */
+import { ProtocolError } from "../../../dsl/index.ts";
+import { present } from "../../../dsl/present.ts";
+import { genesisProtocol, groupKeyOf } from "../../../protocols/index.ts";
+import type { GenesisDevice, PublicPackage } from "../../../protocols/index.ts";
+import type { PlannedKey } from "../../../protocols/key-change/context.ts";
+import { askWhileWanted } from "../asking.ts";
+import { respondTo } from "../context.ts";
+import { isOutdated } from "../key-change/consent.ts";
+import type { Consent } from "../key-change/consent.ts";
+import type { KeyContext } from "../key-change/context.ts";
+import { keysWithout, nextSharing, plannedKey } from "../key-change/drafts.ts";
+import type { Draft, Execution } from "../key-change/proposer.ts";
+import { holdersOf } from "../key-change/targets.ts";
+import type { NewKey, NewSharing, Sharing } from "../options.ts";
+import { abortedBy } from "../session-log.ts";
+import { idsOf, sharingOf, withoutFormer } from "../sharing.ts";
+
+const MOST_KEYS = 16;
+
+export class KeyGeneration {
+  readonly #context: KeyContext;
+  readonly #inputs: GenesisDevice;
+
+  constructor(context: KeyContext, consent: Consent) {
+    this.#context = context;
+    const { agent, ledger, shares, signal, device } = context;
+    this.#inputs = { account: ledger.account, save: (share) => shares.save(share) };
+    respondTo(context, genesisProtocol, async (invitation) => {
+      const { from: proposer, session } = invitation;
+      if (proposer === device.id) return agent.decline(invitation, "a restart interrupted it");
+      const request = { ...session.params, members: session.participants.member, proposer };
+      const isLate = (): boolean => abortedBy(ledger, session, "member").includes(proposer);
+      const isApproved =
+        ledger.events({ session: session.id, step: "Commit", authors: [device.id] }).length > 0 ||
+        (
+          await askWhileWanted({ ledger, signal, isLate }, (asking) =>
+            consent.toGenerate(request, asking),
+          )
+        )?.accepted;
+      if (signal.aborted) return;
+      if (isApproved === true) agent.join(invitation, { inputs: this.#inputs });
+      else agent.decline(invitation, "this device does not approve of the key");
+    });
+  }
+
+  draftNew(keyset: string, { entrust = true, ...sharing }: NewKey): Draft {
+    const { keys, ledger } = this.#context;
+    const existing = ledger.state.constitution.keys.map((key) => key.keyset);
+    if (existing.includes(keyset))
+      throw keys.refused(
+        `the account has a ${keyset} key already`,
+        "Use that one, change its holders with reshare, or replace it with replaceKey",
+      );
+    if (existing.length >= MOST_KEYS)
+      throw keys.refused(`an account has at most ${MOST_KEYS} keys`, "Use derive for further keys");
+    if (!/^[a-z][a-z0-9-]{0,31}$/.test(keyset)) {
+      const todo = "Use up to 32 lower-case letters, digits and hyphens, starting with a letter";
+      throw new ProtocolError({
+        code: "InvalidInput",
+        what: `${JSON.stringify(keyset)} is not a valid key name`,
+        todo,
+      });
+    }
+    this.#requireSelf(sharing);
+    const guardians = entrust ? this.#guardiansOf(["dkd", ...existing]) : undefined;
+    return {
+      operation: "make",
+      keys: [{ keyset, ...sharingOf(sharing), ...present({ guardians }) }],
+      remove: [],
+    };
+  }
+
+  async draftReplacement(keyset: string, wanted: NewSharing): Promise<Draft> {
+    const { remove = [] } = wanted;
+    const key = plannedKey(this.#context, keyset, nextSharing(this.#context, keyset, wanted));
+    this.#requireSelf(key);
+    for (const other of await keysWithout(this.#context, remove, { except: keyset })) {
+      const { members, threshold } = holdersOf(this.#context, other.keyset);
+      if (members.filter((id) => !remove.includes(id)).length >= threshold) continue;
+      throw this.#context.keys.refused(
+        `the ${other.keyset} key would be lost with ${remove.join(", ")}`,
+        "Reshare or replace that key first",
+      );
+    }
+    return {
+      operation: "replace",
+      keys: [{ ...key, ...present({ guardians: this.#guardiansOf([keyset]) }) }],
+      remove,
+    };
+  }
+
+  async execute(execution: Execution): Promise<void> {
+    const { locks, keeper, keys, ledger } = this.#context;
+    const {
+      plan: { params },
+      isReady,
+      signal,
+    } = execution;
+    const voters = idsOf(ledger.state.constitution.voters).filter((id) => isReady(id, "votes"));
+    const lock =
+      params.operation === "replace"
+        ? await locks.lock("resharing", { present: voters, signal })
+        : undefined;
+    try {
+      for (const key of params.keys) {
+        if (isOutdated(params, key, keys.named(key.keyset))) throw keys.outdone(key.keyset);
+        const made = await this.#generate(key, execution);
+        await keeper.change(
+          { keys: [groupKeyOf(made, lock?.token ?? 0)], remove: params.remove },
+          { signal },
+        );
+      }
+    } finally {
+      lock?.release();
+    }
+  }
+
+  async #generate(
+    { keyset, members, threshold }: PlannedKey,
+    { plan, signal }: Execution,
+  ): Promise<PublicPackage> {
+    const { agent, shares, keys, packages } = this.#context;
+    const [confirmed] = await agent.start(genesisProtocol, {
+      params: { keyset, threshold },
+      participants: { member: members },
+      inputs: this.#inputs,
+      pace: plan.params.pace,
+      signal,
+    }).result;
+    const made = confirmed && (await shares.of(confirmed.payload.packageHash));
+    if (made === undefined) throw keys.outdone(keyset);
+    packages.record(made.publicPackage);
+    return made.publicPackage;
+  }
+
+  /** The guardians of the first of these keys that is recoverable. */
+  #guardiansOf(keysets: readonly string[]): Sharing | undefined {
+    const { packages, ledger } = this.#context;
+    const [shared] = keysets.flatMap((keyset) => packages.recoverable(keyset) ?? []);
+    return shared && withoutFormer(ledger, shared);
+  }
+
+  #requireSelf({ members }: Sharing): void {
+    const { id } = this.#context.device;
+    if (members.includes(id)) return;
+    throw new ProtocolError({
+      code: "InvalidInput",
+      what: `${id} is not among the members of the new key`,
+      todo: "List it in members, or call this on one of the members",
+    });
+  }
+}

@@ -1,0 +1,108 @@
+/** Removing a member, and resharing the keys that a removal or a recovery has left behind. */
+import { ProtocolError } from "../../../dsl/index.ts";
+import { onlineMembers } from "../context.ts";
+import { WEEK, isUpgraded } from "../key-change/context.ts";
+import type { KeyContext } from "../key-change/context.ts";
+import { keysWithout } from "../key-change/drafts.ts";
+import type { Draft, Proposer } from "../key-change/proposer.ts";
+import { blockers } from "../key-change/quorums.ts";
+import type { Quorum } from "../key-change/quorums.ts";
+import { dueSharing, isStranded, sourceOf } from "../key-change/targets.ts";
+import type { DueWork } from "../reconcile.ts";
+import { idsOf } from "../sharing.ts";
+import type { Resharings } from "./reshare.ts";
+
+export class Removals {
+  readonly #context: KeyContext;
+  readonly #resharings: Resharings;
+  readonly #proposer: Proposer;
+
+  constructor(context: KeyContext, resharings: Resharings, proposer: Proposer) {
+    this.#context = context;
+    this.#resharings = resharings;
+    this.#proposer = proposer;
+    context.reconciler.add({ kind: "reshare", due: () => this.#due() });
+  }
+
+  /** @param lowest the lowest threshold that the caller accepts */
+  async draft(id: string, lowest?: number): Promise<Draft | undefined> {
+    const { former, voters } = this.#context.ledger.state.constitution;
+    if (idsOf(former).includes(id)) return undefined;
+    if (voters.every((voter) => voter.id === id))
+      throw new ProtocolError({
+        code: "InvalidInput",
+        what: `${id} is the account's only device`,
+        todo: "Add another device first",
+      });
+    return {
+      operation: "remove",
+      keys: await keysWithout(this.#context, [id], { lowest }),
+      remove: [id],
+    };
+  }
+
+  /** Waits until no former member holds a share of a usable key. */
+  async reshared(signal?: AbortSignal): Promise<void> {
+    const { reconciler, time } = this.#context;
+    const isDone = async (): Promise<boolean> => (await this.#due()).length === 0;
+    if (await reconciler.until(isDone, { deadline: time.epoch() + WEEK, signal })) return;
+    const due = await this.#due();
+    const missing = [...new Set(due.flatMap(({ waitingFor }) => waitingFor))];
+    throw new ProtocolError({
+      code: "Timeout",
+      what: `these keys are not reshared yet: ${due.map(({ subject }) => subject).join(", ")}`,
+      todo: `Bring ${missing.join(", ") || "their holders"} online; resharing then continues by itself`,
+      missing,
+    });
+  }
+
+  async #due(): Promise<readonly DueWork[]> {
+    const { ledger, device, lockedResharings, time } = this.#context;
+    const { keys, voters, quorum } = ledger.state.constitution;
+    const work: DueWork[] = [];
+    for (const { keyset } of keys) {
+      const target = dueSharing(this.#context, keyset);
+      const source = target && sourceOf(this.#context, keyset);
+      if (target === undefined || source === undefined) continue;
+      const online = onlineMembers(this.#context);
+      const quorums: readonly Quorum[] = [
+        { duty: "votes", devices: idsOf(voters), count: quorum },
+        { duty: "deals", devices: source.members, count: source.threshold },
+        { duty: "receives", devices: target.members, count: target.members.length },
+      ];
+      const leader = source.members.find((id) => isUpgraded(this.#context, id));
+      const waitingFor =
+        leader === undefined ? source.members : blockers(quorums, (id) => online.includes(id));
+      const isBusy = lockedResharings
+        .open(time.epoch())
+        .some((session) => session.leader === device.id);
+      const canRun =
+        leader === device.id &&
+        waitingFor.length === 0 &&
+        !isBusy &&
+        (await this.#hasShare(keyset));
+      work.push({
+        subject: keyset,
+        waitingFor,
+        run: canRun ? () => this.#reshare(keyset) : undefined,
+      });
+    }
+    return work;
+  }
+
+  async #hasShare(keyset: string): Promise<boolean> {
+    const { recoveries, shares } = this.#context;
+    return (
+      !isStranded(this.#context, keyset) ||
+      recoveries.recoveredShare(await shares.all(), keyset) !== undefined
+    );
+  }
+
+  #reshare(keyset: string): Promise<void> {
+    return this.#proposer.inTurn(async () => {
+      const [target, online] = [dueSharing(this.#context, keyset), onlineMembers(this.#context)];
+      if (target !== undefined)
+        await this.#resharings.run(keyset, target, { isReady: (id) => online.includes(id) });
+    });
+  }
+}

@@ -1,0 +1,155 @@
+/** The work after a recovery's constitution is adopted: fetching the other entrusted keys, and ending old tickets. */
+import { ProtocolError } from "../../../dsl/index.ts";
+import { aboutKey, resharingProtocol } from "../../../protocols/index.ts";
+import { publicPackageOf } from "../../../protocols/shared-key.ts";
+import { equalBytes } from "../../../runtime/crypto/hash.ts";
+import { requireFormat } from "../../../runtime/format/support.ts";
+import { ROUND_TRIP, WEEK, isUpgraded } from "../key-change/context.ts";
+import type { KeyContext } from "../key-change/context.ts";
+import { isStranded } from "../key-change/targets.ts";
+import type { Resharings } from "../operations/reshare.ts";
+import type { Sharing } from "../options.ts";
+import type { GuardianPackage } from "../packages.ts";
+import type { DueWork, PendingWork } from "../reconcile.ts";
+import { authorsOf } from "../session-log.ts";
+import { idsOf } from "../sharing.ts";
+
+const KINDS: ReadonlySet<string> = new Set(["restore", "reshare", "session-epoch"]);
+
+export class RecoveryCompletion {
+  readonly #context: KeyContext;
+  readonly #resharings: Resharings;
+
+  constructor(context: KeyContext, resharings: Resharings) {
+    this.#context = context;
+    this.#resharings = resharings;
+    context.reconciler.add({ kind: "restore", due: () => this.#dueKeys() });
+    context.reconciler.add({ kind: "session-epoch", due: () => this.#dueBump() });
+  }
+
+  /** Waits until the recovery that this device has adopted leaves nothing to do. */
+  async completed(signal?: AbortSignal): Promise<void> {
+    const { reconciler, recoveries, time, ledger } = this.#context;
+    // A format 1 device leaves this work to its application.
+    if (
+      recoveries.latest()?.newDevices.members.every((id) => isUpgraded(this.#context, id)) !== true
+    )
+      return;
+    const pending = async (): Promise<readonly PendingWork[]> =>
+      (await reconciler.pending()).filter(({ kind }) => KINDS.has(kind));
+    const waitingFor = async (): Promise<readonly string[]> => [
+      ...new Set((await pending()).flatMap((work) => work.waitingFor)),
+    ];
+    const isDone = async (): Promise<boolean> => (await pending()).length === 0;
+    if (await reconciler.until(isDone, { deadline: time.epoch() + 4 * ROUND_TRIP, signal })) return;
+    for (const work of await pending()) {
+      if (work.waitingFor.every((id) => !isUpgraded(this.#context, id)))
+        requireFormat(
+          ledger,
+          work.waitingFor,
+          2,
+          "the new device has the account, but completing the recovery",
+        );
+    }
+    if (await reconciler.until(isDone, { deadline: time.epoch() + 2 * WEEK, signal })) return;
+    const missing = await waitingFor();
+    throw new ProtocolError({
+      code: "Timeout",
+      what: `the new device has the account, but the recovery still waits for ${missing.join(", ") || "the account's devices"}`,
+      todo: "Bring them online and it completes by itself. If a device is lost too, recover again and name it",
+      missing,
+    });
+  }
+
+  async #dueKeys(): Promise<readonly DueWork[]> {
+    const { ledger, recoveries, packages, shares, device, time } = this.#context;
+    const work: DueWork[] = [];
+    for (const { keyset } of ledger.state.constitution.keys) {
+      const recovery = recoveries.awaitingKey(keyset);
+      const shared = recovery && packages.recoverable(keyset);
+      if (recovery === undefined || shared === undefined || !isStranded(this.#context, keyset))
+        continue;
+      const { newDevices } = recovery;
+      const isLeader = newDevices.members[0] === device.id;
+      if (
+        isLeader
+          ? recoveries.recoveredShare(await shares.all(), keyset) !== undefined
+          : keyset === recovery.keyset
+      )
+        continue;
+      const session = packages.resharings
+        .open(time.epoch())
+        .find(
+          ({ leader, params }) =>
+            leader === newDevices.members[0] && equalBytes(params.packageHash, shared.hash),
+        );
+      const holders = packages.holdersOf(shared);
+      const dealers = holders.filter((id) => isUpgraded(this.#context, id));
+      const areEnough = dealers.length >= shared.threshold;
+      const ready = areEnough
+        ? session && authorsOf(ledger, session, "dealer", "DistributeSubShare")
+        : dealers;
+      const run =
+        isLeader && areEnough && session === undefined
+          ? () => this.#fetch(shared, dealers, newDevices)
+          : undefined;
+      work.push({
+        subject: keyset,
+        waitingFor: holders.filter((id) => ready?.includes(id) === false),
+        run,
+      });
+    }
+    return work;
+  }
+
+  /** The new device proposes, so that each guardian has to come online only once. */
+  async #fetch(
+    shared: GuardianPackage,
+    dealer: readonly string[],
+    { members, threshold }: Sharing,
+  ): Promise<void> {
+    const { agent, device, time } = this.#context;
+    // A proposer that does not deal reads only the public package.
+    const key = {
+      publicPackage: publicPackageOf(shared, shared.commitments),
+      secret: new Uint8Array(),
+    };
+    await agent.start(resharingProtocol, {
+      participants: { proposer: device.id, dealer, member: members },
+      params: { ...aboutKey(shared), nextThreshold: threshold },
+      expires: time.epoch() + 2 * WEEK,
+      untilExpiry: true,
+      inputs: this.#resharings.inputs(key),
+    }).result;
+  }
+
+  #dueBump(): readonly DueWork[] {
+    const { ledger, recoveries, keeper, device } = this.#context;
+    const recovery = recoveries.latest();
+    if (recovery === undefined) return [];
+    const { sessionEpoch, constitution } = ledger.state;
+    const votes = ledger
+      .events({ session: ledger.account, type: "BumpSessionEpoch" })
+      .map(({ author, iteration, authorization }) => {
+        const under =
+          authorization.kind === "vote" ? ledger.state.past(authorization.constitution) : undefined;
+        return { author, to: iteration, height: under?.height ?? 0 };
+      });
+    const earlier = votes.filter(
+      (vote) => vote.height < recovery.constitution.height && vote.to <= sessionEpoch,
+    );
+    const to = Math.max(0, ...earlier.map((vote) => vote.to)) + 1;
+    if (sessionEpoch >= to) return [];
+    const waitingFor = idsOf(constitution.voters).filter(
+      (id) =>
+        !votes.some(
+          (vote) => vote.author === id && vote.to === to && vote.height === constitution.height,
+        ),
+    );
+    const run = (): Promise<unknown> =>
+      keeper.vote(() => ({ type: "BumpSessionEpoch", payload: { to } }));
+    return [
+      { subject: String(to), waitingFor, run: waitingFor.includes(device.id) ? run : undefined },
+    ];
+  }
+}

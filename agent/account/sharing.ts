@@ -1,0 +1,63 @@
+/** Rules for who holds a key. */
+import { ProtocolError } from "../../dsl/index.ts";
+import type { Ledger, Member } from "../../runtime/index.ts";
+import type { Sharing } from "./options.ts";
+
+export function sharingOf({ members, threshold }: Sharing): Sharing {
+  return { members, threshold };
+}
+
+export function isSameSharing(a: Sharing | undefined, b: Sharing | undefined): boolean {
+  if (a === undefined || b === undefined) return false;
+  return a.threshold === b.threshold && isSameSet(a.members, b.members);
+}
+
+export function isSameSet(a: readonly string[], b: readonly string[]): boolean {
+  return a.toSorted().join() === b.toSorted().join();
+}
+
+/** The sharing without the members that have left the account. */
+export function withoutFormer({ state }: Ledger, { members, threshold }: Sharing): Sharing {
+  return { members: members.filter((id) => state.member(id) !== undefined), threshold };
+}
+
+/** Adds as many candidates as the threshold needs, if there are enough. */
+export function filledUp({ members, threshold }: Sharing, candidates: readonly string[]): Sharing {
+  const all = [...new Set([...members, ...candidates])];
+  return { members: all.slice(0, Math.max(threshold, members.length)), threshold };
+}
+
+export function idsOf(members: readonly { readonly id: string }[]): readonly string[] {
+  return members.map(({ id }) => id);
+}
+
+export function guardiansOf({ state }: Ledger): readonly string[] {
+  return idsOf(state.constitution.members.filter(({ kind }) => kind === "guardian"));
+}
+
+/** @throws ProtocolError `InvalidInput` unless members of this kind can share a key like this */
+export function requireSharing(
+  { state }: Ledger,
+  { members, threshold }: Sharing,
+  kind: Member["kind"],
+): void {
+  const eligible = idsOf(state.constitution.members.filter((member) => member.kind === kind));
+  const stranger = members.find((id) => !eligible.includes(id));
+  const choose = `Choose among the account's ${kind}s (${eligible.join(", ") || "none yet"}), or invite one first`;
+  if (stranger !== undefined) throw invalid(`the account has no ${kind} '${stranger}'`, choose);
+  if (members.length === 0) throw invalid("the list of members is empty", choose);
+  if (new Set(members).size < members.length)
+    throw invalid("a member is listed twice", "List each member once");
+  const size = members.length;
+  if (Number.isInteger(threshold) && threshold >= Math.min(2, size) && threshold <= size) return;
+  throw invalid(
+    `a key cannot be shared for ${threshold} of ${size} members`,
+    size > 2
+      ? `Choose a threshold from 2 to ${size}`
+      : `Choose threshold ${size}, or other members`,
+  );
+}
+
+function invalid(what: string, todo: string): ProtocolError {
+  return new ProtocolError({ code: "InvalidInput", what, todo });
+}

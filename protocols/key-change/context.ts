@@ -1,0 +1,80 @@
+/** The plan of a key change, and the inputs of the device that carries it out. */
+import type { ActionContext } from "../../dsl/index.ts";
+import {
+  boolean,
+  bytes,
+  deviceId,
+  integer,
+  list,
+  oneOf,
+  optional,
+  record,
+  text,
+} from "../../runtime/schema.ts";
+
+interface Holders {
+  readonly members: readonly string[];
+  readonly threshold: number;
+}
+
+interface Replaced {
+  readonly groupKey: Uint8Array;
+  /** For `entrust`, the guardians' package if they have one. */
+  readonly packageHash: Uint8Array;
+  readonly threshold: number;
+}
+
+export interface PlannedKey extends Holders {
+  readonly keyset: string;
+  /** Absent for `make`. */
+  readonly before?: Replaced;
+  /** The guardians who receive a newly generated key afterwards. */
+  readonly guardians?: Holders;
+}
+
+export interface KeyPlan {
+  readonly operation: "make" | "replace" | "reshare" | "remove" | "entrust";
+  readonly keys: readonly PlannedKey[];
+  /** Members who leave the account. */
+  readonly remove: readonly string[];
+  /** The devices whose consent is requested. */
+  readonly asked: readonly string[];
+  /** Height of the constitution that the plan was made under. */
+  readonly height: number;
+  /** The epoch at which the proposer stops waiting for consent. */
+  readonly deadline: number;
+  /** Pace of the sessions that carry it out. */
+  readonly pace: number;
+  /** Whether the reconciler proposed it. */
+  readonly automatic: boolean;
+}
+
+const members = list(deviceId, { max: 64 });
+const threshold = integer({ min: 1, max: 64 });
+
+const plannedKey = record<PlannedKey>({
+  keyset: text({ matches: /^[a-z][a-z0-9-]{0,31}$/ }),
+  members,
+  threshold,
+  before: optional(record<Replaced>({ groupKey: bytes(32), packageHash: bytes(32), threshold })),
+  guardians: optional(record<Holders>({ members, threshold })),
+});
+
+export const keyPlan = record<KeyPlan>({
+  operation: oneOf("make", "replace", "reshare", "remove", "entrust"),
+  keys: list(plannedKey, { max: 16 }),
+  remove: members,
+  asked: members,
+  height: integer({ min: 0 }),
+  deadline: integer({ min: 0 }),
+  pace: integer({ min: 1 }),
+  automatic: boolean(),
+});
+
+/** Both steps run again after a restart. */
+export interface KeyChangeDevice {
+  readonly awaitConsent: (session: string, signal: AbortSignal) => Promise<void>;
+  readonly apply: (session: string, signal: AbortSignal) => Promise<void>;
+}
+
+export type KeyChangeContext = ActionContext<KeyPlan, KeyChangeDevice>;

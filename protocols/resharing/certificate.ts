@@ -1,0 +1,94 @@
+/** Evidence, checkable without its session, that every member of a package received a share. */
+import { provesFactor } from "../../runtime/crypto/factor-proof.ts";
+import { isElement } from "../../runtime/crypto/ristretto.ts";
+import { membersOf } from "../../runtime/event/session.ts";
+import type { Session } from "../../runtime/event/session.ts";
+import type { Ledger } from "../../runtime/ledger/ledger.ts";
+import { bytes, deviceId, fits, list, record, text } from "../../runtime/schema.ts";
+import { elements } from "../dealing.ts";
+import { publicPackageOf } from "../shared-key.ts";
+import type { PublicPackage } from "../shared-key.ts";
+import { nextPackage } from "./actions/everyone.ts";
+import { shareStatement } from "./checks.ts";
+import { acknowledgeSubShares, distributeSubShare, proposeResharing } from "./events.ts";
+
+export type PackageDescription = Pick<PublicPackage, "keyset" | "members" | "commitments">;
+
+export interface PackageCertificate extends PackageDescription {
+  /** The resharing that made the package. */
+  readonly session: string;
+  /** Each member's proof of possession, in the members' order. */
+  readonly proofs: readonly Uint8Array[];
+}
+
+const fields = {
+  keyset: text({ max: 32 }),
+  members: list(deviceId, { max: 64 }),
+  commitments: elements,
+};
+const pins = list(text());
+
+export const packageDescription = record<PackageDescription>(fields);
+
+export const packageCertificate = record<PackageCertificate>({
+  ...fields,
+  session: text({ max: 64 }),
+  proofs: list(bytes(64), { max: 64 }),
+});
+
+/** The package, unless the description is malformed. */
+export function describedPackage(
+  account: string,
+  description: PackageDescription,
+): PublicPackage | undefined {
+  const { members, commitments } = description;
+  const isValid =
+    commitments.length > 0 &&
+    commitments.length <= members.length &&
+    new Set(members).size === members.length &&
+    commitments.every(isElement);
+  return isValid ? publicPackageOf({ ...description, account }, commitments) : undefined;
+}
+
+/** The package, if all proofs hold. Forging a certificate takes the key itself. */
+export function certifiedPackage(
+  account: string,
+  certificate: PackageCertificate,
+): PublicPackage | undefined {
+  const { session, proofs } = certificate;
+  const shared = describedPackage(account, certificate);
+  const holds = shared?.members.every((member, index) =>
+    provesFactor(shareStatement(session, member, shared), proofs[index] ?? new Uint8Array()),
+  );
+  return holds === true ? shared : undefined;
+}
+
+/** Assembles an unverified certificate from a resharing session, once every member has acknowledged. */
+export function certificateOf(
+  ledger: Ledger,
+  { id: session, participants }: Pick<Session, "id" | "participants">,
+): PackageCertificate | undefined {
+  const payloadOf = (step: string, author: string): unknown =>
+    ledger.events({ session, step, authors: [author] })[0]?.payload;
+  const [proposer = ""] = membersOf(participants, "proposer");
+  const members = membersOf(participants, "member");
+  const proofs = members.flatMap((member) => {
+    const acknowledgement = payloadOf("Acknowledge", member);
+    return fits(acknowledgeSubShares, acknowledgement) ? [acknowledgement.proof] : [];
+  });
+  if (proofs.length < members.length) return undefined;
+  const [Propose, pinned] = [payloadOf("Propose", proposer), payloadOf("PinDealers", proposer)];
+  if (!fits(proposeResharing, Propose) || !fits(pins, pinned)) return undefined;
+  const PinDealers = pinned.flatMap((hash) => {
+    const { author = "", payload } = ledger.get(hash) ?? {};
+    const isDealing = fits(distributeSubShare, payload) && payload.coefficients.every(isElement);
+    return isDealing && Propose.members.includes(author) ? [{ author, payload, hash }] : [];
+  });
+  const dealer = [...new Set(PinDealers.map(({ author }) => author))];
+  const degrees = new Set(PinDealers.map(({ payload }) => payload.coefficients.length));
+  if (dealer.length < pinned.length || degrees.size !== 1 || degrees.has(0)) return undefined;
+  // Without members, no verifying share is computed from commitments that are not checked yet.
+  const roles = { proposer, dealer, member: [] };
+  const { keyset, commitments } = nextPackage({ participants: roles, Propose, PinDealers });
+  return { keyset, members, commitments, session, proofs };
+}
