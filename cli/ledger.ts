@@ -4,6 +4,7 @@ import type { AddCommand } from "../codegen/command.ts";
 import { counted, printable } from "../runtime/event/show.ts";
 import { inspectLedger } from "../runtime/node.ts";
 import type { LedgerInspection, SessionInspection } from "../runtime/node.ts";
+import { FORMAT_SESSION } from "../runtime/format/version.ts";
 
 /** `inspect` exits with 1 where there is damage or evidence against a device, with 2 where no ledger. */
 export const addLedger: AddCommand = (program, host, exit) => {
@@ -48,7 +49,7 @@ function sessionLines(inspection: SessionInspection): readonly string[] {
   const { session, isAccount, status, events, equivocations, forks } = inspection;
   return [
     "",
-    `${isAccount ? "account's own session" : "session"} ${session}: ${counted(events.length, "event")}${status === undefined ? "" : `, ${status}`}`,
+    `${isAccount ? "account's own session" : session === FORMAT_SESSION ? "format advertisements" : "session"} ${session}: ${counted(events.length, "event")}${status === undefined ? "" : `, ${status}`}`,
     ...events.map(({ hash, author, step, iteration, type, nonce, epoch }) => {
       const turn = iteration === 0 ? "" : ` #${iteration}`;
       return `  ${short(hash)} ${author} ${step}${turn} ${type}, nonce ${nonce}, epoch ${epoch}`;

@@ -112,7 +112,8 @@ describe("a receipt that was changed", () => {
     const places = leavesOf(cheated);
     expect(places.length).toBeGreaterThan(100);
     for (const place of places) {
-      expect(refusalOf(changed(cheated, place, other)), place.join(".")).toMatch(/does not hold/);
+      const refusal = place.join(".") === "version" ? /newer version/ : /does not hold/;
+      expect(refusalOf(changed(cheated, place, other)), place.join(".")).toMatch(refusal);
       expect(refusalOf(changed(cheated, place)), place.join(".")).toMatch(/does not hold/);
     }
     expect(refusalOf({ ...honest, note: "paid" })).toMatch(/under note stands something else/);

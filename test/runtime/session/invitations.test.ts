@@ -5,6 +5,7 @@ import { DeviceAgent } from "../../../runtime/index.ts";
 import { integer, record, text } from "../../../runtime/schema.ts";
 import { found, stageOf } from "../stage.ts";
 import type { Stage } from "../stage.ts";
+import { FORMAT_SESSION } from "../../../runtime/format/version.ts";
 
 let stage: Stage;
 let agents: Map<string, DeviceAgent>;
@@ -117,7 +118,7 @@ describe("parameters with a schema", () => {
     const fault = "the parameters do not fit: its schema refuses the field 'item'";
     expect(start({})).toThrow(fault);
     expect(start({ params: { item: 7, least: 10 } })).toThrow(fault);
-    expect(stage.ledger("alice").sessions()).toEqual([]);
+    expect(stage.ledger("alice").sessions()).toEqual([FORMAT_SESSION]);
   });
 
   it("of another device are no invitation where they do not fit, and it hears why", async () => {

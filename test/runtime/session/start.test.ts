@@ -6,6 +6,7 @@ import { DeviceAgent } from "../../../runtime/index.ts";
 import type { Notice } from "../../../runtime/index.ts";
 import { pass, stageOf } from "../stage.ts";
 import type { Stage } from "../stage.ts";
+import { FORMAT_SESSION } from "../../../runtime/format/version.ts";
 
 let stage: Stage;
 
@@ -104,7 +105,7 @@ it.each([
 ])("refuses the participants %j before anybody writes", (given, what) => {
   const wrong = { params, participants: given, inputs: brings(0) } as never;
   expect(() => agentOf("alice").start(auction, wrong)).toThrow(what);
-  expect(stage.ledger("alice").sessions()).toEqual([]);
+  expect(stage.ledger("alice").sessions()).toEqual([FORMAT_SESSION]);
 });
 
 it("says what is wrong to whoever was not told by the compiler", () => {
