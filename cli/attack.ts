@@ -56,6 +56,6 @@ function linesOf(reports: readonly AttackReport[]): readonly string[] {
     "",
     reports.length === 1 && only !== undefined
       ? `${only.does}.`
-      : `${reports.length} attacks: ${count("bad")} bad, ${count("unclear")} for you to judge. --only <attack> runs one of them again.`,
+      : `${reports.length} attacks: ${count("bad")} bad, ${count("unclear")} for you to judge. Replay one with --only <attack>.`,
   ];
 }

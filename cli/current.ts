@@ -24,7 +24,7 @@ export function expectCurrent(path: string, cwd: string): void {
   if (old === undefined) return;
   throw new ProtocolError({
     code: "InvalidInput",
-    what: `${old.path} is not what its choreography says now`,
+    what: `${old.path} is out of date`,
     todo: `Run aura generate ${files.join(" ")}`,
   });
 }

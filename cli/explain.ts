@@ -28,8 +28,8 @@ function explained(code: string): readonly string[] {
   const { rule, title, explanation }: Diagnostic = diagnostics[name];
   const remedy = remedyOf(name);
   const heading = remedy.some((line) => line.includes("…"))
-    ? "How to mend it, where … stands for the other options:"
-    : "How to mend it:";
+    ? "Example fix (… stands for the other options):"
+    : "Example fix:";
   return [`${name} (${rule}): ${title}`, "", ...wrapped(explanation), "", heading, "", ...remedy];
 }
 

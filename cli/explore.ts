@@ -44,7 +44,7 @@ async function write(protocol: string, flags: ExploreFlags, out: string, host: C
   const { explorerPage } = await import("./explorer/page.ts");
   const { page, doubts } = await explorerPage(protocol, flags, host.cwd);
   writeOutput(out, page, { cwd: host.cwd, force: flags.force, replaces: /^<!doctype html>/i });
-  for (const doubt of doubts) host.error(`The page does not show all: ${doubt}`);
+  for (const doubt of doubts) host.error(`The page is incomplete: ${doubt}`);
   host.out(`written: ${out}`);
 }
 

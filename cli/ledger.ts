@@ -56,7 +56,7 @@ function sessionLines(inspection: SessionInspection): readonly string[] {
     }),
     ...equivocations.map(({ author, step, iteration, hashes }) => {
       const turn = iteration === 0 ? "" : ` #${iteration}`;
-      return `  evidence: ${author} wrote ${step}${turn} in two ways: ${hashes.map(short).join(", ")}`;
+      return `  evidence: ${author} equivocated at ${step}${turn}: ${hashes.map(short).join(", ")}`;
     }),
     ...forks.map(({ author, nonce, hashes }) => {
       return `  evidence: ${author} used nonce ${nonce} twice: ${hashes.map(short).join(", ")}`;
@@ -68,7 +68,7 @@ function unclosedLines({ unclosed }: LedgerInspection): readonly string[] {
   if (unclosed.length === 0) return [];
   return [
     "",
-    `closed by the account, with other events than here: ${unclosed.length}`,
+    `sessions whose events differ from their snapshot: ${unclosed.length}`,
     ...unclosed.map(({ session, events, loose }) => {
       const hashes = loose.slice(0, 8).map(short).join(", ");
       return `  session ${session}: ${counted(events, "event")}, not followed by others: ${hashes}`;
@@ -89,7 +89,9 @@ function problemLines({ problems, recovered, lost }: LedgerInspection): readonly
   return [
     ...(problems.length === 0 ? [] : ["", `damage: ${counted(problems.length, "file")}`]),
     ...problems.map(({ file, fault, detail }) => `  ${printable(file)}: ${fault}, ${detail}`),
-    ...(recovered === 0 ? [] : [`  ${counted(recovered, "event")} of these from documents only`]),
+    ...(recovered === 0
+      ? []
+      : [`  ${counted(recovered, "event")} recovered from Automerge documents`]),
     ...(lost === 0 ? [] : [`  ${counted(lost, "event")} lost: peers may have them`]),
   ];
 }

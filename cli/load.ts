@@ -33,7 +33,10 @@ export async function findTrial(path: string, cwd: string): Promise<FoundTrial> 
   const place = resolve(cwd, path);
   const found = statSync(place, { throwIfNoEntry: false });
   if (found === undefined) {
-    throw unusable(`there is no ${path}`, "Name the folder of a protocol, or a file with a trial");
+    throw unusable(
+      `${path} does not exist`,
+      "Name the folder of a protocol, or a file with a trial",
+    );
   }
   const isFolder = found.isDirectory();
   if (!isFolder) {
@@ -54,7 +57,7 @@ export async function findTrial(path: string, cwd: string): Promise<FoundTrial> 
 function noTrial(file: string): ProtocolError {
   return unusable(
     `${file} exports no trial`,
-    "Let it say: export const trial = trialOf({ scripts: { … } })",
+    "Add: export const trial = trialOf({ scripts: { … } })",
   );
 }
 
@@ -116,7 +119,7 @@ async function importFile(path: string, cwd: string): Promise<Exports> {
     const why = cause instanceof Error ? cause.message : String(cause);
     throw unusable(
       `${relative(cwd, path)} cannot be loaded: ${why.replace(/\.$/, "")}`,
-      "Mend it first",
+      "Fix that error first",
       cause,
     );
   }

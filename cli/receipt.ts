@@ -34,7 +34,10 @@ export const addReceipt: AddCommand = (program, host, exit) => {
       else if (flags.check !== undefined) {
         if (!check(flags.check, host)) exit(1);
       } else if (folder === undefined || session === undefined) {
-        throw refused("a receipt is of a session", "Name the folder of a ledger, and a session");
+        throw refused(
+          "missing ledger folder or session id",
+          "Run aura receipt FOLDER SESSION, or pass --check or --page",
+        );
       } else write(resolve(host.cwd, folder), session.trim().toLowerCase(), flags, host);
     });
 };
@@ -77,9 +80,9 @@ function check(file: string, host: CommandHost): boolean {
     for (const line of summary(receipt)) host.out(line);
     const unproved = receipt.members.filter(({ id }) => receipt.unproved.includes(id));
     for (const { id, key } of unproved)
-      host.error(`It is not proved, unless you know that ${id} has the key ${key}.`);
+      host.error(`Unverified signer: confirm that ${id} has the key ${key}.`);
     if (unproved.length > 0) return false;
-    host.out("It holds, if that is the number of the account that you mean.");
+    host.out("Valid receipt. Check that the account id is the one you expect.");
     return true;
   } catch (error) {
     if (!(error instanceof ProtocolError)) throw error;

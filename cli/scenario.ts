@@ -33,7 +33,7 @@ const devices = v.pipe(
 /** Epochs from the first to the last, both possible. */
 const range = v.pipe(
   v.tuple([epoch, epoch]),
-  v.check(([least, most]) => least <= most, "the first number is the smaller one"),
+  v.check(([least, most]) => least <= most, "the minimum must not exceed the maximum"),
 );
 
 const network = v.strictObject({
@@ -56,7 +56,7 @@ const fault = v.pipe(
   }),
   v.check(
     ({ kind, step }) => step === undefined || kind === "mute" || kind === "corrupt",
-    "step: only mute and corrupt begin with one",
+    "step: only mute and corrupt faults take a step",
   ),
 );
 
@@ -94,7 +94,7 @@ type ScenarioFile = v.InferOutput<typeof file>;
 /** Why the parts of a scenario do not fit; empty where they do. */
 function misfitIn(scenario: Scenario, blamed: readonly string[] = []): string {
   const { devices: all, threshold, faults } = scenario;
-  if (threshold > all.length) return "threshold: more than devices";
+  if (threshold > all.length) return "threshold: exceeds the number of devices";
   const named = [...faults.flatMap((each) => each.devices), ...blamed];
   const strangers = named.filter((each) => !all.includes(each));
   return strangers.length === 0 ? "" : `devices: there is no '${strangers.join("', '")}'`;
@@ -107,7 +107,7 @@ function misfitIn(scenario: Scenario, blamed: readonly string[] = []): string {
  * @throws ProtocolError `InvalidInput` with the line, or the field, that is wrong
  */
 export function readScenario(path: string, cwd: string): ScenarioFile {
-  if (!existsSync(resolve(cwd, path))) throw malformed(`there is no ${path}`, "Name a scenario");
+  if (!existsSync(resolve(cwd, path))) throw malformed(`${path} does not exist`, "Name a scenario");
   const text = requireText(path, cwd);
   const read = parsed(file, parseToml(text, path), path);
   const misfit = misfitIn(read, read.expect.blamed);
@@ -198,7 +198,7 @@ function jsonIn(word: string): unknown {
       }).toString(),
     );
   } catch {
-    throw malformed("--replay: this is no run, or not all of it");
+    throw malformed("--replay: the replay code is invalid or incomplete");
   }
 }
 
@@ -230,6 +230,6 @@ function parseToml(text: string, path: string): unknown {
   }
 }
 
-function malformed(what: string, todo = "Mend the scenario"): ProtocolError {
+function malformed(what: string, todo = "Correct the scenario"): ProtocolError {
   return new ProtocolError({ code: "InvalidInput", what, todo });
 }

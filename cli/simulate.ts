@@ -55,7 +55,7 @@ export const addSimulate: AddCommand = (program, host, exit) => {
         `aura simulate ${protocol} --replay ${wordOf(report.scenario)}`;
       const isShown = choreographyFile(resolve(host.cwd, plan.place)) !== undefined;
       const see = ({ scenario }: Report): readonly string[] =>
-        isShown ? [`See it: aura explore ${plan.place} --replay ${wordOf(scenario)}`] : [];
+        isShown ? [`Explore: aura explore ${plan.place} --replay ${wordOf(scenario)}`] : [];
       const lines =
         options.json === true
           ? [asJson(series, findings, again)]
@@ -154,12 +154,12 @@ function told(
   const reasons = broken.filter((each) => each.property === property).map(({ what }) => what);
   return [
     "",
-    `Broken: ${property}, in ${runs === 1 ? "1 run" : `${runs} runs`}`,
+    `Violated: ${property}, in ${runs === 1 ? "1 run" : `${runs} runs`}`,
     ...reasons.map((what) => `  ${what}.`),
     `In ${trace.length} steps:`,
     ...lanesOf(smallest),
     ...see(smallest),
-    `Again: ${again(smallest)}`,
+    `Replay: ${again(smallest)}`,
   ];
 }
 

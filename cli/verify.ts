@@ -152,12 +152,12 @@ function tableOf(results: readonly CheckedWorld[], file: string): readonly strin
   const head = ["protocol", "devices", "crashes", "timeouts", "states", "verdict"];
   const shown = new Set<string>();
   const examples = results.flatMap(({ protocol, devices, counterexamples }) =>
-    counterexamples.flatMap(({ property, broken, steps, diagram }) => {
+    counterexamples.flatMap(({ property, broken, trace, steps, diagram }) => {
       if (shown.has(`${protocol} ${property}`)) return [];
       shown.add(`${protocol} ${property}`);
-      const title = `${protocol}: it does not hold that ${broken}:`;
+      const title = `${protocol}: counterexample to "${broken}":`;
       const lines = steps.map((step, at) => `  ${at + 1}. ${step}`);
-      const see = `See it: aura explore ${file} --replay ${wordOfTold({ protocol, devices, broken, steps: [...steps] })}`;
+      const see = `Explore: aura explore ${file} --replay ${wordOfTold({ protocol, devices, broken, steps: trace })}`;
       return ["", title, ...lines, see, "", diagram.trimEnd()];
     }),
   );
@@ -171,8 +171,8 @@ function verdictOf({
   counterexamples,
   unreached,
 }: CheckedWorld): string {
-  const broken = counterexamples.map((each) => `not: ${each.broken}`);
-  const never = unreached.map((each) => `never happens: ${each}`);
+  const broken = counterexamples.map((each) => `violated: ${each.broken}`);
+  const never = unreached.map((each) => `unreachable: ${each}`);
   const partly = isExhaustive ? [] : [`not exhaustive: stopped after ${states} states`];
   return [...(holds && isExhaustive ? ["holds"] : []), ...broken, ...never, ...partly].join("; ");
 }

@@ -35,8 +35,8 @@ export async function bundled(modules: readonly string[]): Promise<string> {
   } catch (cause) {
     throw new ProtocolError({
       code: "InvalidInput",
-      what: `the protocol cannot run in a page: ${cause instanceof Error ? cause.message : String(cause)}`,
-      todo: "Let its trial import nothing that only Node has",
+      what: `the protocol cannot run in a browser: ${cause instanceof Error ? cause.message : String(cause)}`,
+      todo: "Remove Node-only imports from its trial",
       cause,
     });
   }

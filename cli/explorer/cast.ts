@@ -37,26 +37,26 @@ export class Cast {
     const { step } = notice;
     switch (notice.kind) {
       case "computed":
-        return this.#computed.has(step) ? { kind: "did", text: `works out ${step}` } : undefined;
+        return this.#computed.has(step) ? { kind: "did", text: `computes ${step}` } : undefined;
       case "wrote":
-        return { kind: "wrote", text: `says ${step}` };
+        return { kind: "wrote", text: `sends ${step}` };
       case "received": {
         const { from } = notice;
-        if (from.length === 0) return { kind: "heard", text: `goes on without ${step}` };
-        return { kind: "heard", text: `has heard ${step}`, more: `from ${from.join(", ")}` };
+        if (from.length === 0) return { kind: "heard", text: `continues without ${step}` };
+        return { kind: "heard", text: `receives ${step}`, more: `from ${from.join(", ")}` };
       }
       case "slept":
-        return { kind: "did", text: `has slept ${notice.epochs} epochs` };
+        return { kind: "did", text: `slept for ${notice.epochs} epochs` };
       case "blamed": {
         const { device, reason, evidence } = notice.blame;
         const shown = evidence.map((hash) => hash.slice(0, 12)).join(", ");
-        const more = shown === "" ? "for its silence" : `for what it signed: ${shown}`;
+        const more = shown === "" ? "no response" : `evidence: ${shown}`;
         return { kind: "blamed", text: `blames ${device}: ${reason}`, more };
       }
       case "returned":
-        return { kind: "returned", text: "is done" };
+        return { kind: "returned", text: "completes" };
       case "aborted":
-        return { kind: "gave up", text: "gives up", more: notice.reason };
+        return { kind: "gave up", text: "aborts", more: notice.reason };
     }
   }
 

@@ -126,11 +126,11 @@ class Reader {
     const isTimed = isEventStep(step) || step.verb === "wait";
     return [
       ...detail("Event on the ledger", isEventStep(step) ? eventName(step.event) : undefined),
-      ...detail("Known from here on to", fact?.audience.join(", ")),
-      ...detail("Is it the same for all?", fact && sameness(fact.view)),
-      ...detail("Counts only if", isEventStep(step) ? ruleOf(step) : undefined),
+      ...detail("Known to", fact?.audience.join(", ")),
+      ...detail("Agreement", fact && sameness(fact.view)),
+      ...detail("Validated by", isEventStep(step) ? ruleOf(step) : undefined),
       ...detail("Times out", isEventStep(step) ? patience(step) : undefined),
-      ...detail("Done at the latest", isTimed ? latest(lengthUntil(global, step)) : undefined),
+      ...detail("Latest finish", isTimed ? latest(lengthUntil(global, step)) : undefined),
     ];
   }
 
@@ -195,8 +195,8 @@ function ruleOf({ accept }: EventStep): string | undefined {
 function patience(step: EventStep): string {
   const after = `after ${epochs(step.within)}`;
   return canBeMissing(step)
-    ? `${after}, and the session goes on without it`
-    : `${after}, and ends the session`;
+    ? `${after}; the session continues without it`
+    : `${after}; the session aborts`;
 }
 
 function latest(sum: string | undefined): string | undefined {
@@ -205,8 +205,8 @@ function latest(sum: string | undefined): string | undefined {
 
 function sameness(isView: boolean): string {
   return isView
-    ? "No: each device may hold another (a View)"
-    : "Yes: all who know it hold the same (Agreed)";
+    ? "View: may differ between devices"
+    : "Agreed: the same on every device that has it";
 }
 
 function findingOf({ code, what, todo }: SourceProblem): Finding {

@@ -92,8 +92,8 @@ export function choreographyIn(
 
 const unfinished = new ProtocolError({
   code: "NotProjectable",
-  what: "there is no run of a protocol with mistakes",
-  todo: "Mend what is red first",
+  what: "a protocol with errors cannot run",
+  todo: "Fix the errors marked in red",
 });
 
 function isWrong({ findings, steps }: Pick<Explored, "findings" | "steps">): boolean {

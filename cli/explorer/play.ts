@@ -21,7 +21,7 @@ export async function play(trial: Trial, world: PlayedWorld): Promise<ShownRun> 
   const recorder = new Recorder(new Cast(scripts));
   const { broken } = await runScenario({ ...played, scripts }, scenario, recorder);
   const run = recorder.run(scenario.devices);
-  const note = isMadeUp ? ["what they say is made up: there is no trial.ts"] : [];
+  const note = isMadeUp ? ["placeholder payloads: there is no trial.ts"] : [];
   const title = [titleOf(scenario), ...quorumIn(run.waits), ...note].join("; ");
   return { ...run, title, broken: broken.map(({ what }) => what), world };
 }

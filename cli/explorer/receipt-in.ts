@@ -36,7 +36,7 @@ export function signedRunIn(
   throw new ProtocolError({
     code: "InvalidInput",
     what: `there is no session of ${name} in ${path}`,
-    todo: `It is of ${receipt.protocol}: name that protocol`,
+    todo: `It belongs to ${receipt.protocol}: name that protocol`,
   });
 }
 

@@ -75,8 +75,8 @@ async function listen(server: Server, port: number): Promise<number> {
     await once(server.listen(port, "127.0.0.1"), "listening");
   } catch (cause) {
     const [what, todo] = [
-      `port ${port} is in use, or not allowed`,
-      "Name another, or leave --port out",
+      `port ${port} is in use or not permitted`,
+      "Choose another port, or omit --port",
     ];
     throw new ProtocolError({ code: "InvalidInput", what, todo, cause });
   }

@@ -41,7 +41,7 @@ export function runOfReceipt(receipt: Receipt, steps: readonly ShownStep[]): Sho
     outcome.status === "open" ? wait : { to: said.length - 1, ...wait },
   );
   const title = `session ${session.slice(0, 12)}, as its devices signed it`;
-  const broken = receipt.doubts.map((doubt) => `Not all is proved: ${doubt}`);
+  const broken = receipt.doubts.map((doubt) => `Not fully verified: ${doubt}`);
   return { title, lanes, moments, arrows, waits, broken };
 }
 

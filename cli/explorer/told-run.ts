@@ -1,16 +1,30 @@
-/** The run that a counterexample of `aura verify` tells of, sentence by sentence; and such a run as one word. */
+/** A counterexample of `aura verify`: its replay code, and the run that the explorer shows for it. */
 import { deflateRawSync, inflateRawSync } from "node:zlib";
 import * as v from "valibot";
 import { ProtocolError } from "../../dsl/index.ts";
+import { actKinds } from "../../runtime/verify/stride.ts";
+import type { TraceStep } from "../../runtime/verify/trace.ts";
 import { inferredWaits } from "./inferred-waits.ts";
 import type { Arrow, Explored, Lane, Moment, ShownRun } from "./model.ts";
+import { stepOfFormat1 } from "./told-run-format1.ts";
+
+const stepShape: v.GenericSchema<unknown, TraceStep> = v.union([
+  v.strictObject({
+    device: v.string(),
+    kind: v.picklist(actKinds),
+    label: v.string(),
+    from: v.array(v.string()),
+    text: v.string(),
+  }),
+  v.pipe(v.string(), v.transform(stepOfFormat1)),
+]);
 
 const toldShape = v.strictObject({
   protocol: v.string(),
   /** How many play each family. */
   devices: v.record(v.string(), v.pipe(v.number(), v.maxValue(100))),
   broken: v.string(),
-  steps: v.array(v.string()),
+  steps: v.pipe(v.array(stepShape), v.readonly()),
 });
 
 /** What does not hold, and the steps that show it. */
@@ -34,12 +48,21 @@ export function toldOfWord(word: string): Told {
   } catch (cause) {
     throw new ProtocolError({
       code: "InvalidInput",
-      what: "--replay: this is no run, or not all of it",
-      todo: "Copy the whole word that aura verify printed",
+      what: "--replay: the replay code is invalid or incomplete",
+      todo: "Copy the whole code that aura verify printed",
       cause,
     });
   }
 }
+
+const momentKinds: Readonly<Record<TraceStep["kind"], Moment["kind"]>> = {
+  writes: "wrote",
+  reads: "heard",
+  does: "did",
+  aborts: "gave up",
+  crashes: "fault",
+  returns: "returned",
+};
 
 export function runOfTold(
   { devices, broken, steps }: Told,
@@ -57,35 +80,25 @@ export function runOfTold(
   /** The moments in which a device did the same, turn by turn. */
   const done = new Map<string, readonly number[]>();
   const arrows: Arrow[] = [];
-  const moments = steps.map((sentence, at): Moment => {
-    const [, device = "", text = ""] = /^(\S+(?: \d+)?) (.*)$/.exec(sentence) ?? [];
-    const role = device.replace(/ \d+$/, "");
+  const moments = steps.map(({ device, kind, label, from: authors, text }, at): Moment => {
     const known = lanes.findIndex((lane) => lane.device === device);
-    const lane = known < 0 ? lanes.push({ device, role }) - 1 : known;
-    const [, verb, label = "", authors = ""] =
-      /^(writes|goes on with) ([^\s,]+)(?: of (.*))?/.exec(text) ?? [];
-    // In a nested choreography, a label begins with that of the step that runs it.
-    const [step = ""] = /\b[A-Z]\w*/.exec(text) ?? [];
-    const moment = { lane, step, text, more: "" };
-    if (verb === undefined) return { ...moment, kind: kindOf(text) };
-    const before = done.get(`${device} ${verb} ${label}`) ?? [];
-    done.set(`${device} ${verb} ${label}`, [...before, at]);
+    const lane = known < 0 ? lanes.push({ device, role: device }) - 1 : known;
+    // A nested step is shown at the call that contains it.
+    const [step = ""] = label.split(/[#/]/);
+    const moment = { lane, kind: momentKinds[kind], step, text, more: "" };
+    const key = `${device} ${kind} ${label}`;
+    const before = done.get(key) ?? [];
+    done.set(key, [...before, at]);
     const turn = before.length;
-    if (verb === "writes") return { ...moment, kind: "wrote", slot: { label, turn } };
-    for (const author of authors.split(", ")) {
+    if (kind === "writes") return { ...moment, slot: { label, turn } };
+    for (const author of authors) {
       const writes = done.get(`${author} writes ${label}`);
       const from = writes?.[turn] ?? writes?.at(-1);
       if (from !== undefined) arrows.push({ from, to: at });
     }
-    return { ...moment, kind: "heard" };
+    return moment;
   });
-  const title = "the shortest run that goes wrong, found by aura verify";
+  const title = "shortest counterexample found by aura verify";
   const waits = inferredWaits({ lanes, moments }, shown.steps);
-  return { title, lanes, moments, arrows, waits, broken: [`It does not hold that ${broken}`] };
-}
-
-function kindOf(text: string): Moment["kind"] {
-  if (text.startsWith("crash")) return "fault";
-  if (/gave up|too long|vetoes|is over/.test(text)) return "gave up";
-  return "did";
+  return { title, lanes, moments, arrows, waits, broken: [`Property violated: ${broken}`] };
 }

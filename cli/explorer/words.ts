@@ -10,35 +10,35 @@ export function sentenceOf(step: GlobalStep<unknown>, kinds: Kinds): string {
   const the = (role: string) => named(role, kinds);
   switch (step.verb) {
     case "broadcast":
-      return `${writer(step, kinds)} tells everyone`;
+      return `${writer(step, kinds)} broadcasts`;
     case "send":
-      return `${writer(step, kinds)} tells ${the(step.to)}${secretly(step)}`;
+      return `${writer(step, kinds)} sends to ${the(step.to)}${secretly(step)}`;
     case "collect":
-      return `${the(step.by)} tells everyone; ${enough(step.atLeast)}`;
+      return `${the(step.by)} broadcasts; ${enough(step.atLeast)}`;
     case "distribute":
-      return `${the(step.by)} tells ${the(step.to)} something of its own${secretly(step)}; ${enough(step.atLeast)}`;
+      return `${the(step.by)} sends a separate message to ${the(step.to)}${secretly(step)}; ${enough(step.atLeast)}`;
     case "local":
       return step.at === everyone
-        ? "everyone works it out, and gets the same"
-        : `${the(step.at)} works it out`;
+        ? "everyone computes the same value"
+        : `${the(step.at)} computes it`;
     case "wait":
       return `${the(step.at)} sleeps for ${epochs(step.epochs)}${vetoed(step)}`;
     case "check":
-      return `${the(step.at)} looks whether ${step.of} is there, and does not wait`;
+      return `${the(step.at)} checks for ${step.of} without waiting`;
     case "choice":
-      return `${the(step.by)} decides how it goes on${step.by === everyone ? ", and all decide alike" : ""}`;
+      return `${the(step.by)} chooses ${step.by === everyone ? "the same" : "a"} branch`;
     case "rec":
-      return `again and again, up to ${amountText(step.atMost)} turns`;
+      return `repeats up to ${amountText(step.atMost)} times`;
     case "again":
       return `back to the start of ${step.label}`;
     case "parallel":
-      return "side by side: nobody waits for the other part";
+      return "these blocks run in parallel";
     case "call":
     case "acquire":
     case "release":
-      return `${step.callee.name} runs inside, ${players(step.roles)}`;
+      return `calls ${step.callee.name}, ${players(step.roles)}`;
     case "abort":
-      return `${the(step.by)} gives up: ${step.reason}`;
+      return `${the(step.by)} aborts: ${step.reason}`;
   }
 }
 
@@ -48,15 +48,15 @@ function named(role: string, kinds: Kinds): string {
 }
 
 function writer({ by, only }: { readonly by: string; readonly only?: unknown }, kinds: Kinds) {
-  return only === undefined ? named(by, kinds) : `one ${by}, whose turn it is,`;
+  return only === undefined ? named(by, kinds) : `one selected ${by}`;
 }
 
 function secretly({ sealed }: { readonly sealed?: true }): string {
-  return sealed === true ? ", and nobody else can read it" : "";
+  return sealed === true ? ", encrypted" : "";
 }
 
 function enough(atLeast: unknown): string {
-  return atLeast === "all" ? "all are waited for" : `${amountText(atLeast)} of them are enough`;
+  return atLeast === "all" ? "receivers wait for all" : `the quorum is ${amountText(atLeast)}`;
 }
 
 /** A number of epochs, or what it depends on. */
@@ -74,7 +74,7 @@ function vetoed({
 }): string {
   return vetoedBy === undefined
     ? ""
-    : `, in which ${amountText(atLeast)} of ${vetoedBy} can end it all`;
+    : `, during which ${amountText(atLeast)} of ${vetoedBy} can veto`;
 }
 
 function players(roles: Readonly<Record<string, string>>): string {

@@ -11,9 +11,9 @@ picker.accept = ".json";
 const result = element("section", "result");
 result.ariaLive = "polite";
 
-document.title = "Does this receipt hold?";
+document.title = "Verify a receipt";
 document.body.append(
-  element("h1", "", "Does this receipt hold?"),
+  element("h1", "", "Verify a receipt"),
   element(
     "label",
     "drop",
@@ -21,7 +21,7 @@ document.body.append(
     element(
       "span",
       "",
-      "or click to choose one. It stays here: this page has no way to the network.",
+      "or click to choose one. Nothing is uploaded: this page has no network access.",
     ),
     picker,
   ),
@@ -50,7 +50,7 @@ function verdictOn(text: string): readonly Node[] {
   } catch (error) {
     if (!(error instanceof ProtocolError)) throw error;
     return [
-      element("h2", "verdict bad", "It does not hold"),
+      element("h2", "verdict bad", "Invalid receipt"),
       element("p", "", `${error.what}.`),
       element("p", "quiet", `${error.todo}.`),
     ];

@@ -24,22 +24,24 @@ export function shown(receipt: Receipt): readonly Node[] {
     element("ul", "roles", ...roles, element("li", "quiet", params), ...caller),
     ...(faults.length > 0 ? [element("h3", "", "Who is at fault")] : []),
     ...faults.map((fault) => faultOf(fault, name)),
-    element("h3", "", "Who said what, in this order"),
+    element("h3", "", "Events in causal order"),
     element("ol", "events", ...events.map((event, at) => eventOf(event, at + 1, name, faults))),
     ...grounds(receipt),
   ];
 }
 
 function verdict({ unproved, doubts }: Receipt): Node {
-  if (unproved.length > 0) return element("h2", "verdict bad", "It is not proved");
-  if (doubts.length > 0) return element("h2", "verdict warning", "It holds, with a doubt");
-  return element("h2", "verdict good", "It holds");
+  if (unproved.length > 0) return element("h2", "verdict bad", "Unverified signers");
+  if (doubts.length > 0) return element("h2", "verdict warning", "Valid, with warnings");
+  return element("h2", "verdict good", "Valid receipt");
 }
 
 function ending({ outcome }: Receipt): string {
-  if (outcome.status === "open") return "which nobody has ended";
+  if (outcome.status === "open") return "still open";
   const by = outcome.by.join(" and ");
-  return outcome.status === "completed" ? `completed, says ${by}` : `given up, says ${by}`;
+  return outcome.status === "completed"
+    ? `completed according to ${by}`
+    : `aborted according to ${by}`;
 }
 
 type Naming = (id: string) => Node;
@@ -49,8 +51,8 @@ function faultOf({ device, what, events, saidBy }: ReceiptFault, name: Naming): 
     events.length === 0 ? "" : ` See ${events.map((one) => `event ${one}`).join(" and ")}.`;
   const source =
     saidBy.length === 0
-      ? "It signed both itself: this is proved."
-      : `So says ${saidBy.join(" and ")}: whoever has the protocol can check it.`;
+      ? "Proved: the device signed both events."
+      : `Claimed by ${saidBy.join(" and ")}. Checking the claim requires the protocol.`;
   return element("p", "fault", name(device), ` ${what}. ${source}${where}`);
 }
 
@@ -81,17 +83,21 @@ function grounds({ account, history, members }: Receipt): readonly Node[] {
     return element("li", "", says, element("span", "quiet", votes));
   });
   return [
-    element("h3", "", "What this rests on"),
+    element("h3", "", "Assumptions"),
     paragraph(
-      "On your knowing the account. On each of its devices, aura ledger inspect says its number:",
+      "Compare this account id with the one that aura ledger inspect prints on a device you trust:",
     ),
     element("p", "number", account.replaceAll(/(.{4})(?=.)/g, "$1 ")),
-    paragraph("It stands for the account's first devices and their keys. All else follows:"),
+    paragraph(
+      "The id is a hash of the account's first devices and their keys. Membership history:",
+    ),
     element("ul", "", ...changes),
     element("ul", "keys", ...members.map(({ id, key }) => element("li", "", `${id} ${key}`))),
-    element("h3", "", "What no receipt can say"),
-    paragraph("That nothing else was said: what nobody had seen can be left out."),
-    paragraph("When it was: an epoch is what its device says. And in whose hands the device was."),
+    element("h3", "", "What a receipt does not prove"),
+    paragraph("Completeness: an event that no other event refers to can be omitted."),
+    paragraph(
+      "Time and identity: each device reports its own epoch, and anyone may have been using it.",
+    ),
   ];
 }
 

@@ -26,7 +26,7 @@ export function checkReceipt(text: string): Receipt {
   const given = parsed(text);
   refuseNewer("the receipt", given, 1);
   const reading = v.safeParse(shape, given);
-  if (!reading.success) throw doesNotHold("it is no receipt, or of another version");
+  if (!reading.success) throw doesNotHold("the file is not a receipt of a supported version");
   const { roster, votes, events } = reading.output.proof;
   const made = receiptOf({
     roster: rosterIn(roster),
@@ -35,7 +35,7 @@ export function checkReceipt(text: string): Receipt {
   });
   const place = difference(made, given);
   if (place === undefined) return made;
-  throw doesNotHold(`under ${place.join(" ")} stands something else than was signed`);
+  throw doesNotHold(`the field ${place.join(" ")} does not match the signed events`);
 }
 
 function parsed(text: string): unknown {
@@ -50,15 +50,15 @@ function rosterIn(digits: string) {
   try {
     return readRoster(fromHex(digits));
   } catch (error) {
-    if (error instanceof ProtocolError) throw doesNotHold("its account cannot be read");
+    if (error instanceof ProtocolError) throw doesNotHold("its account roster is malformed");
     throw error;
   }
 }
 
 function eventIn(digits: string, name: string): SignedEvent {
-  if (!/^(?:[0-9a-f]{2})+$/.test(digits)) throw doesNotHold(`${name} is no event`);
+  if (!/^(?:[0-9a-f]{2})+$/.test(digits)) throw doesNotHold(`${name} is malformed`);
   const reading = readEvent(fromHex(digits), EVENT_LIMITS);
-  if (!reading.ok) throw doesNotHold(`${name} is no event (${reading.detail})`);
+  if (!reading.ok) throw doesNotHold(`${name} is malformed (${reading.detail})`);
   return reading.event;
 }
 

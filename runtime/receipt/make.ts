@@ -14,12 +14,10 @@ import type { Receipt } from "./receipt.ts";
  */
 export function makeReceipt(ledger: Ledger, session: string): Receipt {
   const state = ledger.state.session(session);
-  if (state === undefined) throw noReceipt("no event here says what it is", "Name another session");
+  if (state === undefined)
+    throw noReceipt("this ledger lacks its opening event", "Name another session");
   if (ledger.closed(session) !== undefined)
-    throw noReceipt(
-      "the account has closed it, and its events are gone",
-      "Ask a device that has them",
-    );
+    throw noReceipt("its events were removed by compaction", "Ask a device that has them");
   const events = ledger.events({ session });
   return receiptOf({ ...historyOf(ledger, devicesIn(state.participants, events)), events });
 }
@@ -27,7 +25,7 @@ export function makeReceipt(ledger: Ledger, session: string): Receipt {
 function noReceipt(why: string, todo: string): ProtocolError {
   return new ProtocolError({
     code: "InvalidInput",
-    what: `there is no receipt of this session: ${why}`,
+    what: `cannot create a receipt for this session: ${why}`,
     todo,
   });
 }

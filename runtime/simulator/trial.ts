@@ -109,7 +109,7 @@ export async function beginTrial(trial: Trial, setting: Setting, ledger?: Ledger
   const { participants = participantsOf(scripts, setting), params = {} } = begun;
   const { inputs = () => ({}), cancels = () => undefined } = begun;
   const [script] = Object.values(scripts);
-  if (script === undefined) throw new TypeError("a trial has the script of one role at least");
+  if (script === undefined) throw new TypeError("a trial needs at least one script");
   const sealingKeys = ledger && sealingKeysFor(Object.values(scripts), participants, ledger);
   const groupKey = isOfGroup(Object.values(scripts)) ? simulatedGroupKey : undefined;
   const about = { params, participants, nonce: random(16), sealingKeys, groupKey };

@@ -143,10 +143,10 @@ export class Automaton {
     if (end.kind === "Return") {
       const results = end.label === undefined ? [] : [end.result];
       const ending = { kind: "returned", results } as const;
-      stride.acts.push({ kind: "does", text: "is done" });
+      stride.acts.push({ kind: "returns", text: "completes" });
       return this.intern({ ending, written: [...stride.written], heard: [] });
     }
-    stride.acts.push({ kind: "writes", text: "gives up" });
+    stride.acts.push({ kind: "aborts", text: "aborts" });
     const written = [...stride.written, abortSlot("")];
     return this.intern({ ending: { kind: "gave up" }, written, heard: [] });
   }
@@ -170,7 +170,7 @@ export class Automaton {
       const ending = { kind: "crashed" } as const;
       const to = this.intern({ ending, written: [...written, ...more], heard: [] });
       const text = more.length === 0 ? "crashes" : `crashes, having written ${more.join(", ")}`;
-      return { when: [], kind: "crash", to, acts: [{ kind: "does", text }] };
+      return { when: [], kind: "crash", to, acts: [{ kind: "crashes", text }] };
     });
   }
 

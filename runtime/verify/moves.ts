@@ -61,12 +61,16 @@ export class Planner {
       case "AwaitAbort": {
         const among = membersOf(place.state.session.participants, pending.from);
         const when = [{ slots: [abortSlot(place.session)], among, least: 1 }];
-        const text = `sees that ${pending.from} gave up`;
+        const text = `sees that ${pending.from} aborted`;
         const go = answers({ kind: "Failed", error: given("Aborted", text) });
         return [{ when, act: { kind: "does", text }, go }, ...this.#givingUp(standing)];
       }
       case "WaitEpochs": {
-        const act = { kind: "does", text: `has slept at ${pending.label}` } as const;
+        const act = {
+          kind: "does",
+          label: place.session + pending.label,
+          text: `finishes sleeping at ${pending.label}`,
+        } as const;
         const rested = { when: [], act, go: answers({ kind: "Acknowledged" }) };
         return [rested, ...this.#ended(standing), ...this.#vetoes(standing, pending)];
       }
@@ -101,7 +105,11 @@ export class Planner {
   #overtaken({ path, place }: Standing, { open }: Pending<"Compute">): readonly PlannedMove[] {
     if (open === undefined) return [];
     const { step, wait } = open;
-    const act = { kind: "does", text: `has no answer for ${place.session}${step}` } as const;
+    const act = {
+      kind: "does",
+      label: place.session + step,
+      text: `has no answer for ${place.session}${step}`,
+    } as const;
     const go = (stride: Stride, all: Place) => stride.answer(all, path, { kind: "Overtaken" });
     if (wait === undefined) return this.#late([{ when: [], act, go }]);
     const { wanted, count, onTimeout } = wait;
@@ -130,7 +138,11 @@ export class Planner {
     const plans = (values: readonly string[], branchOf: (value: string) => string) =>
       values.map((value): PlannedMove => {
         const branch = branchOf(value);
-        const act = { kind: "does", text: `decides for ${branch}` } as const;
+        const act = {
+          kind: "does",
+          label: session + label,
+          text: `chooses ${branch}`,
+        } as const;
         const way = { act, branch: `${protocol}: ${label}: ${branch}` };
         if (from === undefined) return { ...way, when: [], go: decided(branch) };
         const slotFor = (each: string) => decisionSlot(pending, from, session, each);
@@ -148,13 +160,15 @@ export class Planner {
       const own = this.#overtaken(standing, pending);
       // To compute and write is one move, where the role could also do neither.
       if (own.length > 0) return [{ when: [], go }, ...own];
-      return [{ when: [], act: { kind: "does", text: `computes ${label}` }, go }];
+      return [
+        { when: [], act: { kind: "does", label: session + label, text: `computes ${label}` }, go },
+      ];
     }
     const branches = branchesAt(place, label);
     if (picks === undefined) return plans(branches, (branch) => branch);
     const other = branches.find((branch) => branch !== picks);
     if (branches.length !== 2 || other === undefined || !branches.includes(picks)) {
-      throw badWorld(`'${label}' has no two branches, of which one is ${picks}`, "Name a branch");
+      throw badWorld(`'${label}' must have two branches, one of them ${picks}`, "Name a branch");
     }
     const candidates = (from ?? []).flatMap((each) => authorsOf(pending.facts[each]));
     return plans(candidates, (picked) => (picked === this.#self ? picks : other));
@@ -187,7 +201,7 @@ export class Planner {
       return (stride, all) => stride.answer(all, path, result);
     };
     const name = `${place.session}${wanted.label}`;
-    const reads = { kind: "reads", text: `goes on with ${name}` } as const;
+    const reads = { kind: "reads", label: name, text: `receives ${name}` } as const;
     if (!this.#setting.isTracked(wanted.label)) {
       const go = answer(undefined);
       const act = { ...reads, heard: { slot, among: members } };
@@ -220,10 +234,15 @@ export class Planner {
     return alternatives.map(({ branch, wanted }) => {
       const { slot, members } = this.#wantedBy(wanted, place);
       const without = slots.filter((each) => each !== slot);
-      const text = `goes on with ${place.session}${wanted.label}`;
+      const text = `receives ${place.session}${wanted.label}`;
       return {
         when: [{ slots: [slot], without, among: members, least: 1 }],
-        act: { kind: "reads", text, heard: { slot, among: members } },
+        act: {
+          kind: "reads",
+          label: place.session + wanted.label,
+          text,
+          heard: { slot, among: members },
+        },
         branch: `${place.state.script.protocol}: ${label}: ${branch}`,
         go: (stride, all) => {
           const chosen = stride.answer(all, path, { kind: "Chosen", branch });
@@ -266,7 +285,11 @@ export class Planner {
           ? { kind: "CollectedEvents", events }
           : { kind: "Event", event: events[0] };
       const when = [{ slots: [slot], among: set, least: set.length }];
-      const act = { kind: "does", text: `looks at ${label}` } as const;
+      const act = {
+        kind: "does",
+        label: place.session + label,
+        text: `checks ${label}`,
+      } as const;
       return { when, act, go: (stride, all) => stride.answer(all, path, result) };
     });
   }
@@ -284,7 +307,7 @@ export class Planner {
   /** Ways to end a wait for nothing. */
   #givingUp(standing: Standing, pending?: Waiting): readonly PlannedMove[] {
     if (pending?.onTimeout !== undefined) return this.#ended(standing, pending);
-    const late = this.#late([this.#fails(standing, [], "Timeout", "waited for too long")]);
+    const late = this.#late([this.#fails(standing, [], "Timeout", "times out")]);
     return [...this.#ended(standing, pending), ...late];
   }
 
@@ -318,11 +341,11 @@ export class Planner {
     // Whoever hears of an abort has all that its author wrote before.
     const left = { slots, without: waited === undefined ? [] : [waited.slot] };
     const decided = { ...left, among, least: 1 };
-    const over = this.#fails(standing, [decided], "Aborted", "is told that it is over");
+    const over = this.#fails(standing, [decided], "Aborted", "receives an abort");
     if (pending === undefined || isOptional) return [over];
     const count = pending.kind === "AwaitThreshold" ? pending.count : 1;
     const gone = { ...left, among: members, least: members.length - count + 1 };
-    return [over, this.#fails(standing, [gone], "Aborted", "sees that too many gave up")];
+    return [over, this.#fails(standing, [gone], "Aborted", "sees that too many members aborted")];
   }
 
   #fails(
@@ -335,7 +358,7 @@ export class Planner {
     const at = place.state.pending;
     const label = at !== undefined && "wanted" in at ? at.wanted.label : "";
     const text = label === "" ? why : `${why} at ${place.session}${label}`;
-    const act = { kind: "does", text } as const;
+    const act = { kind: "does", label: place.session + label, text } as const;
     return { when, act, go: (stride, all) => stride.answer(all, path, result) };
   }
 
@@ -377,7 +400,7 @@ function branchesAt({ state }: Place, label: string): readonly string[] {
   const frame = state.frames.at(-1);
   const node = frame?.body[frame.index];
   if (node?.instruction === "Branch") return Object.keys(node.branches);
-  throw badWorld(`'${label}' decides, and is no choice`, "Generate the script anew");
+  throw badWorld(`'${label}' makes a decision but is not a choice`, "Run aura generate");
 }
 
 function eventOf(slot: string, author: string): Contribution<unknown> {

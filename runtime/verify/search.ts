@@ -29,8 +29,8 @@ export interface SearchOptions {
 
 export const claims = Object.freeze({
   stuck: "every device ends",
-  differ: "all who return a result return the same",
-  holders: "a lock has one holder",
+  differ: "all returned results are equal",
+  holders: "a lock has at most one holder",
 });
 
 export type Claim = keyof typeof claims;

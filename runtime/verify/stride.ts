@@ -15,9 +15,13 @@ import type { PlacePath, Pending, Place } from "./place.ts";
 import { badWorld } from "./world.ts";
 import type { WorldSetting } from "./world.ts";
 
-/** One thing that a device does, for a person to read. */
+export const actKinds = ["writes", "reads", "does", "aborts", "crashes", "returns"] as const;
+
+/** One thing that a device does. Only `text` is prose. */
 export interface Act {
-  readonly kind: "writes" | "reads" | "does";
+  readonly kind: (typeof actKinds)[number];
+  /** The step's path: `Vote`, or `Lock#1/Request` in the second iteration of a call. */
+  readonly label?: string;
   readonly text: string;
   /** Whose events it may have read; where not given, the text says all. */
   readonly heard?: { readonly slot: string; readonly among: readonly string[] };
@@ -90,7 +94,11 @@ export class Stride {
         const isNext = next.state.sent > 0 && next.instruction.kind === "Compute";
         if (!isNext) {
           const whom = to === undefined ? "" : " to each";
-          this.acts.push({ kind: "writes", text: `writes ${session}${label}${whom}` });
+          this.acts.push({
+            kind: "writes",
+            label: session + label,
+            text: `writes ${session}${label}${whom}`,
+          });
           this.#take(state.script.protocol, label, this.#self);
           this.#give(state.script.protocol, label);
           return this.settle(next, session);
@@ -107,7 +115,11 @@ export class Stride {
       const { pending, script } = state;
       if (pending?.kind !== "RunSubProtocol") return caller;
       this.#take(script.protocol, pending.label, Object.values(pending.roles).sort().join(", "));
-      this.acts.push({ kind: "does", text: `takes part in ${session}${pending.label}` });
+      this.acts.push({
+        kind: "does",
+        label: session + pending.label,
+        text: `takes part in ${session}${pending.label}`,
+      });
       return this.#rise({ ...caller, inner: [this.#called(pending, state, session)] });
     });
   }
@@ -152,7 +164,7 @@ export class Stride {
         const { label, kind } = instruction;
         if (this.#setting.isTracked(label)) {
           const what = `the result depends on '${label}', which differs from run to run`;
-          throw badWorld(what, "Return what an event says of it");
+          throw badWorld(what, "Broadcast the value and return that step");
         }
         if (kind === "GetCurrentEpoch") return { kind: "CurrentEpoch", epoch: 0 };
         return { kind: "LedgerState", state: { epoch: 0, nonce: 0, heads: [] } };

@@ -1,31 +1,33 @@
-/** A counterexample as a person reads it: plain steps, and a Mermaid diagram of them. */
+/** A counterexample as structured steps, and as a Mermaid diagram. */
 import type { Act } from "./stride.ts";
 import { hasTrait } from "./condition.ts";
 import type { Found, RunStep, Search } from "./search.ts";
 
-interface Line {
-  readonly who: string;
+export interface TraceStep {
+  readonly device: string;
   readonly kind: Act["kind"];
+  /** The step's path, as in {@link Act}; empty if the act belongs to no step. */
+  readonly label: string;
+  /** The devices whose events were read. */
+  readonly from: readonly string[];
+  /** For display only: the rest of a sentence that starts with the device's name. */
   readonly text: string;
 }
 
-/** The steps of `found`, one sentence each. */
-export function sentencesOf(found: Found, search: Search): readonly string[] {
-  return linesOf(found, search).map(({ who, text }) => `${who} ${text}`);
-}
-
 /** A sequence diagram: the devices, and the ledger between them. */
-export function diagramOf(found: Found, search: Search): string {
-  const { names } = search;
+export function diagramOf(trace: readonly TraceStep[], names: readonly string[]): string {
   const participants = names.map((name, index) => `  participant d${index} as ${name}`);
-  const lines = linesOf(found, search).map(({ who, kind, text }) => {
-    const device = `d${names.indexOf(who)}`;
+  const lines = trace.map(({ device: name, kind, text }) => {
+    const device = `d${names.indexOf(name)}`;
     switch (kind) {
       case "writes":
+      case "aborts":
         return `  ${device}->>Ledger: ${text}`;
       case "reads":
         return `  Ledger-->>${device}: ${text}`;
       case "does":
+      case "crashes":
+      case "returns":
         return `  Note over ${device}: ${text}`;
     }
   });
@@ -38,25 +40,30 @@ export function diagramOf(found: Found, search: Search): string {
   ].join("\n");
 }
 
-function linesOf({ path }: Found, search: Search): readonly Line[] {
+export function traceOf({ path }: Found, search: Search): readonly TraceStep[] {
   return path.flatMap((step) =>
     step.move.acts.map((act) => ({
-      who: step.names[step.player] ?? "",
+      device: step.names[step.player] ?? "",
       kind: act.kind,
-      text: textOf(act, step, search),
+      label: act.label ?? "",
+      ...describeAct(act, step, search),
     })),
   );
 }
 
-/** What an act says; a wait that takes whatever is there names those who had written by then. */
-function textOf({ text, heard }: Act, { world, names }: RunStep, search: Search): string {
+/** Undoes the renaming by symmetry. A wait reads from those of its senders that had written by then. */
+function describeAct(
+  { text, heard }: Act,
+  { world, names }: RunStep,
+  search: Search,
+): Pick<TraceStep, "from" | "text"> {
   const nameOf = (name: string) => names[search.names.indexOf(name)] ?? name;
   const said = text.replaceAll(/[\w-]+ \d/g, nameOf);
-  if (heard === undefined) return said;
+  if (heard === undefined) return { from: [], text: said };
   const authors = heard.among.filter((name) => {
     const id = world[search.names.indexOf(name)] ?? 0;
     return hasTrait(search.automaton.stateOf(id), { slots: [heard.slot] });
   });
-  const of = authors.map(nameOf).toSorted().join(", ");
-  return of === "" ? `${said}, which did not come` : `${said} of ${of}`;
+  const from = authors.map(nameOf).toSorted();
+  return { from, text: `${said} from ${from.join(", ") || "nobody"}` };
 }

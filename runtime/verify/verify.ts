@@ -7,7 +7,8 @@ import { allNodes } from "../../dsl/projection/script.ts";
 import type { Script } from "../../dsl/projection/script.ts";
 import { Search, claims } from "./search.ts";
 import type { Claim, Reductions, SearchOptions } from "./search.ts";
-import { diagramOf, sentencesOf } from "./trace.ts";
+import { diagramOf, traceOf } from "./trace.ts";
+import type { TraceStep } from "./trace.ts";
 import { WorldSetting, withCalled } from "./world.ts";
 import type { SmallWorld } from "./world.ts";
 
@@ -24,6 +25,8 @@ interface Counterexample {
   readonly property: Claim;
   /** What does not hold: "every device ends". */
   readonly broken: string;
+  readonly trace: readonly TraceStep[];
+  /** The trace as sentences. */
   readonly steps: readonly string[];
   /** A Mermaid sequence diagram. */
   readonly diagram: string;
@@ -96,7 +99,9 @@ function shortest(
     const [run, from] = other === undefined ? [one, search] : [other, again];
     const { property } = run;
     const broken = claims[property];
-    return { property, broken, steps: sentencesOf(run, from), diagram: diagramOf(run, from) };
+    const trace = traceOf(run, from);
+    const steps = trace.map(({ device, text }) => `${device} ${text}`);
+    return { property, broken, trace, steps, diagram: diagramOf(trace, from.names) };
   });
 }
 

@@ -121,7 +121,7 @@ export class WorldSetting {
       const { length } = membersOf(participants, node.from);
       if (count >= 1 && count <= length) continue;
       const what = `'${node.label}' waits for ${count} of ${length} devices`;
-      throw badWorld(what, "Give the family more devices, or the parameter another number");
+      throw badWorld(what, "Raise --devices, or lower the quorum with --param");
     }
     return params;
   }
@@ -137,7 +137,10 @@ export function badWorld(what: string, todo: string): ProtocolError {
 
 function namesOf(role: string, count: number): readonly string[] {
   if (!Number.isSafeInteger(count) || count < 1 || count > 9) {
-    throw badWorld(`${count} devices cannot play '${role}' in a small world`, "Name 1 to 9");
+    throw badWorld(
+      `${count} devices for '${role}' is outside the model checker's range`,
+      "Name 1 to 9",
+    );
   }
   return Array.from({ length: count }, (_, index) => `${role} ${index + 1}`);
 }

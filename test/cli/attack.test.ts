@@ -16,7 +16,7 @@ describe("aura attack", () => {
       "  server:repeat:Commit  evidence: WrongBranch          the honest result",
       "  server:repeat:Reveal  evidence: WrongBranch          the honest result",
       "",
-      "2 attacks: 0 bad, 0 for you to judge. --only <attack> runs one of them again.",
+      "2 attacks: 0 bad, 0 for you to judge. Replay one with --only <attack>.",
     ]);
   });
 

@@ -210,7 +210,7 @@ describe("aura explain", () => {
         "",
         "Add another branch or block, or remove the brackets.",
         "",
-        "How to mend it, where … stands for the other options:",
+        "Example fix (… stands for the other options):",
         "",
         '- session: "Ask . { Yes }"',
         '+ session: "Ask . Yes"',

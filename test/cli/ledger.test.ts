@@ -91,7 +91,7 @@ describe("aura ledger inspect", () => {
     const { code, out } = await aura("ledger", "inspect", "own");
     expect(code).toBe(1);
     const [low = "", high = ""] = two.map(({ hash }) => hash.slice(0, 12)).sort();
-    expect(out).toContain(`  evidence: bob wrote Commit in two ways: ${low}, ${high}`);
+    expect(out).toContain(`  evidence: bob equivocated at Commit: ${low}, ${high}`);
     expect(out).toContain(`  evidence: bob used nonce 0 twice: ${low}, ${high}`);
     expect(out).toContain("refused: 1");
     expect(out.find((line) => line.startsWith("  Malformed: "))).toBeDefined();
@@ -107,7 +107,7 @@ describe("aura ledger inspect", () => {
     open.close();
     const { code, out } = await aura("ledger", "inspect", "own");
     expect(code).toBe(0);
-    const at = out.indexOf("closed by the account, with other events than here: 1");
+    const at = out.indexOf("sessions whose events differ from their snapshot: 1");
     expect(out[at + 1]).toContain(`  session ${sessionOf(1).id}: ${story(1).length - 2} events`);
   });
 
@@ -121,7 +121,7 @@ describe("aura ledger inspect", () => {
     expect(out.slice(-3)).toEqual([
       "damage: 1 file",
       "  events-1-0: Torn, the file ends in the middle of a record",
-      "  1 event of these from documents only",
+      "  1 event recovered from Automerge documents",
     ]);
     for (const name of readdirSync(join(folder, "own"))) {
       if (name.endsWith(".automerge")) rmSync(join(folder, "own", name));

@@ -41,7 +41,7 @@ describe("what cannot be run", () => {
   bench.write("imports.ts", "import './missing.ts';");
 
   it.each([
-    ["nowhere", "there is no nowhere"],
+    ["nowhere", "nowhere does not exist"],
     ["silent", "silent/trial.ts exports no trial"],
     ["silent/trial.ts", "silent/trial.ts exports no trial"],
     ["empty", "empty has neither a trial nor generated scripts"],

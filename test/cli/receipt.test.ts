@@ -43,7 +43,7 @@ it("writes a receipt of a session, and checks it without the ledger", async () =
   const checked = await aura("--check", "paid.json");
   expect(checked.code).toBe(0);
   expect(checked.said).toContain(`approvals, session ${session}`);
-  expect(checked.said).toContain("It holds");
+  expect(checked.said).toContain("Valid receipt");
 });
 
 it("exits with 1 for a receipt that somebody has changed", async () => {
@@ -51,18 +51,18 @@ it("exits with 1 for a receipt that somebody has changed", async () => {
   writeFileSync(join(cwd, "forged.json"), text.replaceAll("1250", "12500"));
   const { code, said } = await aura("--check", "forged.json");
   expect(code).toBe(1);
-  expect(said).toContain("under params stands something else than was signed");
+  expect(said).toContain("the field params does not match the signed events");
 });
 
 it("exits with 1 for a receipt with a device that anybody could have made up", async () => {
   const { code, said } = await aura("--check", "unvoted.json");
   expect(code).toBe(1);
-  expect(said).toContain("It is not proved, unless you know that watch has the key");
-  expect(said).not.toContain("It holds");
+  expect(said).toContain("Unverified signer: confirm that watch has the key");
+  expect(said).not.toContain("Valid receipt");
 });
 
 it.each([
-  ["no session", ["own"], /Name the folder of a ledger, and a session/],
+  ["no session", ["own"], /Run aura receipt FOLDER SESSION, or pass --check or --page/],
   ["a session that is not there", ["own", "none"], /no session here begins with none/],
   ["a file that is not there", ["--check", "none.json"], /none\.json: there is no such file/],
 ])("exits with 2 for %s", async (_, args, says) => {

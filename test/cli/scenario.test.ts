@@ -101,8 +101,12 @@ describe("a wrong scenario", () => {
       /one.toml: network.los: there is no such field/,
     ],
     ["has a loss above 1", `${short}network.loss = 2`, /one.toml: network.loss: .*<=1/],
-    ["has a latency backwards", `${short}network.latency = [5, 1]`, /network.latency: the first/],
-    ["has too high a threshold", short.replace("= 2", "= 4"), /threshold: more than devices/],
+    ["has a latency backwards", `${short}network.latency = [5, 1]`, /network.latency: the minimum/],
+    [
+      "has too high a threshold",
+      short.replace("= 2", "= 4"),
+      /threshold: exceeds the number of devices/,
+    ],
     ["blames a stranger", `${short}expect.blamed = ["dave"]`, /devices: there is no 'dave'/],
     [
       "has a fault of a stranger",
@@ -114,7 +118,7 @@ describe("a wrong scenario", () => {
       `${short}faults = [{ kind = "crash", devices = ["bob"], step = "Reveal" }]`,
       /faults.0: step: only mute and corrupt/,
     ],
-    ["is not there", undefined, /^there is no nowhere.toml/],
+    ["is not there", undefined, /^nowhere.toml does not exist/],
   ])("%s", (_, text, what) => {
     const reading = () =>
       text === undefined ? readScenario("nowhere.toml", bench.folder) : read(text);

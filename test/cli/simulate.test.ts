@@ -17,7 +17,7 @@ describe("a protocol that breaks", () => {
     const { code, out } = await simulate(bug("own-view"), "--runs", "3", "--devices", "3");
     expect(code).toBe(1);
     expect(out[0]).toContain("own-view.ts: 3 runs.");
-    const said = out.slice(out.findIndex((line) => line.startsWith("Broken: agreement")));
+    const said = out.slice(out.findIndex((line) => line.startsWith("Violated: agreement")));
     expect(said[1]).toMatch(/^ {2}\w+ and \w+ differ in their result: /);
     expect(said[3]).toMatch(/^epoch {2}alice +bob/);
     const [, protocol = "", word = ""] =
@@ -26,7 +26,7 @@ describe("a protocol that breaks", () => {
     expect(again.code).toBe(1);
     expect(again.out.slice(again.out.indexOf(""))).toEqual([
       "",
-      ...said.with(0, "Broken: agreement, in 1 run"),
+      ...said.with(0, "Violated: agreement, in 1 run"),
     ]);
   });
 
@@ -59,7 +59,7 @@ it.each(["simulate", "attack"])(
     const { code, errors } = await bench.aura(command, "poll");
     expect(code).toBe(2);
     expect(errors.join("\n")).toBe(
-      "poll/generated/poll.chair.ts is not what its choreography says now. Run aura generate poll/poll.ts.",
+      "poll/generated/poll.chair.ts is out of date. Run aura generate poll/poll.ts.",
     );
   },
 );
@@ -96,7 +96,7 @@ it("says where a second run differs from the first", async () => {
   const { code, out } = await simulate(...run, "--check");
   expect(code).toBe(1);
   expect(out.join("\n")).toMatch(
-    /Broken: determinism, .*\n {2}step 1 was "0 \w+ writes Vote \w+", and then "/,
+    /Violated: determinism, .*\n {2}step 1 was "0 \w+ writes Vote \w+", and then "/,
   );
 });
 
@@ -146,7 +146,7 @@ it.each([
   [["--faults", "flood"], "There is no 'flood'. Name some of crash, pause, "],
   [["--runs", "many"], "Give a whole number"],
   [["--devices", "2", "--threshold", "3"], "the threshold is 3"],
-  [["--replay", "nonsense"], "--replay: this is no run"],
+  [["--replay", "nonsense"], "--replay: the replay code is invalid"],
 ])("refuses %j", async (options, why) => {
   const { code, errors } = await simulate(bug("own-view"), ...options);
   expect(code).toBe(2);

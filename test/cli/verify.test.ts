@@ -30,12 +30,12 @@ describe("aura verify", () => {
       code: 1,
       out: [
         "protocol        devices   crashes  timeouts  states  verdict",
-        "diffie-hellman  one each  1        none      9       not: every device ends",
+        "diffie-hellman  one each  1        none      9       violated: every device ends",
         "",
-        "diffie-hellman: it does not hold that every device ends:",
+        'diffie-hellman: counterexample to "every device ends":',
         "  1. alice crashes",
         expect.stringMatching(
-          /^See it: aura explore examples\/02-diffie-hellman\/choreography.ts --replay told\./,
+          /^Explore: aura explore examples\/02-diffie-hellman\/choreography.ts --replay told\./,
         ),
         "",
         "sequenceDiagram\n  participant d0 as alice\n  participant d1 as bob\n  participant Ledger\n  Note over d0: crashes",
@@ -75,7 +75,7 @@ describe("aura verify", () => {
     ],
     [
       ["--param", "quorum=4", "--devices", "3"],
-      "'Grant' waits for 4 of 3 devices. Give the family more devices, or the parameter another number.",
+      "'Grant' waits for 4 of 3 devices. Raise --devices, or lower the quorum with --param.",
     ],
   ])("refuses %j", async (args, message) => {
     expect(await verify("22-lock", ...args)).toEqual({ code: 2, out: [], errors: [message] });

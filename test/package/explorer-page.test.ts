@@ -19,7 +19,7 @@ let browser: Browser;
 
 const stuck = "verify examples/25-approvals/choreography.ts --devices 3 --faults 1 --timeouts none";
 const { out } = await aura(root, stuck.split(" "));
-const [, link = ""] = /See it: aura explore (.*)/.exec(out.join("\n")) ?? [];
+const [, link = ""] = /Explore: aura explore (.*)/.exec(out.join("\n")) ?? [];
 const pages: Readonly<Record<string, readonly string[]>> = {
   dkd: ["protocols/dkd"],
   recovery: ["protocols/recovery"],
@@ -125,17 +125,17 @@ it("shows what a role sees of recovery, and all that is to say of a step", async
 it("plays two-buyer again on another branch, and beside the first run", async () => {
   const page = await open("two-buyer");
   await page.getByLabel("the choice were").selectOption("Reject");
-  await page.getByText("says Reject").waitFor();
+  await page.getByText("sends Reject").waitFor();
   await page.getByLabel("beside the first run").check();
   await page.getByRole("button", { name: /^moment/ }).click();
-  expect(await page.innerText(".pane:last-child p.moment")).toContain("laptop says Reject");
+  expect(await page.innerText(".pane:last-child p.moment")).toContain("laptop sends Reject");
   expect(await page.locator(".pane").count()).toBe(2);
   await picture(page, "two-buyer");
 });
 
 it("opens a counterexample by its link", async () => {
   const page = await open("counterexample");
-  expect(await page.innerText(".pane")).toContain("It does not hold that every device ends.");
+  expect(await page.innerText(".pane")).toContain("Property violated: every device ends.");
   expect(await page.innerText(".lanes")).toMatch(/approver 3\s+lacks Request from clerk/);
   expect(await page.innerText("p.moment")).toContain("clerk crashes");
   await picture(page, "counterexample");
@@ -161,7 +161,7 @@ it("goes smoothly through 5,000 moments, of which it draws those that are seen",
   });
   console.info(`a step of the slider takes ${times[25]?.toFixed(0)} ms`);
   expect(await page.locator("g.moment").count()).toBeLessThan(80);
-  expect(await page.innerText(".scroll")).toContain("says");
+  expect(await page.innerText(".scroll")).toContain("sends");
   const top = async (part: string) => (await page.locator(part).boundingBox())?.y ?? Number.NaN;
   expect(
     Math.abs((await top("rect.now")) - (await top(".timeline"))),

@@ -37,7 +37,7 @@ it("shows the choreography as it is now, and tells the browser of each change", 
   bench.write("poll/choreography.ts", rightSource);
   const explorer = start("explore", "poll", "--watch", "--no-open");
   const [, url = ""] = await explorer.says(/(http:\S+)/);
-  expect(await (await fetch(url)).text()).toContain("chair tells everyone");
+  expect(await (await fetch(url)).text()).toContain("chair broadcasts");
   for (const guess of ["/", "/changes"])
     expect((await fetch(new URL(guess, url))).status).toBe(404);
   const second = await bench.aura("explore", "poll", "--no-open", "--port", new URL(url).port);
@@ -46,7 +46,7 @@ it("shows the choreography as it is now, and tells the browser of each change", 
   await changes.read();
   bench.write("poll/choreography.ts", rightSource.replaceAll("chair", "speaker"));
   expect(new TextDecoder().decode((await changes.read()).value)).toContain("data: changed");
-  expect(await (await fetch(url)).text()).toContain("speaker tells everyone");
+  expect(await (await fetch(url)).text()).toContain("speaker broadcasts");
   expect(await explorer.stop()).toBe(0);
 });
 

@@ -49,8 +49,8 @@ async function shown(text: string): Promise<string> {
 
 it("says that an honest receipt holds, and what it says", async () => {
   const said = await shown(JSON.stringify(makeReceipt(scene.ledger, scene.session.id)));
-  expect(said).toContain("It holds");
-  expect(said).toContain("approvals, completed, says laptop");
+  expect(said).toContain("Valid receipt");
+  expect(said).toContain("approvals, completed according to laptop");
   expect(said).toContain("to: “the baker”, cents: 1250");
   expect(said).toContain("watch joins (voted by laptop, phone, tablet)");
   expect(said).not.toContain("Who is at fault");
@@ -59,8 +59,8 @@ it("says that an honest receipt holds, and what it says", async () => {
 it("shows the first thing that does not hold in a forged one, and nothing that it says", async () => {
   const receipt = JSON.stringify(makeReceipt(scene.ledger, scene.session.id));
   const said = await shown(receipt.replace("the baker", "the butcher"));
-  expect(said).toContain("It does not hold");
-  expect(said).toContain("under params stands something else than was signed");
+  expect(said).toContain("Invalid receipt");
+  expect(said).toContain("the field params does not match the signed events");
   expect(said).not.toContain("butcher");
 });
 
@@ -70,7 +70,7 @@ it("names who cheated, takes what devices say for text, and has no way to the ne
   write(ledger, device("tablet"), session, "Approve", AnswerRequest, { yes: false, note });
   const said = await shown(JSON.stringify(makeReceipt(ledger, session.id)));
   expect(said).toContain(
-    "tablet said two things at Approve. It signed both itself: this is proved.",
+    "tablet said two things at Approve. Proved: the device signed both events.",
   );
   expect(said).toContain(note);
   const asks = () => fetch("https://example.org").then(String, String);

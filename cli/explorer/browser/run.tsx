@@ -33,7 +33,7 @@ export function Runs({ runs, now, last, go, roles, state, children }: RunsProps)
         <span role="status">{state}</span>
       </h2>
       <div class="time">
-        <Step name="One moment back" sign="‹" isOff={now === 0} onClick={() => go(now - 1)} />
+        <Step name="Previous step" sign="‹" isOff={now === 0} onClick={() => go(now - 1)} />
         <input
           type="range"
           aria-label="Time"
@@ -43,7 +43,7 @@ export function Runs({ runs, now, last, go, roles, state, children }: RunsProps)
           aria-valuetext={sentence}
           onInput={(event) => go(Number(event.currentTarget.value))}
         />
-        <Step name="One moment on" sign="›" isOff={now === last} onClick={() => go(now + 1)} />
+        <Step name="Next step" sign="›" isOff={now === last} onClick={() => go(now + 1)} />
         <span class="epoch count">
           {now + 1} / {last + 1}
         </span>
@@ -117,7 +117,8 @@ function Caption({ run, now, go }: Omit<PaneProps, "roles">): JSX.Element {
     <p class="moment" aria-live="polite" aria-atomic="true">
       {epoch !== undefined && <span class="epoch">epoch {epoch} </span>}
       <b>{momentInWords(run, now)}</b>
-      {slot !== undefined && slot.turn > 0 && ` in turn ${slot.turn + 1}`} <small>{more}</small>
+      {slot !== undefined && slot.turn > 0 && ` in iteration ${slot.turn + 1}`}{" "}
+      <small>{more}</small>
       {evidence.map((at) => (
         <>
           {" "}

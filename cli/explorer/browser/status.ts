@@ -54,7 +54,7 @@ function lastUntil<T>(
 
 /** Why a device waits, as one goes on after its name. */
 export function whyItWaits({ step, missing, have, need, until }: ShownWait): string {
-  if (step === "") return `waits for ${listed(missing, "and")} to confirm the end`;
+  if (step === "") return `waits for ${listed(missing, "and")} to confirm`;
   const left = need - have;
   const what =
     left > 0 && left < missing.length
@@ -80,7 +80,7 @@ export function outcomeInWords({ moments, lanes }: ShownRun): string {
     const own = new Set(
       lanes.flatMap((lane, at) => (lane.device === device ? [ends.get(at)] : [])),
     );
-    if (own.has("gave up")) return "gave up";
+    if (own.has("gave up")) return "aborted";
     return own.has(undefined) ? "not finished" : "finished";
   };
   const devices = [...new Set(lanes.map(({ device }) => device))];

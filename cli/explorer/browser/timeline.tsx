@@ -114,8 +114,8 @@ function arrowPath(x1: number, y1: number, x2: number, y2: number): string {
 
 export function Legend(): JSX.Element {
   const signs = {
-    says: <Mark kind="wrote" x={10} y={8} />,
-    "hears or computes": (
+    sends: <Mark kind="wrote" x={10} y={8} />,
+    "receives or computes": (
       <g class="heard">
         <Mark kind="heard" x={10} y={8} />
       </g>

@@ -89,5 +89,5 @@ function faultText({ kind, devices, at, step }: DeviceFault): string {
   const who = devices.join(", ");
   if (kind === "crash") return `${who} lost power in epoch ${at}`;
   if (step === undefined) return `${who}: ${kind} from epoch ${at}`;
-  return kind === "corrupt" ? `${who} lied in ${step}` : `nobody heard ${who} from ${step} on`;
+  return kind === "corrupt" ? `${who} lied in ${step}` : `${who} went silent from ${step} on`;
 }

@@ -92,8 +92,8 @@ async function rehearse(trial: Trial, options: WorldOptions): Promise<Rehearsal>
   if (cause === undefined) return { ends, rolesOf, payloads };
   throw new ProtocolError({
     code: "InvalidInput",
-    what: `a session of honest devices does not end well: ${cause.message.replace(/\.$/, "")}`,
-    todo: "Write a trial that gives the session what its actions need",
+    what: `the session fails even without an attack: ${cause.message.replace(/\.$/, "")}`,
+    todo: "Write a trial.ts that supplies valid params and inputs",
     cause,
   });
 }

@@ -74,8 +74,8 @@ function harmIn({ trial, course, liar }: Case, blamed: readonly string[]): Wrong
   const failed = ends.find(
     ({ error }) => error?.blamed.length === 0 && !causedByOthers.has(error.code),
   );
-  if (failed !== undefined) return ["bad", `${failed.device} failed, and can blame nobody`];
-  if (innocent !== undefined) return ["bad", `${innocent} is blamed, and honest`];
+  if (failed !== undefined) return ["bad", `${failed.device} failed without blaming anyone`];
+  if (innocent !== undefined) return ["bad", `${innocent} is honest but was blamed`];
   const results = ends.map(({ device, result }) => ({ device, value: result }));
   if (differing("result", results).length > 0)
     return ["bad", "honest devices have different results"];
@@ -88,7 +88,7 @@ function doubtIn({ trial, course, honest, lies }: Case, isBlamed: boolean): Wron
   const { ends } = course;
   const returned = ends.filter(({ error }) => error === undefined).length;
   if (returned === 0) return undefined;
-  if (returned < ends.length) return ["unclear", "the others gave up"];
+  if (returned < ends.length) return ["unclear", "the others aborted"];
   const nodes = Object.values(trial.scripts).flatMap(({ steps }) => allNodes(steps));
   const isChecked = (label: string | undefined): boolean =>
     nodes.some((node) => node.label === label && "accept" in node);
@@ -102,7 +102,7 @@ function doubtIn({ trial, course, honest, lies }: Case, isBlamed: boolean): Wron
   if (ends.every((end) => text(end) === before.get(placeOf(end)))) return undefined;
   if (lies === undefined) return ["unclear", "nobody noticed"];
   return isChecked(lies)
-    ? ["bad", `the check of ${lies} let it through`]
+    ? ["bad", `the accept check of ${lies} passed it`]
     : ["unclear", `nothing checks ${lies}`];
 }
 

@@ -49,7 +49,7 @@ const repeat: Mutation = (script, overheard) =>
   );
 
 const describe = (node: ScriptNode): string =>
-  `${isEventWrite(node) ? "it writes" : "it has heard"} ${node.label ?? ""}`;
+  `${isEventWrite(node) ? "it writes" : "it has received"} ${node.label ?? ""}`;
 
 /** Writes before what must come first: what is revealed too early is among it. */
 const early: Mutation = (script, overheard) =>
@@ -79,7 +79,7 @@ const branch: Mutation = (script) =>
   allNodes(script.steps).flatMap((node) => {
     if (node.instruction !== "Branch") return [];
     return Object.entries(node.branches).map(([name, body]) => {
-      const does = `goes on with ${name}, whatever ${node.label} says`;
+      const does = `takes branch ${name} regardless of ${node.label}`;
       const wrong =
         node.decide === undefined ? body.slice(1) : [{ ...node, decide: () => name } as const];
       return plain(`branch:${name}`, does, replaced(script, node, wrong));
@@ -90,7 +90,7 @@ const quit: Mutation = (script, overheard) =>
   takenTalks(allNodes(script.steps), script, overheard).map((node) => {
     const abort = { instruction: "Abort", label: "abort", reason: "it has enough" } as const;
     const kind = isEventWrite(node) ? "write" : "wait";
-    const does = `gives up before ${describe(node)}`;
+    const does = `aborts before ${describe(node)}`;
     return plain(`quit:${kind}-${node.label ?? ""}`, does, replaced(script, node, [abort]));
   });
 
@@ -106,7 +106,7 @@ const falling =
         replaced(script, node, [pause, aside(() => liar.hush(choose(liar))), node]);
       return {
         name: `${name}:${isEnd ? "end" : node.label}`,
-        does: `lets ${whom} hear nothing from ${isEnd ? "the end" : node.label} on`,
+        does: `withholds its events from ${whom} starting at ${isEnd ? "the end" : node.label}`,
         change,
       };
     });
@@ -115,7 +115,7 @@ const falling =
 const twin: Mutation = (script) => [
   {
     name: "twin",
-    does: "runs twice with other randomness, and half of the others hear each",
+    does: "runs twice with different randomness; half of the peers see each run",
     change: () => script,
     isTwin: true,
   },
@@ -130,7 +130,7 @@ const usurp: Mutation = (script, { scripts, roles, payloads }) => {
     .filter(({ label }) => payloads.has(label))
     .map(({ label, event }) => ({
       name: `usurp:${label}`,
-      does: `writes ${label}, which is another role's`,
+      does: `writes ${label}, a step of another role`,
       change: (liar) => first(script, () => liar.write(entry(label, event, payloads))),
     }));
 };

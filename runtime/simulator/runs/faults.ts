@@ -19,32 +19,32 @@ interface Effect {
 
 const effects: Readonly<Record<FaultKind, Effect>> = {
   crash: {
-    words: ["loses power", "is on again"],
+    words: ["loses power", "restarts"],
     begin: (world, { devices }) => {
       for (const device of devices) world.crash(device);
       return () => devices.forEach((device) => world.restart(device));
     },
   },
   pause: {
-    words: ["pauses", "goes on"],
+    words: ["pauses", "resumes"],
     begin: (world, { devices }) => {
       for (const device of devices) world.device(device).pause();
       return () => devices.forEach((device) => world.device(device).resume());
     },
   },
   partition: {
-    words: ["is cut off", "is connected again"],
+    words: ["is partitioned", "is connected again"],
     begin: (world, fault) => {
       const ends = [cut(world, fault, "from"), cut(world, fault, "to")];
       return () => ends.forEach((end) => end());
     },
   },
   mute: {
-    words: ["is not heard any more", "is heard again"],
+    words: ["loses outgoing messages", "can send again"],
     begin: (world, fault) => cut(world, fault, "from"),
   },
   deaf: {
-    words: ["hears nobody any more", "hears the others again"],
+    words: ["loses incoming messages", "can receive again"],
     begin: (world, fault) => cut(world, fault, "to"),
   },
   clock: {
@@ -79,7 +79,10 @@ const effects: Readonly<Record<FaultKind, Effect>> = {
     },
   },
   // What it writes is changed as long as the fault goes on.
-  corrupt: { words: ["errs from now on", "errs no more"], begin: () => () => undefined },
+  corrupt: {
+    words: ["starts corrupting payloads", "stops corrupting payloads"],
+    begin: () => () => undefined,
+  },
 };
 
 function cut(
@@ -133,7 +136,7 @@ class Faults {
       );
       const lie = lies[chance.below(lies.length)];
       if (lie === undefined) return honest;
-      this.#say(device, `errs in ${step}`);
+      this.#say(device, `corrupts ${step}`);
       return lie.tell(honest);
     });
   }

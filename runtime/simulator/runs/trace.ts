@@ -19,13 +19,13 @@ export function wordsOf(notice: Notice): string | undefined {
     case "received":
       return `has ${step} of ${notice.from.join(", ") || "nobody"}`;
     case "slept":
-      return `has slept ${notice.epochs} epochs`;
+      return `slept for ${notice.epochs} epochs`;
     case "blamed":
       return `blames ${notice.blame.device}: ${notice.blame.reason}`;
     case "returned":
       return `returns ${step}`;
     case "aborted":
-      return `gives up at ${step}`;
+      return `aborts at ${step}`;
     case "computed":
     case "waiting":
       return undefined;

@@ -112,7 +112,7 @@ export class SimulatedDevice {
 export function unknownDevice(id: string, known: readonly string[]): ProtocolError {
   return new ProtocolError({
     code: "InvalidInput",
-    what: `there is no device '${id}' in this world`,
+    what: `there is no device '${id}' in this simulation`,
     todo: `name one of ${known.join(", ")}`,
     where: { device: id },
   });

@@ -100,7 +100,7 @@ export class Simulation {
     if (this.#roster !== undefined) {
       throw new ProtocolError({
         code: "InvalidState",
-        what: "this world has its account already",
+        what: "this simulation already has an account",
         todo: "make another simulation for another account",
       });
     }
@@ -108,7 +108,7 @@ export class Simulation {
     if (tags && disks) {
       throw new ProtocolError({
         code: "InvalidInput",
-        what: "events with tags for signatures cannot be read from a disk",
+        what: "simulated signatures (tags) cannot be used with simulated disks",
         todo: "leave out one of the options tags and disks",
       });
     }
@@ -134,7 +134,7 @@ export class Simulation {
     if (this.#roster !== undefined) return this.#roster;
     throw new ProtocolError({
       code: "InvalidState",
-      what: "this world has no account yet",
+      what: "this simulation has no account yet",
       todo: "call addAccountWithDevices first",
     });
   }
@@ -306,8 +306,8 @@ export class Simulation {
     const acting = this.devices.flatMap(({ roles }) => roles.flatMap((role) => role.acting ?? []));
     throw new ProtocolError({
       code: "ActionFailed",
-      what: "the action does not answer, and no simulated time passes while it works",
-      todo: "Let it answer; or let it read signal, as one does that asks a person: then time goes on to the deadline",
+      what: "the action never returned, and simulated time is paused while it runs",
+      todo: "Make it return. If it waits for a user, read its signal so that time advances to the deadline",
       where: acting[0] ?? {},
     });
   }

@@ -29,15 +29,15 @@ it("says what happens, what for, who knows it then, and when it is done at the l
     { name: "participant", isFamily: true },
   ]);
   const [initiate, describes, commit, , reveal] = steps;
-  expect(initiate?.says).toBe("coordinator tells everyone");
-  expect(describes?.says).toBe("coordinator tells each participant, and nobody else can read it");
+  expect(initiate?.says).toBe("coordinator broadcasts");
+  expect(describes?.says).toBe("coordinator sends to each participant, encrypted");
   expect(describes?.about).toBe("Says what the key is for, to the participants alone.");
-  expect(commit?.says).toBe("each participant tells everyone; all are waited for");
-  expect(reveal?.says).toBe("each participant tells everyone; threshold of them are enough");
-  expect(detail(initiate, "Is it the same for all?")).toMatch(/^Yes.*Agreed/);
-  expect(detail(reveal, "Is it the same for all?")).toMatch(/^No.*View/);
-  expect(detail(reveal, "Counts only if")).toBe("The author used its share of the key.");
-  expect(detail(reveal, "Done at the latest")).toBe("60 epochs after the start");
+  expect(commit?.says).toBe("each participant broadcasts; receivers wait for all");
+  expect(reveal?.says).toBe("each participant broadcasts; the quorum is threshold");
+  expect(detail(initiate, "Agreement")).toMatch(/^Agreed/);
+  expect(detail(reveal, "Agreement")).toMatch(/^View/);
+  expect(detail(reveal, "Validated by")).toBe("The author used its share of the key.");
+  expect(detail(reveal, "Latest finish")).toBe("60 epochs after the start");
 });
 
 it("has the steps of each branch, and what each role does there", () => {

@@ -1,10 +1,12 @@
 /** Runs as the explorer shows them: simulated, signed by devices, and found by `aura verify`. */
+import { deflateRawSync } from "node:zlib";
 import { expect, it } from "vitest";
 import { calmWorld, play } from "../../../cli/explorer/play.ts";
 import { Cast } from "../../../cli/explorer/cast.ts";
 import { Recorder } from "../../../cli/explorer/recorder.ts";
 import { runOfReceipt } from "../../../cli/explorer/signed-run.ts";
 import { runOfTold, toldOfWord, wordOfTold } from "../../../cli/explorer/told-run.ts";
+import type { TraceStep } from "../../../runtime/verify/trace.ts";
 import type { ShownRun, ShownStep } from "../../../cli/explorer/model.ts";
 import { trial } from "../../../examples/06-two-buyer/trial.ts";
 import { trial as dkd } from "../../../protocols/dkd/trial.ts";
@@ -18,12 +20,12 @@ const said = ({ moments, lanes }: ShownRun) =>
 it("has who said and heard what, from whom, and who waits for whom until when", async () => {
   const run = await play(trial, calmWorld(3));
   const texts = said(run);
-  const [from, to] = [texts.indexOf("phone says Title"), texts.indexOf("tablet has heard Title")];
+  const [from, to] = [texts.indexOf("phone sends Title"), texts.indexOf("tablet receives Title")];
   expect(run.arrows).toContainEqual({ from, to });
   expect(run.waits).toContainEqual(
     expect.objectContaining({ lane: 2, step: "Title", missing: ["phone"], to, until: 5 }),
   );
-  expect(texts).toContain("laptop says Accept");
+  expect(texts).toContain("laptop sends Accept");
   expect(run.broken).toEqual([]);
 });
 
@@ -33,8 +35,8 @@ it("takes another branch, and shows what befalls a device", async () => {
   const faults = [{ kind: "crash", devices: ["phone"], at: 1 }] as const;
   const texts = said(await play(trial, { scenario: { ...scenario, faults }, branches }));
   expect(texts).toContain("phone loses power");
-  expect(texts).toContain("tablet gives up");
-  expect(said(await play(trial, { scenario, branches }))).toContain("laptop says Reject");
+  expect(texts).toContain("tablet aborts");
+  expect(said(await play(trial, { scenario, branches }))).toContain("laptop sends Reject");
 });
 
 it("makes up what devices say where nobody has said how the protocol begins", async () => {
@@ -42,7 +44,7 @@ it("makes up what devices say where nobody has said how the protocol begins", as
   const run = await play({ scripts }, calmWorld(3));
   expect(run.title).toContain("there is no trial.ts");
   expect(run.broken).toEqual([]);
-  expect(said(run)).toContain("laptop says Accept");
+  expect(said(run)).toContain("laptop sends Accept");
   expect(run.moments.filter(({ kind }) => kind === "returned").length).toBe(3);
 });
 
@@ -55,7 +57,7 @@ it("shows a fault at its own device, though that has done nothing yet", async ()
   const { scenario, branches } = calmWorld(3);
   const faults = [{ kind: "corrupt", devices: ["tablet"], at: 0 }] as const;
   const run = await play(trial, { scenario: { ...scenario, faults }, branches });
-  expect(said(run)[0]).toBe("tablet errs from now on");
+  expect(said(run)[0]).toBe("tablet starts corrupting payloads");
   expect(run.lanes.map(({ role }) => role)).toEqual(["buyer1", "buyer2", "seller"]);
 });
 
@@ -64,7 +66,7 @@ it("leads from a blame to the event that proves it", async () => {
   const faults = [{ kind: "corrupt", devices: ["laptop"], at: 0, step: "Reveal" }] as const;
   const run = await play(dkd, { scenario: { ...scenario, faults }, branches });
   const blame = run.moments.find(({ kind }) => kind === "blamed");
-  expect(blame?.evidence?.map((at) => said(run)[at])).toEqual(["laptop says Reveal"]);
+  expect(blame?.evidence?.map((at) => said(run)[at])).toEqual(["laptop sends Reveal"]);
 });
 
 const paid = await payment();
@@ -125,7 +127,7 @@ it("shows what devices signed, and for whom an open session waits", async () => 
     expect.objectContaining({ step: "Request", missing: ["laptop"] }),
   );
   const doubted = runOfReceipt({ ...receipt, doubts: ["no votes are here"] }, steps);
-  expect([run.broken, doubted.broken]).toEqual([[], ["Not all is proved: no votes are here"]]);
+  expect([run.broken, doubted.broken]).toEqual([[], ["Not fully verified: no votes are here"]]);
   // The same before anybody was done.
   const events = receipt.events.filter(({ step: label }) => !/^[a-z]+\./.test(label));
   const open = runOfReceipt({ ...receipt, events, outcome: { status: "open", by: [] } }, steps);
@@ -154,7 +156,11 @@ it("shows signed events in the order of time, and evidence where it then stands"
 const part = (...steps: readonly ShownStep[]) => ({ label: "", wrong: [], steps });
 
 /** A counterexample of `rec Poll { Ask . Vote* . { Stop | More . Poll } }`, in the words of `aura verify`. */
-function poll(...steps: string[]): ShownRun {
+function act(device: string, kind: TraceStep["kind"], label = "", ...from: string[]): TraceStep {
+  return { device, kind, label, from, text: "any wording" };
+}
+
+function poll(...steps: TraceStep[]): ShownRun {
   const host = (label: string) => step(label, "host", ["voter"]);
   const parts = [part(host("Stop")), part(host("More"), { ...host("Poll"), kind: "again" })];
   const body = part(host("Ask"), step("Vote", "voter", ["host"]), {
@@ -179,26 +185,54 @@ function poll(...steps: string[]): ShownRun {
 }
 
 it("shows a counterexample, which travels as one word", () => {
-  const run = poll("host writes Ask", "voter 1 goes on with Ask of host", "voter 1 crashes");
+  const run = poll(
+    act("host", "writes", "Ask"),
+    act("voter 1", "reads", "Ask", "host"),
+    act("voter 1", "crashes"),
+  );
   expect(run.lanes).toEqual([
     { device: "host", role: "host" },
     { device: "voter 1", role: "voter" },
     { device: "voter 2", role: "voter" },
   ]);
   expect(run.arrows).toEqual([{ from: 0, to: 1 }]);
-  expect(run.moments[2]).toMatchObject({ kind: "fault", lane: 1, text: "crashes" });
-  expect(() => toldOfWord("told.abc")).toThrow("this is no run, or not all of it");
+  expect(run.moments[2]).toMatchObject({ kind: "fault", lane: 1, text: "any wording" });
+  expect(() => toldOfWord("told.abc")).toThrow("the replay code is invalid");
 });
 
 it("infers who lacks what along the branches and turns that were taken", () => {
-  const turn = ["host writes Ask", "voter 1 writes Vote"];
+  const turn = [act("host", "writes", "Ask"), act("voter 1", "writes", "Vote")];
   expect(lacking(poll(...turn))).toEqual(["host: Vote of voter 2", "voter 1: Stop | More of host"]);
-  expect(lacking(poll(...turn, "host writes Stop"))).toEqual([]);
-  expect(lacking(poll(...turn, "host writes More"))).toEqual([
+  expect(lacking(poll(...turn, act("host", "writes", "Stop")))).toEqual([]);
+  expect(lacking(poll(...turn, act("host", "writes", "More")))).toEqual([
     "voter 1: Ask of host",
     "voter 2: Ask of host",
   ]);
-  expect(lacking(poll(...turn, "host writes More", "host writes Ask"))).toEqual([
-    "host: Vote of voter 1,voter 2",
+  expect(
+    lacking(poll(...turn, act("host", "writes", "More"), act("host", "writes", "Ask"))),
+  ).toEqual(["host: Vote of voter 1,voter 2"]);
+});
+
+it("shows how devices end in a counterexample, and a nested step at its call", () => {
+  const { moments } = poll(
+    act("host", "writes", "Lock#1/Request"),
+    act("host", "aborts"),
+    act("voter 1", "returns"),
+  );
+  expect(moments).toMatchObject([{ step: "Lock" }, { kind: "gave up" }, { kind: "returned" }]);
+});
+
+it("reads a replay code of version 0.1.0", () => {
+  const steps = [
+    "voter 1 writes Vote",
+    "host goes on with Vote of voter 1, voter 2",
+    "host crashes",
+  ];
+  const told = { protocol: "poll", devices: { voter: 2 }, broken: "every device ends", steps };
+  const word = `told.${deflateRawSync(JSON.stringify(told)).toString("base64url")}`;
+  expect(toldOfWord(word).steps).toMatchObject([
+    { device: "voter 1", kind: "writes", label: "Vote" },
+    { device: "host", kind: "reads", label: "Vote", from: ["voter 1", "voter 2"] },
+    { device: "host", kind: "crashes" },
   ]);
 });

@@ -116,7 +116,7 @@ describe("a receipt that was changed", () => {
       expect(refusalOf(changed(cheated, place, other)), place.join(".")).toMatch(refusal);
       expect(refusalOf(changed(cheated, place)), place.join(".")).toMatch(/does not hold/);
     }
-    expect(refusalOf({ ...honest, note: "paid" })).toMatch(/under note stands something else/);
+    expect(refusalOf({ ...honest, note: "paid" })).toMatch(/the field note does not match/);
   });
 
   it("does not hold, whichever digit of what was signed it was", () => {
@@ -138,12 +138,12 @@ describe("a receipt that was changed", () => {
 
   it("is told by the first thing that does not hold", () => {
     const says = changed(honest, ["events", "1", "says"], () => "to: “the butcher”");
-    expect(refusalOf(says)).toMatch(/under events 2 says stands something else than was signed/);
+    expect(refusalOf(says)).toMatch(/the field events 2 says does not match the signed events/);
     const event = changed(honest, ["proof", "events", "1"], (hex) => flip(String(hex), -100, 1));
     expect(refusalOf(event)).toMatch(/event \d+, of laptop, is not signed with the key of laptop/);
     const votes = { ...honest.proof, votes: honest.proof.votes.slice(1) };
     expect(refusalOf({ ...honest, proof: votes })).toMatch(/alone cannot make change 1/);
-    expect(refusalOf("no receipt")).toMatch(/it is no receipt, or of another version/);
+    expect(refusalOf("not a receipt")).toMatch(/the file is not a receipt of a supported version/);
   });
 
   it("says so where an event was left out that others had seen", () => {

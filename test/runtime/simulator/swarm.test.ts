@@ -62,19 +62,19 @@ describe("a fault", () => {
 
   it.each<[Omit<DeviceFault, "devices">, readonly string[], string | RegExp, latency?: number]>([
     [{ kind: "crash", at: 1 }, timeout, "loses power"],
-    [{ kind: "crash", at: 1, until: 4 }, well, "is on again"],
+    [{ kind: "crash", at: 1, until: 4 }, well, "restarts"],
     [{ kind: "disk", at: 1, until: 4 }, well, /power again[^]*has Ask/],
-    [{ kind: "pause", at: 1, until: 4 }, well, "goes on"],
+    [{ kind: "pause", at: 1, until: 4 }, well, "resumes"],
     [{ kind: "partition", at: 0, until: 1 }, well, "is connected again"],
     [
       { kind: "mute", at: 0, step: "Vote" },
       ["alice Timeout", "bob Aborted", "carol Timeout"],
-      "not heard",
+      "loses outgoing",
     ],
     [
       { kind: "deaf", at: 0, until: 30 },
       ["alice Timeout", "bob Timeout", "carol Timeout"],
-      "hears nobody",
+      "loses incoming messages",
     ],
     [
       { kind: "clock", at: 1, by: 40 },
@@ -82,7 +82,7 @@ describe("a fault", () => {
       "wrong clock",
       3,
     ],
-    [{ kind: "corrupt", at: 0, step: "Vote" }, well, "errs in Vote"],
+    [{ kind: "corrupt", at: 0, step: "Vote" }, well, "corrupts Vote"],
   ])("%j", async (fault, ends, words, latency = 1) => {
     const { errors, steps } = await stepsWith(fault, latency);
     expect(errors, steps).toEqual(ends);

@@ -39,7 +39,7 @@ const played = (action: (context: { readonly signal: AbortSignal }) => unknown) 
 };
 
 it.each([
-  ["while it works", () => never],
+  ["while it runs", () => never],
   [
     "though it can be stopped",
     ({ signal }: { readonly signal: AbortSignal }) => (signal.aborted ? "" : never),

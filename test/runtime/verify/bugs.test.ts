@@ -20,17 +20,17 @@ describe("a key from a quorum", () => {
         "differ": [
           "participant 1 writes Commit",
           "participant 2 writes Commit",
-          "participant 1 goes on with Commit of participant 1, participant 2",
-          "participant 2 goes on with Commit of participant 1, participant 2",
+          "participant 1 receives Commit from participant 1, participant 2",
+          "participant 2 receives Commit from participant 1, participant 2",
           "participant 3 writes Commit",
-          "participant 3 goes on with Commit of participant 1, participant 2, participant 3",
+          "participant 3 receives Commit from participant 1, participant 2, participant 3",
           "participant 3 writes Reveal",
           "participant 2 writes Reveal",
-          "participant 3 goes on with Reveal of participant 2, participant 3",
-          "participant 3 is done",
+          "participant 3 receives Reveal from participant 2, participant 3",
+          "participant 3 completes",
           "participant 1 writes Reveal",
-          "participant 2 goes on with Reveal of participant 1, participant 2",
-          "participant 2 is done",
+          "participant 2 receives Reveal from participant 1, participant 2",
+          "participant 2 completes",
         ],
       }
     `);
@@ -51,11 +51,11 @@ describe("a lock by lottery", () => {
         "holders": [
           "member 1 writes Request",
           "member 2 writes Request",
-          "member 1 goes on with Request of member 1, member 2",
+          "member 1 receives Request from member 1, member 2",
           "member 3 writes Request",
-          "member 2 goes on with Request of member 2, member 3",
-          "member 2 decides for Hold",
-          "member 1 decides for Hold",
+          "member 2 receives Request from member 2, member 3",
+          "member 2 chooses Hold",
+          "member 1 chooses Hold",
           "member 1 writes Hold",
           "member 2 writes Hold",
         ],
@@ -114,7 +114,7 @@ it("every device counts its own event, unless it had no answer in time", () => {
     {
       "stuck": [
         "member 1 has no answer for Request",
-        "member 1 goes on with Request, which did not come",
+        "member 1 receives Request from nobody",
       ],
     }
   `);
@@ -148,4 +148,18 @@ it("of the worlds that are compared with and without reductions, these err", () 
       ],
     }
   `);
+});
+
+it("gives each step of a counterexample as data", () => {
+  const [found] = verify(ownKeys, { ...calm, devices: { participant: 3 } }).counterexamples;
+  expect(found?.trace.slice(1, 3)).toMatchObject([
+    { device: "participant 2", kind: "writes", label: "Commit" },
+    {
+      device: "participant 1",
+      kind: "reads",
+      label: "Commit",
+      from: ["participant 1", "participant 2"],
+    },
+  ]);
+  expect(found?.trace.at(-1)).toMatchObject({ kind: "returns" });
 });

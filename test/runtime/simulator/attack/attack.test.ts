@@ -87,14 +87,14 @@ describe("a check that is missing or too weak is found:", () => {
   it("an honest device is blamed for what another said", async () => {
     const only = "participant:lie:Reveal.evaluations.3.element=zeros";
     expect(await attack(checking(dkd, "Reveal"), { only })).toMatchObject([
-      { harm: "bad", outcome: expect.stringContaining("is blamed, and honest") },
+      { harm: "bad", outcome: expect.stringContaining("is honest but was blamed") },
     ]);
   });
 
   it("an honest device fails at what another said", async () => {
     const only = "participant:lie:Reveal.evaluations=empty";
     expect(await attack(checking(dkd, "Reveal"), { only })).toMatchObject([
-      { harm: "bad", outcome: "given up: alice failed, and can blame nobody" },
+      { harm: "bad", outcome: "given up: alice failed without blaming anyone" },
     ]);
   });
 
@@ -102,7 +102,7 @@ describe("a check that is missing or too weak is found:", () => {
     const weak = checking(lottery, "Reveal", () => accepted);
     const reported = await attack(weak, { only: "lie:Reveal.number=zeros" });
     expect(reported).toMatchObject([
-      { harm: "bad", outcome: "another result: the check of Reveal let it through" },
+      { harm: "bad", outcome: "another result: the accept check of Reveal passed it" },
     ]);
   });
 });
