@@ -15,6 +15,12 @@ export interface CommonContext<Params, Who = Participants> {
   readonly session: string;
   /** Who plays what. */
   readonly participants: Who;
+  /**
+   * A UUID for this call of the action, to pass to services that deduplicate requests. A crash inside an action runs it
+   * again with the same key. It differs by session, step, turn, role, device and receiver; at `everyone`, all devices get
+   * the same key. It is not secret.
+   */
+  readonly idempotencyKey: string;
 }
 
 /** What an action in a recursion is given beside, where its role is told of each turn. */

@@ -44,6 +44,8 @@ export type ProtocolErrorCode =
   | "NotAdmitted"
   /** A local computation of the protocol threw. */
   | "ActionFailed"
+  /** Devices computed different values where all must agree. Nobody is blamed. */
+  | "Disagreement"
   /** Stored data could not be read back: wrong key, damaged or missing file. */
   | "Storage";
 

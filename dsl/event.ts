@@ -2,22 +2,23 @@
 
 import { ProtocolError } from "./errors.ts";
 import type { Blame } from "./errors.ts";
+import type { SenderType } from "./sendable.ts";
 
 /**
  * A payload codec: any validator that implements Standard Schema 1
  * (https://standardschema.dev), such as Valibot's, Zod's or ArkType's. Validation must be
- * synchronous. The payload itself travels as canonical CBOR.
+ * synchronous. The sender gives an `Input`, and every device reads a `Payload`.
  */
-export interface PayloadSchema<out Payload> {
-  readonly "~standard": StandardSchema<Payload, string>;
+export interface PayloadSchema<out Payload, out Input = unknown> {
+  readonly "~standard": StandardSchema<Payload, string, Input>;
 }
 
 /** What a validator of the standard offers. One interface, so that schemas compare by its arguments. */
-export interface StandardSchema<out Payload, out Vendor extends string> {
+export interface StandardSchema<out Payload, out Vendor extends string, out Input = unknown> {
   readonly version: 1;
   readonly vendor: Vendor;
   readonly validate: (value: unknown) => SchemaResult<Payload> | Promise<SchemaResult<Payload>>;
-  readonly types?: { readonly input: unknown; readonly output: Payload } | undefined;
+  readonly types?: { readonly input: Input; readonly output: Payload } | undefined;
 }
 
 /** What a Standard Schema validator answers: the value, or the issues found in it. */
@@ -37,10 +38,10 @@ export interface SchemaIssue {
  */
 export type Authorization = "device" | "threshold";
 
-export interface EventType<Name extends string, Payload> {
+export interface EventType<Name extends string, Payload, Input = unknown> {
   readonly kind: "event";
   readonly name: Name;
-  readonly schema: PayloadSchema<Payload>;
+  readonly schema: PayloadSchema<Payload, Input>;
   readonly authorization: Authorization;
 }
 
@@ -75,6 +76,10 @@ export interface NoPayload {
 export type PayloadOf<E extends AnyEvent> =
   E extends EventType<string, infer Payload> ? Payload : never;
 
+/** What a step's `payload` function returns: the input type of the event's schema. */
+export type InputOf<E> =
+  E extends EventType<string, infer Payload, infer Input> ? SenderType<Input, Payload> : never;
+
 /** By these an account changes: no choreography writes them. */
 export const accountEvents: ReadonlySet<string> = new Set([
   ...["ProposeConstitution", "SupportConstitution", "AdoptConstitution"],
@@ -92,11 +97,16 @@ export const accountEvents: ReadonlySet<string> = new Set([
  *   account's key takes have to sign it
  * @throws ProtocolError `InvalidDeclaration` for a name that the ledger refuses
  */
-export function event<const Name extends string, Payload, By extends Authorization>(
+export function event<
+  const Name extends string,
+  Payload,
+  By extends Authorization,
+  Input = unknown,
+>(
   name: Name,
-  schema: PayloadSchema<Payload>,
+  schema: PayloadSchema<Payload, Input>,
   authorization: By,
-): EventType<Name, Payload> & Marks[By];
+): EventType<Name, Payload, Input> & Marks[By];
 export function event(
   name: string,
   schema: PayloadSchema<unknown>,

@@ -7,6 +7,7 @@ import type { AmountFunction, AnyAmount, NumberParam } from "./amount.ts";
 import type { AbortEvent } from "./event.ts";
 import type { GlobalType } from "./global.ts";
 import type { Everyone, Participants } from "./role.ts";
+import type { SenderType } from "./sendable.ts";
 
 /** Names a type where a value is asked for; see `type`. */
 export interface TypeWitness<T> {
@@ -40,6 +41,8 @@ export interface HeadType {
   /** Names of all roles, and `everyone`. */
   readonly all: string;
   readonly params: unknown;
+  /** The params as a caller gives them, before their schema has parsed them. */
+  readonly input: unknown;
   /** Who can write one event, by the options that say so: with `only`, one of a family. */
   readonly writers: Writers<string, string>;
   /** What a span or a count can be. */
@@ -61,6 +64,7 @@ interface Writers<Ones, Families> {
   readonly onTimeout: Ones;
   readonly to: Ones;
   readonly sealed: Ones;
+  readonly once: Ones;
   readonly only: Families;
   readonly pins: Ones;
 }
@@ -72,6 +76,7 @@ export interface Head<
   Params,
   Device,
   Abort extends AbortEvent,
+  Input = unknown,
 > extends HeadType {
   readonly name: Name;
   readonly ones: Ones;
@@ -79,6 +84,7 @@ export interface Head<
   readonly roles: Ones | Families;
   readonly all: Ones | Families | Everyone;
   readonly params: Params;
+  readonly input: SenderType<Input, Params>;
   readonly writers: Writers<Ones, Families>;
   // Without a name of its own, so that the compiler tells the names of the parameters.
   readonly amount: number | NumberParam<Params> | AmountFunction<Params>;
@@ -100,6 +106,7 @@ export interface HeadInTurn<H extends HeadType, Turn> extends HeadType {
   readonly roles: H["roles"];
   readonly all: H["all"];
   readonly params: H["params"];
+  readonly input: H["input"];
   readonly writers: H["writers"];
   readonly amount: H["amount"];
   readonly span: H["span"];

@@ -20,6 +20,8 @@ interface Communication<Code> {
   readonly onTimeout?: "absent";
   readonly accept?: Code;
   readonly payload: Code;
+  /** Not called again after a restart. */
+  readonly once?: true;
 }
 
 /** What one device writes: that of a role, or one of a family. */
@@ -69,6 +71,8 @@ export interface Local<Code> {
   /** The combination takes off what a device has for itself, as a blinding, which cancels out. */
   readonly unblinds?: true;
   readonly action: Code;
+  /** Not called again after a restart. */
+  readonly once?: true;
 }
 
 /** A sleep, at one role or at everyone. */

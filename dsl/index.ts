@@ -14,6 +14,7 @@ export type {
   Agreed,
   Collected,
   Contribution,
+  InputOf,
   Judged,
   PayloadOf,
   RandomBytes,

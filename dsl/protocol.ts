@@ -8,7 +8,7 @@ import type { ChoreographyType } from "./global-type.ts";
 import type { Script, ScriptIn } from "./projection/script.ts";
 import type { Participants } from "./role.ts";
 
-export interface Protocol<Params, Who extends Participants, Device, Result> {
+export interface Protocol<Params, Who extends Participants, Device, Result, Input = unknown> {
   readonly name: string;
   /** Digest of the choreography, hex: devices with different ones do not share a session. */
   readonly digest: string;
@@ -24,8 +24,12 @@ export interface Protocol<Params, Who extends Participants, Device, Result> {
     readonly participants: Who;
     readonly device: Device;
     readonly result: Result;
+    readonly input?: Input;
   };
 }
+
+/** The params that a session is started with: their schema's input type, if the protocol names one. */
+export type GivenParams<Params, Input> = unknown extends Input ? Params : Input;
 
 /** The protocol of choreography `G`. */
 export type ProtocolOf<G> =
@@ -34,7 +38,8 @@ export type ProtocolOf<G> =
         H["params"],
         WhoPlays<H["common"]>,
         Brought<H["own"]>,
-        ValueUnder<Declared, Result>
+        ValueUnder<Declared, Result>,
+        H["input"]
       > & { readonly scripts: { readonly [Role in H["roles"]]: ScriptIn<H["name"], Role> } }
     : never;
 

@@ -76,7 +76,8 @@ function readStep(call: CallExpression, reading: Reading): GlobalStep<SourceCode
       const options = stepOptions(call);
       const combines = options.has("combines") ? options.text("combines") : undefined;
       const [at, action] = [readPlace(options, "at", reading), options.code("action")];
-      const more = present({ combines, unblinds: readMark(options, "unblinds") });
+      const [unblinds, once] = [readMark(options, "unblinds"), readMark(options, "once")];
+      const more = present({ combines, unblinds, once });
       return { verb, label: labelOf(call), at, action, ...more };
     }
     case "wait": {
@@ -163,7 +164,7 @@ function readEventStep(
 
 function readEvent(options: Options) {
   const [event, payload] = [options.code("event"), options.code("payload")];
-  return { ...readWait(options), event, payload };
+  return { ...readWait(options), event, payload, ...present({ once: readMark(options, "once") }) };
 }
 
 /** The event of a pin is the runtime's, and says which events its role has collected. */

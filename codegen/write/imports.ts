@@ -2,6 +2,7 @@
 import { posix } from "node:path";
 import { ProtocolError } from "../../dsl/index.ts";
 import { recursionsOf } from "../../dsl/projection/turns.ts";
+import { isBuiltIn } from "../reach/resolve.ts";
 import type { SourceChoreography } from "../read/choreography.ts";
 import { moduleExtension } from "../read/extension.ts";
 import { protocolsModule } from "../read/modules.ts";
@@ -115,12 +116,25 @@ export function printImport(names: readonly string[], from: string, typeOnly: bo
 }
 
 /** What the script of a role takes from elsewhere. */
-export function ownNames({ choreography, body }: ProjectedRole): readonly ImportedName[] {
+export function ownNames({
+  choreography,
+  body,
+}: ProjectedRole<SourceChoreography>): readonly ImportedName[] {
   const { global } = choreography;
   const bounds = recursionsOf(global, body).flatMap(({ atMost }) =>
     typeof atMost === "object" ? atMost.names : [],
   );
-  return [...global.abort.names, ...namesOf(body), ...bounds];
+  return [
+    ...global.abort.names,
+    ...namesOf(body),
+    ...bounds,
+    ...(scriptParams(choreography)?.names ?? []),
+  ];
+}
+
+/** The schema by which a script parses its params. Built-in protocols only validate theirs. */
+export function scriptParams({ file, params }: SourceChoreography): SourceChoreography["params"] {
+  return isBuiltIn(file) ? undefined : params;
 }
 
 /**

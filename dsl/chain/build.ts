@@ -139,7 +139,7 @@ function finish(global: GlobalType<unknown>): GlobalType<unknown> {
 
 type Verb = GlobalStep<unknown>["verb"];
 
-const communication = ["by", "event", "payload", "within", "onTimeout", "accept"];
+const communication = ["by", "event", "payload", "within", "onTimeout", "accept", "once"];
 
 const single = [...communication, "only"];
 
@@ -153,7 +153,7 @@ const optionNames: Readonly<Record<Verb, readonly string[]>> = Object.freeze({
   send: [...single, "to", "sealed"],
   collect: [...communication, "atLeast"],
   distribute: [...communication, "to", "atLeast", "sealed"],
-  local: ["at", "action", "combines", "unblinds"],
+  local: ["at", "action", "combines", "unblinds", "once"],
   wait: ["at", "epochs", "vetoedBy", "atLeast"],
   check: ["at", "of"],
   choice: ["by", "decide", "branches"],

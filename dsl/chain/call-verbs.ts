@@ -62,7 +62,7 @@ type PlayersContext<
 type HeadOf<G> =
   G extends ChoreographyType<infer H, infer _F, unknown, unknown, string> ? H : never;
 
-type ParamsOf<G> = HeadOf<G>["params"];
+type ParamsOf<G> = HeadOf<G>["input"];
 
 /**
  * Which role here plays each role of a callee: of the right kind, and each once; or what to do. Where

@@ -244,7 +244,7 @@ export interface Chain<
     label: "at" | "action" extends Given
       ? LabelOfValue<Rest["step"], L, NoInfer<T>>
       : Lacking<"local">,
-    options: OptionsOf<"local", "at" | "action" | "combines" | "unblinds", Given> &
+    options: OptionsOf<"local", "at" | "action" | "combines" | "unblinds" | "once", Given> &
       LocalOptions<
         At,
         Combines,

@@ -18,6 +18,7 @@ type OpenChain<
   Params,
   Device,
   Abort extends AbortEvent,
+  Input,
 > = [SessionFault<S>] extends [never]
   ? Chain<
       Head<
@@ -28,7 +29,8 @@ type OpenChain<
         `${{ [K in RoleName<R>]: R[K] extends Many ? K : never }[RoleName<R>]}`,
         Params,
         Device,
-        Abort
+        Abort,
+        Input
       >,
       ParseSession<S>,
       Readonly<Record<RoleName<R> | Everyone, unknown>>,
@@ -54,14 +56,15 @@ export function choreography<
   Params,
   Abort extends AbortEvent,
   Device = unknown,
+  Input = unknown,
 >(
   name: Name,
-  options: ChoreographyOptions<R, S, Params, Device, Abort>,
-): OpenChain<Name, R, S, Params, Device, Abort> {
+  options: ChoreographyOptions<R, S, Params, Device, Abort, Input>,
+): OpenChain<Name, R, S, Params, Device, Abort, Input> {
   const { roles, session, abort } = options;
   // The boundary between the language's types and its data: `Chain` says what each call may be.
   const chain: unknown = buildChain(name, roles as Roles, session, abort);
-  return chain as OpenChain<Name, R, S, Params, Device, Abort>;
+  return chain as OpenChain<Name, R, S, Params, Device, Abort, Input>;
 }
 
 /** Says what type a choreography's parameters have: `params: type<Release>()`. */
@@ -88,6 +91,7 @@ interface ChoreographyOptions<
   Params,
   Device,
   Abort extends AbortEvent,
+  Input,
 > {
   /** The roles, by name: `{ coordinator: one, participant: many }`. */
   readonly roles: [RolesFault<R>] extends [never] ? R : RolesFault<R>;
@@ -97,7 +101,7 @@ interface ChoreographyOptions<
    * The session's public parameters: a schema, by which each device checks what another one starts a session with; or
    * their type alone, which the compiler forgets.
    */
-  readonly params: TypeWitness<Params> | PayloadSchema<Params>;
+  readonly params: TypeWitness<Params> | PayloadSchema<Params, Input>;
   /** Type of what each device brings and keeps to itself. */
   readonly device?: TypeWitness<Device>;
   /** The event that a device writes when it gives the session up, for which it must not need the others. */

@@ -1,6 +1,6 @@
 /** The options of the verbs. */
 import type { Accept, Awaitable, Collected, View, ViewMark } from "../action.ts";
-import type { AnyEvent, EventType, PayloadOf } from "../event.ts";
+import type { AnyEvent, InputOf, PayloadOf } from "../event.ts";
 import type { AnyFacts, HeadType, OfPin, TypeWitness } from "../global-type.ts";
 import type { Everyone } from "../role.ts";
 import type { SessionRest } from "../session/expect-type.ts";
@@ -41,7 +41,9 @@ export interface EventOptions<
   readonly only?: (context: NamingContext<H, Facts>) => string;
   readonly event: E;
   /** Makes the event's payload, at `by`, from what `by` knows. */
-  readonly payload: (context: PayloadContext<H, Facts, By, Beside>) => Awaitable<PayloadOf<E>>;
+  readonly payload: (context: PayloadContext<H, Facts, By, Beside>) => AnswerOf<E>;
+  /** After a restart, the journalled answer is used and the function is not called again. */
+  readonly once?: true;
   /**
    * At the deadline the wait goes on without the event: its value is then `undefined`, and a
    * collect's the contributions that came. Without this option the session is given up.
@@ -64,6 +66,8 @@ export interface BroadcastOptions<
   readonly event?: E;
   /** Makes the event's payload, at `by`, from what `by` knows. */
   readonly payload?: (context: OwnContext<H, Facts, By>) => AnswerOf<E>;
+  /** After a restart, the journalled answer is used and the function is not called again. */
+  readonly once?: true;
   readonly pins?: PinnableLabel<Facts[Everyone], E, Pins>;
   readonly onTimeout?: Rest["late"];
   readonly accept?: Accept<PayloadOf<E>, OwnContext<H, Facts, Everyone>>;
@@ -117,6 +121,8 @@ export interface CollectOptions<
   readonly event: E;
   /** Makes the event's payload, at each member, from what `by` knows. */
   readonly payload: (context: OwnContext<H, Facts, By>) => AnswerOf<E>;
+  /** After a restart, the journalled answer is used and the function is not called again. */
+  readonly once?: true;
   /** How many distinct authors the wait needs; or "all". */
   readonly atLeast: Count;
   /** At the deadline the wait goes on with the contributions that came. */
@@ -136,7 +142,7 @@ export interface DistributeOptions<To, Count> {
 }
 
 /** The options of every step with an event, by name. */
-export type EventOption = "by" | "event" | "payload" | "accept" | "within" | "onTimeout";
+export type EventOption = "by" | "event" | "payload" | "accept" | "within" | "onTimeout" | "once";
 
 /** The options that a step has, by those that are written: a pin has its event and payload. */
 export interface Supplied {
@@ -147,6 +153,7 @@ export interface Supplied {
   readonly within: "within";
   readonly onTimeout: "onTimeout";
   readonly only: never;
+  readonly once: never;
   readonly pins: "event" | "payload";
 }
 
@@ -179,6 +186,8 @@ export interface LocalOptions<At, Combines, Unblinds, Result, Context> {
   readonly at: At;
   /** Computes the value from what is known there. */
   readonly action: (context: Context) => Awaitable<Result>;
+  /** After a restart, the journalled answer is used and the function is not called again. */
+  readonly once?: true;
   /**
    * A collect that the action is given too, because it combines it in such a way that every quorum
    * gives the same value (Lagrange interpolation, a threshold signature). Only at everyone.
@@ -262,4 +271,4 @@ export interface AbortOptions<By> {
 /** Where a role decides. */
 export type Decider<Ones extends string> = Ones | Everyone;
 
-type AnswerOf<E> = E extends EventType<string, infer Payload> ? Awaitable<Payload> : never;
+type AnswerOf<E> = E extends unknown ? Awaitable<InputOf<E>> : never;

@@ -31,6 +31,8 @@ interface ProjectedWrite<Code> extends Naming<Code> {
   readonly label: string;
   readonly event: Code;
   readonly payload: Code;
+  /** Not called again after a restart. */
+  readonly once?: true;
   /** The collect of which it names the events that count. */
   readonly pins?: string;
   readonly sealedTo?: string;
@@ -55,6 +57,8 @@ interface ProjectedCompute<Code> {
   readonly instruction: "Compute";
   readonly label: string;
   readonly action: Code;
+  /** Not called again after a restart. */
+  readonly once?: true;
   /** What everyone computes alike is given; what one role computes is given all that it knows. */
   readonly given?: readonly string[];
   /** The collect that it is given too, as a quorum. */

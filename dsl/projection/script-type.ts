@@ -144,7 +144,7 @@ interface NodeCases<Node, C extends AnyContexts> {
     CallStep<infer L, infer Callee extends HeadType, infer Players, infer Given>,
     infer As
   >
-    ? CallNode<L, ScriptIn<Callee["name"], As>, Players, Callee["params"], C["own"]> &
+    ? CallNode<L, ScriptIn<Callee["name"], As>, Players, Callee["input"], C["own"]> &
         WithGiven &
         Absent<Given, "onTimeout", "onAbort">
     : never;

@@ -4,14 +4,16 @@
  */
 import type { AnyAccept, Awaitable } from "../action.ts";
 import type { AnyAmount } from "../amount.ts";
-import type { AbortEvent, AnyEvent, PayloadOf } from "../event.ts";
+import type { AbortEvent, AnyEvent, InputOf, PayloadSchema } from "../event.ts";
 
 /** Append an event of this role to the ledger. */
 export interface WriteNode<L extends string, E extends AnyEvent, Context> {
   readonly instruction: "WriteToLedger";
   readonly label: L;
   readonly event: E;
-  readonly payload: (context: Context) => Awaitable<PayloadOf<E>>;
+  readonly payload: (context: Context) => Awaitable<InputOf<E>>;
+  /** Not called again after a restart. */
+  readonly once?: true;
 }
 
 /** A wait that judges each event. */
@@ -89,6 +91,8 @@ export interface ComputeNode<L extends string, Result, Context> {
   readonly instruction: "Compute";
   readonly label: L;
   readonly action: (context: Context) => Awaitable<Result>;
+  /** Not called again after a restart. */
+  readonly once?: true;
 }
 
 /** Read a snapshot of the account's state: nonce, causal heads, epoch. */
@@ -296,6 +300,10 @@ export interface Script {
   /** The digest as format 1 computed it, to finish sessions that were opened under it. */
   readonly legacyDigest?: string;
   readonly abort: AbortEvent;
+  /** Its sessions parse their params and compare their results. Absent if format 1 devices can run the same digest. */
+  readonly format?: 2;
+  /** The schema of the session's params, if the choreography has one. */
+  readonly params?: PayloadSchema<unknown>;
   readonly steps: readonly ScriptNode[];
   /** The recursions in which the role takes a step, as they are written, the outer ones first. */
   readonly recursions?: readonly Recursion[];

@@ -40,12 +40,13 @@ export function projectStep<Code>(step: PlainStep<Code>, env: Env<Code>): Projec
       const { label, by: from, event, atLeast, within, payload } = step;
       const wait = { instruction: "AwaitThreshold", label, from, event, atLeast, within } as const;
       const gather = { ...wait, ...optional(step, commonAt(step, env)) };
-      if (role === from) return [{ instruction: "WriteToLedger", label, event, payload }, gather];
+      if (role === from)
+        return [{ instruction: "WriteToLedger", label, event, payload, ...once(step) }, gather];
       return [gather];
     }
     case "distribute": {
       const { label, by: from, to, event, atLeast, within, payload, sealed } = step;
-      const write = { instruction: "WriteToLedger", label, event, payload } as const;
+      const write = { instruction: "WriteToLedger", label, event, payload, ...once(step) } as const;
       const wait = { instruction: "AwaitThreshold", label, from, event, atLeast, within } as const;
       const isOpen = atLeast !== "all" || step.onTimeout !== undefined;
       const late = isOpen ? ({ within, onTimeout: "absent" } as const) : {};
@@ -60,7 +61,7 @@ export function projectStep<Code>(step: PlainStep<Code>, env: Env<Code>): Projec
     }
     case "local": {
       const { label, at, action, combines, unblinds } = step;
-      const compute = { instruction: "Compute", label, action } as const;
+      const compute = { instruction: "Compute", label, action, ...once(step) } as const;
       if (at !== everyone) return role === at ? [compute] : [];
       return [{ ...compute, ...agreedAt(step, env), ...present({ combines, unblinds }) }];
     }
@@ -87,9 +88,20 @@ function projectBroadcast<Code>(step: Broadcast<Code>, env: Env<Code>): Projecte
   const wait = { within, ...named, ...optional(step, commonAt(step, env)) };
   if (env.role !== from)
     return [{ instruction: "AwaitEvent", label, from, event, ...pins, ...wait }];
-  const write = { instruction: "WriteToLedger", label, event, payload, ...pins } as const;
+  const write = {
+    instruction: "WriteToLedger",
+    label,
+    event,
+    payload,
+    ...once(step),
+    ...pins,
+  } as const;
   // Of a family, those who are not named wait for the one who is.
   return [{ ...write, ...(only === undefined ? lateness(step) : wait) }];
+}
+
+function once(step: { readonly once?: true }): { readonly once?: true } {
+  return present({ once: step.once });
 }
 
 /** Until when a step that may be missing is still to be written. */
@@ -101,7 +113,7 @@ function projectSend<Code>(step: Send<Code>, env: Env<Code>): ProjectedBody<Code
   const { label, by: from, to, sealed, event, within, payload } = step;
   const each = env.global.roles[to] === "many";
   if (env.role === from) {
-    const write = { instruction: "WriteToLedger", label, event, payload } as const;
+    const write = { instruction: "WriteToLedger", label, event, payload, ...once(step) } as const;
     const more = { ...(sealed && { sealedTo: to }), ...(each && { toEach: to }) };
     const late = step.only === undefined ? lateness(step) : {};
     return [{ ...write, ...naming(step, env), ...more, ...late }];

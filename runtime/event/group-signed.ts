@@ -31,9 +31,10 @@ const wire: v.GenericSchema<unknown, GroupSigned> = v.strictObject({
   ),
 });
 
-/** `event` as it stands on the ledger. */
-export function groupSigned(event: AnyEvent): AnyEvent {
-  return { ...event, schema: wire };
+/** The author's part of a payload on the ledger, in wire form. */
+export function saidIn(payload: unknown): unknown {
+  const parsed = v.safeParse(wire, payload);
+  return parsed.success ? parsed.output.says : payload;
 }
 
 /** What the group signs. No statement of an application begins like this. */

@@ -1,12 +1,13 @@
 /** The session records that the context writes itself: how each role of each device ended. */
 import * as v from "valibot";
-import { ProtocolError } from "../../dsl/errors.ts";
 import { event } from "../../dsl/event.ts";
-import type { AbortPayload, AnyEvent, SchemaIssue } from "../../dsl/event.ts";
-import type { Blame, ErrorPlace } from "../../dsl/errors.ts";
+import type { AbortPayload, AnyEvent } from "../../dsl/event.ts";
+import type { Blame, ProtocolError } from "../../dsl/errors.ts";
 import type { SignedEvent } from "./envelope.ts";
 import { readOrigin } from "./session.ts";
 import type { Session, SessionOrigin } from "./session.ts";
+import { parse } from "../value/parse.ts";
+import { fromWire } from "../value/wire.ts";
 
 const text = v.pipe(v.string(), v.maxLength(200));
 const blame = v.strictObject({ device: text, reason: text, evidence: v.array(text) });
@@ -23,11 +24,23 @@ const originShape = v.strictObject({
   bytes: v.instance(Uint8Array),
 });
 
+/** `result` is a commitment to the agreed values; `sealed` is the same, sealed to each participant. */
+export const confirmedShape = v.strictObject({
+  role: text,
+  result: v.optional(
+    v.pipe(
+      v.custom<Uint8Array>((value) => value instanceof Uint8Array),
+      v.length(32),
+    ),
+  ),
+  sealed: v.optional(v.record(text, v.unknown())),
+});
+
 /**
  * A role has come to the end of its script and waits for the others to say the same. Like every event it
  * follows what its author had seen, and so names what it has counted.
  */
-export const SessionConfirmed = event("SessionConfirmed", v.strictObject({ role: text }), "device");
+export const SessionConfirmed = event("SessionConfirmed", confirmedShape, "device");
 
 /** What a session is: whoever has the record can check the session's id against it. */
 export const SessionOpened = event("SessionOpened", originShape, "device");
@@ -79,9 +92,14 @@ const mostBlamed = 64;
 /** What the ledger is told of a failure. Errors hold no secrets, and neither do their codes. */
 export function abortRecord(error: ProtocolError, blamed: readonly Blame[]): AbortPayload {
   return {
-    reason: `${error.code}: ${error.what}`.slice(0, longestReason),
+    reason: shortened(`${error.code}: ${error.what}`),
     blamed: plainBlames([...error.blamed, ...blamed]),
   };
+}
+
+/** Cutting may split a surrogate pair, which has no encoding. */
+function shortened(reason: string): string {
+  return reason.slice(0, longestReason).replaceAll(/\p{Surrogate}/gu, "\uFFFD");
 }
 
 /** Each blame once, as plain data. */
@@ -89,7 +107,7 @@ export function plainBlames(blamed: readonly Blame[]): Blame[] {
   const byKey = new Map(blamed.map((entry) => [`${entry.device} ${entry.reason}`, entry]));
   return [...byKey.values()].slice(0, mostBlamed).map(({ device, reason, evidence }) => ({
     device,
-    reason: reason.slice(0, longestReason),
+    reason: shortened(reason),
     evidence: [...evidence],
   }));
 }
@@ -144,47 +162,7 @@ export type Validation =
   | { readonly value: unknown }
   | { readonly issue: string; readonly code?: "NotSigned" };
 
-const longestField = 100;
-
-/**
- * Checks `payload` by the schema of `event`. Schemas must be synchronous. An issue names the field and what is
- * expected there, and does not quote the validator's message: that repeats the value, and an error's text goes to the
- * ledger with the abort, where what was to be sealed must not appear.
- */
+/** Reads a payload in wire form: decodes it and parses it once, by the event's schema. */
 export function validatePayload(type: Pick<AnyEvent, "schema">, payload: unknown): Validation {
-  const result = type.schema["~standard"].validate(payload);
-  if (result instanceof Promise) return { issue: "its schema is asynchronous" };
-  if (result.issues === undefined) return { value: result.value };
-  const [issue] = result.issues;
-  const field = fieldOf(issue);
-  const refused = field === "" ? "it" : `the field '${field}'`;
-  return { issue: `its schema refuses ${refused}${expectedBy(issue)}` };
-}
-
-/** What the schema expects, where the validator says so apart from the value, as Valibot and others do. */
-function expectedBy(issue: (SchemaIssue & { readonly expected?: unknown }) | undefined): string {
-  const expected = issue?.expected;
-  return typeof expected === "string" ? `, which takes ${expected.slice(0, longestField)}` : "";
-}
-
-/**
- * The payload as its schema has it.
- *
- * @throws ProtocolError `InvalidInput` where it is not the event's
- */
-export function checkedPayload(type: AnyEvent, payload: unknown, where: ErrorPlace): unknown {
-  const valid = validatePayload(type, payload);
-  if ("value" in valid) return valid.value;
-  throw new ProtocolError({
-    code: "InvalidInput",
-    what: `the payload is not that of ${type.name}: ${valid.issue}`,
-    todo: "Return what the event's schema asks for",
-    where,
-  });
-}
-
-function fieldOf(issue: SchemaIssue | undefined): string {
-  const path = issue?.path ?? [];
-  const keys = path.map((part) => String(typeof part === "object" ? part.key : part));
-  return keys.join(".").slice(0, longestField);
+  return parse(type.schema, fromWire(payload));
 }

@@ -15,7 +15,7 @@ import type { Validation } from "./record.ts";
 import type { Session } from "./session.ts";
 
 const info = "aura/send/v1";
-const limits = Object.freeze({ maxBytes: 32 * 1024, maxDepth: 16 });
+export const SEALED_LIMITS = Object.freeze({ maxBytes: 32 * 1024, maxDepth: 16 });
 
 const wire = v.strictObject({
   to: v.string(),
@@ -86,7 +86,7 @@ export async function openPayload(
   try {
     const { sealed } = parsed.output;
     const plaintext = await open(secret, { info, aad: aadOf(place), sealed });
-    const reading = readCbor(plaintext, limits);
+    const reading = readCbor(plaintext, SEALED_LIMITS);
     return reading.ok ? validatePayload(place.event, reading.value) : { issue: reading.detail };
   } catch (error) {
     if (!(error instanceof ProtocolError) || error.code !== "Rejected") throw error;

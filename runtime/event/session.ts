@@ -2,12 +2,14 @@
 import * as v from "valibot";
 import { ProtocolError } from "../../dsl/errors.ts";
 import { present } from "../../dsl/present.ts";
-import type { Script } from "../../dsl/projection/script.ts";
 import type { Participants } from "../../dsl/role.ts";
 import { labelled, toHex } from "../crypto/hash.ts";
 import { encode, readCbor } from "./cbor.ts";
 import { detached } from "./detached.ts";
 import type { AccountRoster } from "../account/authority.ts";
+import { fromWire } from "../value/wire.ts";
+import { paramsToWire, parsedParams } from "./params.ts";
+import type { ScriptHead } from "./params.ts";
 
 /** The devices that play `role`. */
 export function membersOf(participants: Participants, role: string): readonly string[] {
@@ -28,7 +30,7 @@ export interface Session {
   readonly protocol: string;
   /** Digest of the choreography. */
   readonly digest: string;
-  /** Public parameters, of plain values that have a canonical encoding. */
+  /** Public parameters, as their schema has parsed them. */
   readonly params: unknown;
   readonly participants: Participants;
   /** The first epoch in which the session has run out of time; never where absent. */
@@ -53,7 +55,7 @@ export interface SessionSpec {
   /** The account, and who belongs to it now. */
   readonly roster: Pick<AccountRoster, "account" | "constitution">;
   /** The script of any role of the protocol. */
-  readonly script: Pick<Script, "protocol" | "digest">;
+  readonly script: ScriptHead;
   readonly params: unknown;
   readonly participants: Participants;
   /** Tells two runs of the same protocol about the same thing apart; 16 random bytes will do. */
@@ -76,12 +78,16 @@ export interface SessionSpec {
  */
 export function openSession(spec: SessionSpec): Session {
   const { roster, script, nonce } = spec;
-  const [params, participants] = [detached(spec.params), detached(spec.participants)];
+  const wire = paramsToWire(script, spec.params);
+  const [params, participants] = [
+    parsedParams(script, fromWire(wire)),
+    detached(spec.participants),
+  ];
   checkParticipants(participants, roster, script.protocol);
   const { protocol, digest } = script;
   const { expires, pace, sealingKeys, groupKey } = spec;
   const end = present({ expires, pace, sealingKeys: detached(sealingKeys), groupKey });
-  const made = { account: roster.account, protocol, digest, params, nonce, ...end };
+  const made = { account: roster.account, protocol, digest, params: wire, nonce, ...end };
   const binding = encode({ ...made, cast: participants });
   const origin = Object.freeze({ kind: "opened", bytes: binding } as const);
   const { account } = roster;
@@ -97,7 +103,7 @@ export interface Calling {
   /** The calling step, and its turn. */
   readonly label: string;
   readonly iteration: number;
-  readonly script: Pick<Script, "protocol" | "digest">;
+  readonly script: ScriptHead;
   /** Role of the callee → role of the parent that plays it. */
   readonly roles: Readonly<Record<string, string>>;
   /** Those roles of the callee that are families; as its parent has them where not given. */
@@ -112,7 +118,8 @@ export interface Calling {
  */
 export function childSession(parent: Session, calling: Calling): Session {
   const { label, iteration, script, families } = calling;
-  const params = detached(calling.params);
+  const wire = paramsToWire(script, calling.params);
+  const params = parsedParams(script, fromWire(wire));
   const { protocol, digest } = script;
   const participants = Object.fromEntries(
     Object.entries(calling.roles).map(([role, from]) => [
@@ -124,7 +131,7 @@ export function childSession(parent: Session, calling: Calling): Session {
   const turn = iteration === 0 ? {} : { iteration };
   // Named here too: whoever judges an event of this session need not know its parent.
   const key = present({ groupKey });
-  const made = { parent: parent.id, label, protocol, digest, params, ...turn, ...key };
+  const made = { parent: parent.id, label, protocol, digest, params: wire, ...turn, ...key };
   const binding = encode({ ...made, cast: participants });
   const origin = Object.freeze({ kind: "called", bytes: binding } as const);
   const id = idOf(origin);
@@ -172,13 +179,14 @@ const shapes = Object.freeze({
 });
 const limits = Object.freeze({ maxBytes: 256 * 1024, maxDepth: 32 });
 
-/** The session that these bytes make; `undefined` where they make none. */
+/** The session that these bytes make, with its params decoded but not parsed; `undefined` where they make none. */
 export function readOrigin(origin: SessionOrigin): Omit<Session, "account" | "origin"> | undefined {
   const reading = readCbor(origin.bytes, limits);
   if (!reading.ok) return undefined;
   const parsed = v.safeParse(shapes[origin.kind], reading.value);
   if (!parsed.success) return undefined;
-  const { protocol, digest, params } = parsed.output;
+  const { protocol, digest } = parsed.output;
+  const params = detached(fromWire(parsed.output.params));
   const participants = frozen(parsed.output.cast);
   const { expires, pace, sealingKeys, groupKey } = {
     expires: undefined,
@@ -188,6 +196,21 @@ export function readOrigin(origin: SessionOrigin): Omit<Session, "account" | "or
   };
   const end = present({ expires, pace, sealingKeys: detached(sealingKeys), groupKey });
   return { id: idOf(origin), protocol, digest, params, participants, ...end };
+}
+
+/** The session with its params parsed from its origin. Params that the schema refuses stay, so that it can be declined. */
+export function withParsedParams<S extends Pick<Session, "digest" | "params" | "origin">>(
+  session: S,
+  script: ScriptHead | undefined,
+): S {
+  if (script?.params === undefined) return session;
+  try {
+    const head = { ...script, digest: session.digest };
+    return { ...session, params: parsedParams(head, readOrigin(session.origin)?.params) };
+  } catch (error) {
+    if (error instanceof ProtocolError) return session;
+    throw error;
+  }
 }
 
 /** Id of the session that called this one; nothing where none did. */

@@ -5,6 +5,7 @@ import { toHex } from "../crypto/hash.ts";
 export function show(value: unknown): string {
   if (value === undefined) return "nothing";
   if (value instanceof Uint8Array) return `h'${toHex(value)}'`;
+  if (value instanceof Date) return JSON.stringify(value);
   if (Array.isArray(value)) return `[${value.map(show).join(", ")}]`;
   if (typeof value === "bigint") return `${value}n`;
   if (typeof value !== "object" || value === null) return JSON.stringify(value);

@@ -125,6 +125,17 @@ export type Instruction =
       readonly kind: "Compute";
       readonly label: string;
       readonly action: Action;
+      readonly purpose: "value" | "branch" | "payload" | "writer" | "params";
+      /** Not called again after a restart. */
+      readonly once?: true;
+      /** Every device of the session must come to the same value. */
+      readonly isAgreed?: true;
+      /** The value is the payload of this event. */
+      readonly writes?: {
+        readonly event: AnyEvent;
+        readonly iteration: number;
+        readonly isSealed: boolean;
+      };
       /** Everyone computes it alike, and so is given nothing that one device has for itself. */
       readonly isCommon?: true;
       /** The value is one of these devices: the one who writes the event of this step. */

@@ -44,7 +44,7 @@ export function instructionOf(node: Asking, state: InterpreterState): Instructio
     case "AwaitThreshold":
       return { kind: "AwaitThreshold", ...waitAt(node, state, within), count };
     case "Compute":
-      return compute(node.label, node.action, state, node);
+      return compute("value", node.label, node.action, state, node);
     case "GetLedgerState":
     case "GetCurrentEpoch":
       return { kind: node.instruction, label: node.label };
@@ -57,9 +57,12 @@ export function instructionOf(node: Asking, state: InterpreterState): Instructio
       return lookOf(node, state);
     case "Branch":
       if (node.decide === undefined) return offerOf(node, state);
-      return { ...compute(node.label, node.decide, state, node), firsts: firstsOf(node, state) };
+      return {
+        ...compute("branch", node.label, node.decide, state, node),
+        firsts: firstsOf(node, state),
+      };
     case "RunSubProtocol":
-      return compute(node.label, node.params, state, node);
+      return compute("params", node.label, node.params, state, node);
     case "Abort": {
       const todo = "Start a new session if its result is still wanted";
       return failed(state, { code: "Aborted", what: node.reason, todo });
@@ -76,7 +79,7 @@ type Named = Extract<ScriptNode, { readonly instruction: "WriteToLedger" | "Awai
 /** Who of a family writes: every device computes it from what all agree on. */
 function nameOf(node: Named, only: Action, state: InterpreterState): Instruction {
   const names = membersOf(state.session.participants, familyOf(node, state));
-  return { ...compute(node.label, only, state, { given: node.agreed ?? [] }), names };
+  return { ...compute("writer", node.label, only, state, { given: node.agreed ?? [] }), names };
 }
 
 function familyOf(node: Named, { script }: InterpreterState): string {
@@ -138,17 +141,24 @@ function placeIn({ script, frames }: InterpreterState, step = nodeOf(frames)?.la
 
 /** What an action is given beside the session: all that the role knows, or what everyone is given. */
 function compute(
+  purpose: Extract<Instruction, { readonly kind: "Compute" }>["purpose"],
   label: string,
   action: Action,
   state: InterpreterState,
-  { given, combines, unblinds }: Pick<Computing, "given" | "combines" | "unblinds"> = {},
+  { given, combines, unblinds, once }: Pick<Computing, "given" | "combines" | "unblinds" | "once">,
 ) {
-  const asked = { kind: "Compute", label, action } as const;
+  const asked = { kind: "Compute", purpose, label, action, ...(once && { once }) } as const;
   const { facts, turns } = state;
   if (given === undefined) return { ...asked, facts, turns };
   const quorum = combines === undefined ? {} : { [combines]: quorumOf(combines, state) };
   const common = { facts: { ...factsFor(given, state), ...quorum }, turns: commonTurns(state) };
-  return { ...asked, ...common, ...(unblinds === true ? {} : { isCommon: true as const }) };
+  const agreed = purpose === "value" || purpose === "branch" ? { isAgreed: true as const } : {};
+  return {
+    ...asked,
+    ...common,
+    ...agreed,
+    ...(unblinds === true ? {} : { isCommon: true as const }),
+  };
 }
 
 /** All that the role knows, or those facts that everyone is given. */
@@ -183,16 +193,26 @@ export function pinnableAt(
 }
 
 function payloadFor(
-  { label, payload, toEach }: Extract<ScriptNode, { readonly instruction: "WriteToLedger" }>,
+  {
+    label,
+    payload,
+    toEach,
+    event,
+    sealedTo,
+    once,
+  }: Extract<ScriptNode, { readonly instruction: "WriteToLedger" }>,
   state: InterpreterState,
 ): Instruction {
+  const iteration = iterationOf(state.performed, "write", label);
+  const writes = { event, iteration, isSealed: sealedTo !== undefined };
+  const asked = { ...compute("payload", label, payload, state, once ? { once } : {}), writes };
   if (toEach === undefined) {
-    return { ...compute(label, payload, state), ...present({ open: openStepAt(state) }) };
+    return { ...asked, ...present({ open: openStepAt(state) }) };
   }
   const to = membersOf(state.session.participants, toEach)[state.sent];
   if (to !== undefined) {
     const open = openStepAt(state, addressedStep(label, to));
-    return { ...compute(label, payload, state), to, ...present({ open }) };
+    return { ...asked, to, ...present({ open }) };
   }
   const todo = "Cast at least one device";
   return failed(state, { code: "InvalidState", what: `nobody plays the role '${toEach}'`, todo });

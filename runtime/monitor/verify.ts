@@ -4,7 +4,7 @@ import type { CborFault } from "../event/cbor.ts";
 import { type SignedEvent, unsignedBytes } from "../event/envelope.ts";
 import { MemoryLedger } from "../ledger/memory.ts";
 import type { AccountRoster } from "../account/authority.ts";
-import { WITHHELD_PARAMS, readOrigin } from "../event/session.ts";
+import { WITHHELD_PARAMS, readOrigin, withParsedParams } from "../event/session.ts";
 import { pastOf, readEvidence, writeEvidence } from "./evidence.ts";
 import type { Evidence } from "./evidence.ts";
 import type { ScriptsByRole } from "./local-types.ts";
@@ -102,7 +102,7 @@ function verifyOrder(order: Order, { roster, scripts = {} }: Judging): EvidenceV
   }
   const lacksParams = order.origin.kind === "called" && session.params === WITHHELD_PARAMS;
   const monitor = new SessionMonitor({
-    session,
+    session: withParsedParams({ ...session, origin: order.origin }, Object.values(scripts)[0]),
     scripts,
     lacksParams,
     get: (hash) => ledger.get(hash),

@@ -2,6 +2,7 @@
  * A receipt of a session: who said what, in which order, and who cheated. All that it says follows from the signed
  * events that it holds, so that whoever has it can work it out again.
  */
+import * as v from "valibot";
 import { ProtocolError } from "../../dsl/errors.ts";
 import { present } from "../../dsl/present.ts";
 import type { Participants } from "../../dsl/role.ts";
@@ -11,7 +12,8 @@ import type { SessionOutcome } from "../account/outcome.ts";
 import { toHex } from "../crypto/hash.ts";
 import { isSignedBy } from "../event/envelope.ts";
 import type { SignedEvent } from "../event/envelope.ts";
-import { openedStep, readRecord } from "../event/record.ts";
+import { confirmedShape, openedStep, readRecord, recordStep } from "../event/record.ts";
+import { getOrMake } from "../event/get-or-make.ts";
 import { callerOf, membersOf } from "../event/session.ts";
 import { counted, printable } from "../event/show.ts";
 import { SessionIndex } from "../ledger/session-index.ts";
@@ -125,7 +127,11 @@ export function receiptOf({ roster, votes, events }: Proof): Receipt {
     events: said,
     outcome: outcomeOf(sessionOutcome(ordered, participants, () => true)),
     faults: faultsOf(index, ordered, numbers),
-    doubts: [...doubtsOnKeys(history, unproved), ...doubtsOnEvents(said, participants)],
+    doubts: [
+      ...doubtsOnKeys(history, unproved),
+      ...doubtsOnEvents(said, participants),
+      ...doubtsOnResults(ordered, participants),
+    ],
     unproved,
     proof: inHex({ roster, votes, events: ordered }),
   };
@@ -200,6 +206,24 @@ function doubtsOnEvents(events: readonly ReceiptEvent[], participants: Participa
       ? []
       : [`${counted(missing, "event")} that its devices had seen cannot be found here`]),
   ];
+}
+
+/** Participants whose public commitments to the agreed values differ. */
+function doubtsOnResults(
+  events: readonly SignedEvent[],
+  participants: Participants,
+): readonly string[] {
+  const groups = new Map<string, Set<string>>();
+  for (const { author, step, payload } of events) {
+    const { kind, role = "" } = recordStep(step) ?? {};
+    if (kind !== "confirmed" || !membersOf(participants, role).includes(author)) continue;
+    if (v.is(confirmedShape, payload) && payload.result !== undefined)
+      getOrMake(groups, toHex(payload.result), () => new Set()).add(author);
+  }
+  const sides = [...groups.values()].map((devices) => [...devices].toSorted().join(", "));
+  return sides.length < 2
+    ? []
+    : [`devices committed to different results: ${sides.toSorted().join(" against ")}`];
 }
 
 /** By the record of whoever opened it, of which its id is the hash. */

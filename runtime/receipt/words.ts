@@ -3,6 +3,7 @@ import { counted, printable } from "../event/show.ts";
 import { toHex } from "../crypto/hash.ts";
 import type { SignedEvent } from "../event/envelope.ts";
 import { openedStep, readRecord, recordStep } from "../event/record.ts";
+import { fromWire } from "../value/wire.ts";
 
 /** What the event says, as one goes on after its author's name. */
 export function eventInWords(event: SignedEvent): string {
@@ -13,7 +14,7 @@ export function eventInWords(event: SignedEvent): string {
   if (record.kind === "completed") return `is done as ${role}`;
   if (record.kind === "aborted") return `gives up as ${role}: ${printable(record.reason)}`;
   if (record.kind === "cooldown") return `has all wait until epoch ${record.until}`;
-  return valueInWords(event.payload);
+  return valueInWords(fromWire(event.payload));
 }
 
 /** A plain value; of a record, each field on its own. */
@@ -43,6 +44,7 @@ function inWords(value: unknown): string {
     const digits = toHex(value.subarray(0, shownBytes));
     return value.length > shownBytes ? `${digits}… (${value.length} bytes)` : `0x${digits}`;
   }
+  if (value instanceof Date) return value.toISOString();
   if (Array.isArray(value)) return `[${value.map(inWords).join(", ")}]`;
   const fields = fieldsOf(value);
   if (fields !== undefined) return `{ ${valueInWords(value)} }`;
@@ -51,6 +53,7 @@ function inWords(value: unknown): string {
 
 function fieldsOf(value: unknown): readonly (readonly [string, unknown])[] | undefined {
   if (typeof value !== "object" || value === null) return undefined;
-  if (Array.isArray(value) || value instanceof Uint8Array) return undefined;
+  if (Array.isArray(value) || value instanceof Uint8Array || value instanceof Date)
+    return undefined;
   return Object.entries(value);
 }

@@ -2,6 +2,7 @@
 import type { ActionContext } from "../../dsl/action.ts";
 import type { Script } from "../../dsl/projection/script.ts";
 import { accountAt } from "../account/summary.ts";
+import { labelled, toHex } from "../crypto/hash.ts";
 import { detached } from "../event/detached.ts";
 import type { Device } from "../event/device.ts";
 import type { Session } from "../event/session.ts";
@@ -21,10 +22,15 @@ export interface Acting {
   readonly secret: RoleSecret;
 }
 
+interface Call extends Knowledge {
+  /** Unique within the role's session, and the same in every replay. */
+  readonly call: string;
+}
+
 /** Of a role: the fields of `ActionContext`, and the facts that it knows, by label. */
 export function actionContext(
   acting: Acting,
-  { facts, turns }: Knowledge,
+  { facts, turns, call }: Call,
   signal: () => AbortSignal,
   beside: Facts = {},
 ): Facts {
@@ -38,11 +44,14 @@ export function actionContext(
   const entropy: ActionContext<unknown, unknown>["entropy"] = (purpose, ...bound) =>
     secret.derive(...stream, purpose, ...bound);
   return {
-    ...commonContext(acting, { facts, turns }),
+    ...knownValues(session, { facts, turns }),
     device: inputs,
     self: device.id,
     entropy,
     ...beside,
+    get idempotencyKey() {
+      return uuidOf(session.id, call, script.role, device.id);
+    },
     get signal() {
       return signal();
     },
@@ -56,10 +65,20 @@ export function actionContext(
 }
 
 /** Of everyone: the fields of `CommonContext`, and the facts that all agree on, by label. */
-export function commonContext(
-  { session }: Pick<Acting, "session">,
-  { facts, turns }: Knowledge,
-): Facts {
+export function commonContext({ session }: Pick<Acting, "session">, known: Call): Facts {
+  return Object.freeze({
+    ...knownValues(session, known),
+    idempotencyKey: uuidOf(session.id, known.call),
+  });
+}
+
+/** A name-based UUID of version 8 (RFC 9562, section 5.8). */
+function uuidOf(...name: readonly string[]): string {
+  const hex = toHex(labelled("aura/session/idempotency/v1", ...name));
+  return hex.replace(/^(.{8})(.{4})(.{3})(.{3})(.{12}).*/, "$1-$2-8$3-8$4-$5");
+}
+
+function knownValues(session: Session, { facts, turns }: Knowledge): Facts {
   const { id, params, participants } = session;
   return detached({ ...facts, params, session: id, participants, ...turnContext(turns) });
 }

@@ -2,11 +2,11 @@
 import type { Awaitable } from "../../dsl/action.ts";
 import { ProtocolError } from "../../dsl/errors.ts";
 import { present } from "../../dsl/present.ts";
-import type { Protocol } from "../../dsl/protocol.ts";
+import type { GivenParams, Protocol } from "../../dsl/protocol.ts";
 import type { Participants } from "../../dsl/role.ts";
 import type { Device } from "../event/device.ts";
 import type { GroupEvent } from "../event/group-signed.ts";
-import { openSession, rolesPlayedBy } from "../event/session.ts";
+import { openSession, readOrigin, rolesPlayedBy } from "../event/session.ts";
 import type { Session } from "../event/session.ts";
 import { advertiseFormat } from "../format/support.ts";
 import type { Ledger } from "../ledger/ledger.ts";
@@ -14,6 +14,7 @@ import { accountSays } from "../membership/account-says.ts";
 import type { ScriptsByRole } from "../monitor/local-types.ts";
 import type { TimeSource } from "../time/time-source.ts";
 import {
+  openingParams,
   requireBeginning,
   requirePace,
   requireParams,
@@ -171,21 +172,20 @@ export class DeviceAgent {
    *   that the account does not have; `Infeasible` for a span or a count that the parameters make impossible;
    *   `InvalidState` where a step is sealed, and a device has offered no key
    */
-  start<Params, Who extends Participants, Brought, Result>(
-    protocol: Protocol<Params, Who, Brought, Result>,
-    starting: NoInfer<Starting<Params, Who, Brought, Result>>,
+  start<Params, Who extends Participants, Brought, Result, Input = unknown>(
+    protocol: Protocol<Params, Who, Brought, Result, Input>,
+    starting: NoInfer<Starting<GivenParams<Params, Input>, Who, Brought, Result>>,
   ): SessionRun<Result> {
     const { params = {}, participants, expires, pace } = starting;
     const { ledger, device } = this.#options;
     const { name, digest } = protocol;
     requireProtocol(protocol);
     requireRoles(protocol, participants);
-    requireParams(protocol, params);
     requirePace(protocol, pace);
     const session = openSession({
       roster: { account: ledger.account, constitution: ledger.state.constitution },
-      params,
-      script: { protocol: name, digest },
+      params: openingParams(protocol, params),
+      script: { ...Object.values(protocol.scripts)[0], protocol: name, digest },
       participants,
       nonce: device.random(16),
       ...present({ expires, pace }),
@@ -235,7 +235,7 @@ export class DeviceAgent {
     requireAwaited(invitation, this.device.id);
     requireSameVersion(invitation, this.device.id);
     const { protocol, session } = invitation;
-    requireParams(protocol, session.params);
+    requireParams(protocol, readOrigin(session.origin)?.params);
     return this.#play(protocol, session, joining);
   }
 

@@ -3,11 +3,17 @@ import { ProtocolError } from "../../dsl/errors.ts";
 import { allNodes, bodiesIn } from "../../dsl/projection/script.ts";
 import type { Script, ScriptBody, ScriptNode } from "../../dsl/projection/script.ts";
 import type { PayloadSchema } from "../../dsl/event.ts";
-import { validatePayload } from "../event/record.ts";
+import { invalidParams } from "../event/params.ts";
 import { MOST_PACE, membersOf } from "../event/session.ts";
 import type { Participants } from "../../dsl/role.ts";
 import type { Session } from "../event/session.ts";
 import { amountsOf, hasTurns } from "../interpreter/amount.ts";
+import { parse } from "../value/parse.ts";
+import { mutableCopy } from "../value/plain.ts";
+import { EVENT_LIMITS } from "../event/envelope.ts";
+import { isFormat1 } from "../format/format1-script.ts";
+import { outgoing } from "../value/outgoing.ts";
+import { fromWire } from "../value/wire.ts";
 
 /**
  * Refuses a session that its scripts cannot run.
@@ -72,17 +78,33 @@ export function requireRoles(
 
 /** What is wrong with the parameters of a session; nothing where the protocol has no schema of them. */
 export function paramsFault({ params: schema }: WithParams, params: unknown): string | undefined {
-  if (schema === undefined) return undefined;
-  const valid = validatePayload({ schema }, params);
+  const valid = parse(schema, mutableCopy(params));
   return "issue" in valid ? `the parameters do not fit: ${valid.issue}` : undefined;
 }
 
 /** @throws ProtocolError `InvalidInput` for parameters that the protocol's schema refuses */
 export function requireParams(protocol: WithParams & { readonly name: string }, params: unknown) {
-  const what = paramsFault(protocol, params);
-  if (what === undefined) return;
-  const todo = "Give what the choreography's params ask for";
-  throw new ProtocolError({ code: "InvalidInput", what, todo, where: { protocol: protocol.name } });
+  const valid = parse(protocol.params, mutableCopy(params));
+  if ("issue" in valid) throw invalidParams({ protocol: protocol.name }, valid);
+}
+
+/**
+ * The params to open a session with. Format 1 scripts do not parse them, so the defaults are filled in here.
+ *
+ * @throws ProtocolError as {@link requireParams}
+ */
+export function openingParams(
+  protocol: WithParams & {
+    readonly name: string;
+    readonly scripts: Readonly<Record<string, Script>>;
+  },
+  params: unknown,
+): unknown {
+  requireParams(protocol, params);
+  if (protocol.params === undefined || !Object.values(protocol.scripts).some(isFormat1))
+    return params;
+  const filled = outgoing(params, { ...EVENT_LIMITS, schema: protocol.params, format1: true });
+  return "wire" in filled ? fromWire(filled.wire) : params;
 }
 
 /** @throws ProtocolError `InvalidInput` for what is no pace */

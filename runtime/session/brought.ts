@@ -1,9 +1,9 @@
 /**
- * What a device brings to a session, as far as it is plain data: it is kept as long as the device takes part, so that
- * whoever joins again, after a crash say, goes on from the same.
+ * A device's private inputs across restarts. Their plain data is stored as it was when the role began, so that a replay
+ * starts from the same state; functions, class instances, Maps and Sets come from the application again.
  */
-import { encode } from "../event/cbor.ts";
-import { MAX_KEPT_BYTES } from "../event/erasable.ts";
+import { isPlainObject } from "../value/plain.ts";
+import { snapshotOf } from "../value/snapshot.ts";
 
 export interface PlainPart {
   readonly data?: unknown;
@@ -11,36 +11,45 @@ export interface PlainPart {
   readonly isWhole: boolean;
 }
 
-/** Of a record, those fields that are plain; of what is too large, nothing. */
-export function plainPartOf(inputs: unknown): PlainPart {
-  if (isPlain(inputs)) return { data: inputs, isWhole: true };
-  if (!isRecord(inputs)) return { isWhole: false };
-  const data = Object.fromEntries(Object.entries(inputs).filter(([, value]) => isPlain(value)));
-  return isPlain(data) ? { data, isWhole: false } : { isWhole: false };
+export interface StoredInputs extends Pick<PlainPart, "isWhole"> {
+  readonly snapshot?: string;
 }
 
-/** Of both, where they are records: what `first` has counts. */
-export function united(first: unknown, second: unknown): unknown {
-  return isRecord(first) && isRecord(second) ? { ...second, ...first } : (first ?? second);
+/** Of an object, the fields that are plain data; nothing if that is too large. */
+export function storedInputs(inputs: unknown): StoredInputs {
+  const whole = inputs === undefined ? undefined : storable(inputs);
+  if (whole !== undefined) return { snapshot: whole, isWhole: true };
+  if (!isPlainObject(inputs)) return { isWhole: false };
+  const fields = Object.entries(inputs).filter(
+    ([, value]) => value !== undefined && storable(value) !== undefined,
+  );
+  const snapshot = storable(Object.fromEntries(fields));
+  return snapshot === undefined ? { isWhole: false } : { snapshot, isWhole: false };
 }
 
-function isPlain(value: unknown): boolean {
-  try {
-    return !hasBigint(value) && encode(value).length < MAX_KEPT_BYTES / 2;
-  } catch {
-    return false;
-  }
+/** The stored data wins. Where the application passes equal data, its own objects are used, as before the restart. */
+export function resumedInputs(stored: unknown, given: unknown): unknown {
+  if (!isPlainObject(stored) || !isPlainObject(given))
+    return stored === undefined || isSame(stored, given) ? given : stored;
+  const changed = Object.entries(stored).filter(([key, value]) => !isSame(value, given[key]));
+  return changed.length === 0 ? given : { ...given, ...Object.fromEntries(changed) };
 }
 
-/** A small one would come back as a number. */
-function hasBigint(value: unknown): boolean {
-  if (typeof value === "bigint") return true;
-  if (value instanceof Uint8Array || !(Array.isArray(value) || isRecord(value))) return false;
-  return Object.values(value).some(hasBigint);
+/** The given inputs win; the stored data fills in missing fields. */
+export function renewedInputs(stored: unknown, given: unknown): unknown {
+  if (!isPlainObject(stored) || !isPlainObject(given)) return given ?? stored;
+  return Object.keys(stored).every((key) => key in given) ? given : { ...stored, ...given };
 }
 
-function isRecord(value: unknown): value is Readonly<Record<string, unknown>> {
-  if (typeof value !== "object" || value === null) return false;
-  const prototype: unknown = Object.getPrototypeOf(value);
-  return prototype === Object.prototype || prototype === null;
+function isSame(stored: unknown, given: unknown): boolean {
+  return snapshotOf(stored) === snapshotOf(given, false);
+}
+
+const MAX_SNAPSHOT_LENGTH = 8 * 1024 * 1024;
+
+function storable(value: unknown): string | undefined {
+  const snapshot = snapshotOf(value, false);
+  return typeof snapshot === "string" && snapshot.length < MAX_SNAPSHOT_LENGTH
+    ? snapshot
+    : undefined;
 }

@@ -97,12 +97,13 @@ export class Collectors {
     return collector;
   }
 
-  /** The collector of a step that this role only looks at: of the latest turn that has an event. */
-  ofLatest(wanted: Wanted): Collector {
+  /** The collector of a step that this role only looks at: of `turn`, or of the latest that has an event. */
+  ofLatest(wanted: Wanted, turn?: number): Collector {
     const { ledger, session } = this.#options;
     const authors = membersOf(session.participants, wanted.from);
     const events = ledger.events({ session: session.id, step: this.#stepOf(wanted), authors });
-    const iteration = events.reduce((latest, event) => Math.max(latest, event.iteration), 0);
+    const iteration =
+      turn ?? events.reduce((latest, event) => Math.max(latest, event.iteration), 0);
     // A key of its own: a wait for the step, should one come, judges for itself.
     return this.of({ ...wanted, iteration }, `look ${keyOf({ ...wanted, iteration })}`);
   }
@@ -224,7 +225,8 @@ export class Collectors {
       return detached(this.#byKey.get(keyOf({ label, iteration }))?.written(author));
     };
     const { signal } = this.#options;
-    const context = actionContext(this.#options, wanted, () => signal, { author, earlier });
+    const known = { ...wanted, call: `accept ${keyOf(wanted)} ${author}` };
+    const context = actionContext(this.#options, known, () => signal, { author, earlier });
     return this.views.judge(accept, detached(payload), context);
   }
 

@@ -8,13 +8,10 @@ import { ProtocolError } from "../../dsl/errors.ts";
 import type { Blame, ErrorPlace } from "../../dsl/errors.ts";
 import type { Script } from "../../dsl/projection/script.ts";
 import { Agreement } from "./agreement.ts";
-import { answerOf } from "./answer.ts";
 import { CausalPast } from "./causal-past.ts";
 import { EndRecords } from "./ending.ts";
-import { actionContext, commonContext } from "./action-context.ts";
 import { Collectors } from "./collectors.ts";
 import type { Device } from "../event/device.ts";
-import { callAuthor } from "../interpreter/instruction.ts";
 import type { Ending, Instruction, InstructionResult } from "../interpreter/instruction.ts";
 import type { SignedEvent } from "../event/envelope.ts";
 import type { Ledger } from "../ledger/ledger.ts";
@@ -37,7 +34,7 @@ import {
   openedStep,
   plainBlames,
 } from "../event/record.ts";
-import { branchWritten, standingOf, lastEpoch, startedAt, writeEvent } from "./write.ts";
+import { lastEpoch, startedAt, writeEvent } from "./write.ts";
 import type { Session } from "../event/session.ts";
 import { say } from "./say.ts";
 import type { Content } from "./say.ts";
@@ -48,6 +45,10 @@ import type { TimeSource } from "../time/time-source.ts";
 import { asProtocolError, cancelled, waitForOthers } from "./wait.ts";
 import type { Aborts } from "./wait.ts";
 import { Waits } from "./waits.ts";
+import type { Commitment } from "./finish/commitment.ts";
+import { COMPARE_WITHIN, ResultCheck } from "./finish/result-check.ts";
+import { Actions } from "./journal/actions.ts";
+import { Received } from "./journal/received.ts";
 
 export interface ContextOptions {
   readonly session: Session;
@@ -94,6 +95,9 @@ export class ProtocolContext {
   readonly #agreement: Agreement;
   readonly #notices: Notices;
   readonly #waits: Waits;
+  readonly #actions: Actions;
+  readonly #received: Received;
+  readonly #results: ResultCheck;
   readonly #givenUp = new AbortController();
   readonly #stops: (() => void)[];
   /** Sessions that were nested in this one, and ended well. */
@@ -143,6 +147,16 @@ export class ProtocolContext {
       vetoes: (family) => vetoesIn(this, family),
       ending: () => this.#endRecords.ending(this.#agreement),
     });
+    const role = { ...world, inputs, place, notices: this.#notices, waits: this.#waits };
+    const hasSealedParams = options.call?.hasSealedParams ?? false;
+    this.#results = new ResultCheck({
+      ...role,
+      scripts,
+      hasSealedParams,
+      agreement: this.#agreement,
+    });
+    this.#actions = new Actions({ ...role, results: this.#results });
+    this.#received = new Received({ ...role, collectors: this.#collectors });
     this.#stops = [
       ledger.subscribe((event) => this.#take(event), { session: session.id }),
       ledger.onRetract((event) => this.#lose(event), { session: session.id }),
@@ -189,7 +203,7 @@ export class ProtocolContext {
   /**
    * Writes that the role is done, with whom it blames, once the others say that they go on from the same.
    *
-   * @throws ProtocolError `Rejected` where they do not; the role has given up then. What `save` throws: then it has not
+   * @throws ProtocolError `Rejected` or `Disagreement` where they do not; the role has given up then. What `save` throws: then it has not
    *   ended, and can go on
    */
   *complete(result: unknown, label?: string): Task<void> {
@@ -197,12 +211,17 @@ export class ProtocolContext {
     const step = label ?? completedStep(role);
     const { around } = this.options;
     yield* this.#collectors.judgeTheRest();
+    const commitment = yield* this.#commit(result, label);
     // A role that runs again has returned before: what it returned stands.
     const isRoot = around === undefined && !this.#endRecords.isCompleted();
-    const reason = isRoot ? ((yield* this.#confirm(step)) ?? (yield* this.#stay(step))) : undefined;
+    const reason = isRoot
+      ? ((yield* this.#confirm(step, commitment)) ?? (yield* this.#stay(step)))
+      : undefined;
     if (reason !== undefined) throw this.abort(reason);
     if (isRoot) yield* settled(this.options.save?.(result));
     if (around !== undefined) around.#nested.push(this);
+    if (commitment !== undefined && !this.#endRecords.isCompleted())
+      this.#writeConfirmed(commitment);
     this.#notices.tellBlame(step);
     const payload = { role, blamed: plainBlames(this.blamed()) };
     this.#write({ step: completedStep(role), event: SessionCompleted, payload });
@@ -297,7 +316,7 @@ export class ProtocolContext {
    * Why the others do not end with the same, as far as they say so in time; else `undefined`. What nested
    * sessions ended with is part of it: they do not keep this one waiting before.
    */
-  *#confirm(label: string): Task<ProtocolError | undefined> {
+  *#confirm(label: string, commitment: Commitment | undefined): Task<ProtocolError | undefined> {
     const ended = this.#ended();
     const judge = function* (): Task<void> {
       for (const each of ended) yield* each.#collectors.judgeTheRest();
@@ -308,15 +327,65 @@ export class ProtocolContext {
     yield* judge();
     const reason = divided();
     if (reason !== undefined) return reason;
-    const { role } = this.options.script;
-    if (this.#agreement.hasNews) {
-      this.#write({ step: confirmedStep(role), event: SessionConfirmed, payload: { role } });
-    }
+    if (this.#agreement.hasNews || commitment !== undefined) this.#writeConfirmed(commitment);
+    const since = this.options.time.epoch();
     const unheard = () => ended.flatMap((each) => each.#unheard());
     const deadline = Math.max(...ended.map((each) => each.#agreement.deadline));
     const sessions = [...new Set(ended.flatMap((each) => each.sessions()))];
     const wait = { ...this.#waits.waiting(label), sessions, members: [], deadline };
-    return yield* waitForOthers({ ...wait, count: unheard().length, unheard, judge, divided });
+    const others = { ...wait, count: unheard().length, unheard, judge, divided };
+    return (yield* waitForOthers(others)) ?? (yield* this.#compare(others, since));
+  }
+
+  /** Waits briefly for the others' commitments, here and in nested sessions, and compares them with this role's. */
+  *#compare(
+    wait: Parameters<typeof waitForOthers>[0],
+    since: number,
+  ): Task<ProtocolError | undefined> {
+    const checks = this.#ended().map((each) => each.#results);
+    const judge = function* (): Task<void> {
+      yield* wait.judge();
+      for (const check of checks) yield* check.read();
+    };
+    const unheard = () =>
+      this.#endRecords.ending(this.#agreement).decided
+        ? []
+        : checks.flatMap((check) => check.unheard());
+    // An offline peer must not turn a finished session into an expired one.
+    const deadline = Math.min(
+      since + COMPARE_WITHIN,
+      (this.options.session.expires ?? Infinity) - 1,
+    );
+    const reason = yield* waitForOthers({
+      ...wait,
+      deadline,
+      judge,
+      unheard,
+      count: unheard().length,
+    });
+    return (
+      reason ??
+      checks.map((check) => check.verdict(wait.place)).find((error) => error !== undefined)
+    );
+  }
+
+  /** Makes the journal durable before the role's last records, and commits to its agreed values. */
+  *#commit(result: unknown, label: string | undefined): Task<Commitment | undefined> {
+    try {
+      yield* this.options.secret.journal.flush();
+      return yield* this.#results.commit(result, label);
+    } catch (error) {
+      throw this.abort(this.#reasonFor(error, label ?? this.#step));
+    }
+  }
+
+  #writeConfirmed(commitment: Commitment | undefined): void {
+    const { role } = this.options.script;
+    this.#write({
+      step: confirmedStep(role),
+      event: SessionConfirmed,
+      payload: { role, ...commitment },
+    });
   }
 
   /** This session and those that were nested in it, to any depth. */
@@ -334,7 +403,7 @@ export class ProtocolContext {
     const { ledger, session, device } = this.options;
     switch (instruction.kind) {
       case "Compute":
-        return yield* this.#compute(instruction);
+        return yield* this.#actions.run(instruction);
       case "WriteToLedger": {
         const wait = this.#waits.waiting(instruction.label);
         const write = (content: Content): SignedEvent => this.#write(content);
@@ -343,15 +412,15 @@ export class ProtocolContext {
         return { kind: "Written", payload: written };
       }
       case "AwaitEvent": {
-        const [event] = yield* this.#waits.events(instruction, 1);
+        const [event] = yield* this.#received.events(instruction, 1);
         return { kind: "Event", event };
       }
       case "AwaitThreshold": {
-        const events = yield* this.#waits.events(instruction, instruction.count);
+        const events = yield* this.#received.events(instruction, instruction.count);
         return { kind: "CollectedEvents", events };
       }
       case "AwaitBranch":
-        return { kind: "Chosen", branch: yield* this.#waits.branch(instruction) };
+        return { kind: "Chosen", branch: yield* this.#received.branch(instruction) };
       case "AwaitAbort":
         return { kind: "Failed", error: yield* this.#waits.abort(instruction) };
       case "GetLedgerState": {
@@ -362,41 +431,16 @@ export class ProtocolContext {
       case "GetCurrentEpoch":
         return { kind: "CurrentEpoch", epoch: this.options.time.epoch() };
       case "WaitEpochs":
+        yield* this.options.secret.journal.flush();
         yield* this.#waits.sleep(instruction);
         return { kind: "Acknowledged" };
-      case "CheckForEvent":
-        return yield* this.#check(instruction);
+      case "CheckForEvent": {
+        const events = yield* this.#received.look(instruction);
+        return instruction.collected === true
+          ? { kind: "CollectedEvents", events }
+          : { kind: "Event", event: events[0] };
+      }
     }
-  }
-
-  *#compute(instruction: Of<"Compute">): Task<InstructionResult> {
-    const { label, action, to, firsts, open, isCommon, ...known } = instruction;
-    const decided = firsts === undefined ? undefined : branchWritten(this.options, firsts);
-    if (decided !== undefined) return { kind: "Computed", value: decided };
-    const standing = open === undefined ? "open" : standingOf(this.options, open);
-    if (standing === "passed") return { kind: "Overtaken" };
-    const receiver = to === undefined ? {} : { to };
-    const run = (signal: () => AbortSignal) =>
-      callAuthor(
-        action,
-        isCommon === true
-          ? commonContext(this.options, known)
-          : actionContext(this.options, known, signal, receiver),
-      );
-    const end = yield* answerOf(run, this.#waits.wanting(label, open, standing));
-    if ("over" in end && end.over instanceof ProtocolError) throw end.over;
-    if ("over" in end) return { kind: "Overtaken" };
-    this.#notices.tell(label, { kind: "computed" });
-    return { kind: "Computed", value: end.answer };
-  }
-
-  *#check({ wanted, isPerformed, collected }: Of<"CheckForEvent">): Task<InstructionResult> {
-    const collector = isPerformed ? this.#collectors.of(wanted) : this.#collectors.ofLatest(wanted);
-    yield* collector.judge();
-    const events = collector.accepted();
-    return collected === true
-      ? { kind: "CollectedEvents", events }
-      : { kind: "Event", event: events[0] };
   }
 
   #write({ step, event, payload, label, iteration = 0 }: Content): SignedEvent {

@@ -5,7 +5,7 @@ import type { Participants } from "../../dsl/role.ts";
 import { isOver } from "../account/sessions.ts";
 import type { SessionState } from "../account/sessions.ts";
 import { openedStep, readRecord } from "../event/record.ts";
-import { rolesPlayedBy } from "../event/session.ts";
+import { readOrigin, rolesPlayedBy, withParsedParams } from "../event/session.ts";
 import type { Session } from "../event/session.ts";
 import type { Ledger } from "../ledger/ledger.ts";
 import { paramsFault } from "./beginning.ts";
@@ -142,7 +142,9 @@ export class Invitations<Params, Who extends Participants, Device, Result> {
 
   /** Another device wrote the parameters. Of another version of the choreography, `join` says that it is one. */
   #faultOf({ protocol, session }: Invitation<Params, Who, Device, Result>): string | undefined {
-    return session.digest === protocol.digest ? paramsFault(protocol, session.params) : undefined;
+    return session.digest === protocol.digest
+      ? paramsFault(protocol, readOrigin(session.origin)?.params)
+      : undefined;
   }
 
   #invitationTo(
@@ -165,8 +167,13 @@ export class Invitations<Params, Who extends Participants, Device, Result> {
       if (record.kind !== "opened" || record.origin.kind !== "opened") continue;
       const { session, origin } = record;
       const from = event.author;
-      const about = { from, roles, session: { ...session, account, origin } };
       const version = versionFor(this.#protocol, session.digest);
+      const [script] = Object.values(version?.scripts ?? {});
+      const about = {
+        from,
+        roles,
+        session: withParsedParams({ ...session, account, origin }, script),
+      };
       const outdated = version === undefined || undefined;
       const resumed = ledger.events({ session: id, authors: [device] }).length > 0 || undefined;
       const marks = present({ brought, outdated, resumed });

@@ -1,13 +1,15 @@
 /** Tells whoever observes a role what it does, and of each blame once. */
 import type { Blame } from "../../dsl/errors.ts";
 import type { Collectors } from "./collectors.ts";
-import type { ContextOptions } from "./context.ts";
+import type { Acting } from "./action-context.ts";
+import type { Drafts } from "./drafts.ts";
 import { plainBlames } from "../event/record.ts";
 import type { WakeCondition } from "./task.ts";
 
 export type Notice = NoticePlace &
+  /** `diverged`: the action answered differently than before a restart, and this is why it was not journalled. */
   (
-    | { readonly kind: "computed" }
+    | { readonly kind: "computed"; readonly diverged?: string }
     | { readonly kind: "wrote"; readonly event: string }
     /** `from` are the devices that have not been heard; `have` of `need` have. */
     | {
@@ -36,7 +38,10 @@ export interface NoticePlace {
 
 export type Observer = (notice: Notice) => void;
 
-type Told = Pick<ContextOptions, "observe" | "session" | "script" | "device" | "time" | "drafts">;
+type Told = Pick<Acting, "session" | "script" | "device" | "time"> & {
+  readonly observe?: Observer;
+  readonly drafts?: Drafts;
+};
 type Blaming = Pick<Collectors, "blamed" | "changes">;
 
 export class Notices {

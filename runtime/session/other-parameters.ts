@@ -22,7 +22,16 @@ export function explained(
       if (record.kind !== "opened" || record.session.protocol !== call.script.protocol)
         return false;
       // The id of a session is made of its parameters and its place: with those it is the same.
-      return childSession(session, { ...call, params: record.session.params }).id === event.session;
+      // Without the schema: these params are as they were sent.
+      const script = {
+        protocol: call.script.protocol,
+        digest: call.script.digest,
+        format: 2,
+      } as const;
+      return (
+        childSession(session, { ...call, script, params: record.session.params }).id ===
+        event.session
+      );
     });
   if (other === undefined) return error;
   return new ProtocolError({

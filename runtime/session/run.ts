@@ -23,7 +23,7 @@ import { explained } from "./other-parameters.ts";
 import type { Outcome } from "./outcome-type.ts";
 import { drive, sideBySide } from "./task.ts";
 import type { Task } from "./task.ts";
-import { childSession } from "../event/session.ts";
+import { childSession, withParsedParams } from "../event/session.ts";
 
 /**
  * Runs a local script to its end. Starting it again, after a crash say, goes on where the ledger
@@ -73,13 +73,15 @@ function* ended<Result>(task: Task<Result>): Task<() => Result> {
 export function* roleTask<const S extends Script>(
   options: ContextOptions & { readonly script: S },
 ): Task<Outcome<S>> {
-  const { script, scripts = {}, session, around } = options;
+  const { script, scripts = {}, around } = options;
+  const session =
+    around === undefined ? withParsedParams(options.session, script) : options.session;
   requireBeginning([script, ...Object.values(scripts)], session);
   const secret =
     around === undefined
       ? yield* beginSecret(options)
       : nestedSecret(around.options.secret, options);
-  const context = new ProtocolContext({ ...options, secret, inputs: secret.inputs });
+  const context = new ProtocolContext({ ...options, session, secret, inputs: secret.inputs });
   let letGo = (): void => undefined;
   try {
     letGo = giveUpInTime(context);
@@ -157,6 +159,10 @@ function* runNested(
 ): Task<InstructionResult> {
   const { options } = context;
   const { script, onAbort } = call;
+  const { journal } = options.secret;
+  // On replay the callee might succeed, with events that came too late the first time.
+  const key = `call ${options.session.id} ${call.label} ${call.iteration}`;
+  if (journal.recovered(key) !== undefined) return { kind: "SubProtocol", result: undefined };
   try {
     const callee = yield* context.guards.callee(call, childSession(options.session, call));
     const { session } = callee;
@@ -174,7 +180,8 @@ function* runNested(
     const error = explained(thrown, call, options);
     const isAbsent = onAbort !== undefined && endedEarly.has(error.code);
     // A callee that ended because its caller did is not absent: there is nobody to go on without it.
-    if (isAbsent && !context.aborts().decided) return { kind: "SubProtocol", result: undefined };
-    return { kind: "Failed", error };
+    if (!isAbsent || context.aborts().decided) return { kind: "Failed", error };
+    journal.record(key, "absent");
+    return { kind: "SubProtocol", result: undefined };
   }
 }

@@ -1,10 +1,12 @@
 /** What a step says: sealed where it is for one device, and signed by the group where the event is the group's. */
+import { ProtocolError } from "../../dsl/errors.ts";
+import type { ErrorPlace } from "../../dsl/errors.ts";
 import type { AnyEvent } from "../../dsl/event.ts";
 import type { Instruction } from "../interpreter/instruction.ts";
 import { addressedStep } from "../event/addressed.ts";
 import type { SignedEvent } from "../event/envelope.ts";
-import { groupSigned, readPayload } from "../event/group-signed.ts";
-import { checkedPayload } from "../event/record.ts";
+import { saidIn } from "../event/group-signed.ts";
+import { validatePayload } from "../event/record.ts";
 import { membersOf } from "../event/session.ts";
 import type { ContextOptions } from "./context.ts";
 import { signedByGroup } from "./group.ts";
@@ -13,6 +15,7 @@ import type { RoleSecret } from "./secret.ts";
 import type { Task } from "./task.ts";
 import type { SessionWait } from "./wait.ts";
 import { writeSealed } from "./write.ts";
+import { EncodedPayload, wirePayload } from "./payload.ts";
 
 /** What is to stand in a slot. */
 export interface Content {
@@ -38,32 +41,45 @@ export function* say(
   const step = to === undefined ? label : addressedStep(label, to);
   const write = (said: Pick<Content, "event" | "payload">) =>
     authorized({ label, step, iteration, ...said }, saying);
+  const { ledger, session, script, secret, wait } = saying;
+  yield* secret.journal.flush();
+  const sender = { ledger, session, script, place: wait.place };
   if (sealedTo === undefined) {
-    return learntBy(yield* write({ event, payload }), pins, saying.ledger);
+    const written = yield* write({ event, payload: wirePayload(event, payload, sender) });
+    return learntBy({ payload: readBack(event, written.payload, wait.place) }, pins, ledger);
   }
-  const receiver = to ?? membersOf(saying.session.participants, sealedTo)[0] ?? "";
-  return yield* writeSealed({ ...saying, step, iteration, event, payload, receiver }, write);
+  const receiver = to ?? membersOf(session.participants, sealedTo)[0] ?? "";
+  const wire = wirePayload(event, payload, { ...sender, isSealed: true });
+  yield* writeSealed({ ...saying, step, iteration, event, payload: wire, receiver }, write);
+  return readBack(event, wire, wait.place);
 }
 
-/** Writes it once the group has signed it, where it has to. */
+/** The author reads its own payload as its receivers do. */
+function readBack(event: AnyEvent, wire: unknown, where: ErrorPlace): unknown {
+  const reading = validatePayload(event, wire);
+  if ("value" in reading) return reading.value;
+  throw new ProtocolError({
+    code: "InvalidState",
+    what: `this device can no longer read its own ${event.name}: ${reading.issue}`,
+    todo: "Make the schema depend on the payload alone, and move other checks to accept",
+    where,
+  });
+}
+
+/** Writes a payload in wire form, with the group's signature if the event needs one. */
 function* authorized(
   fact: Content & Required<Pick<Content, "iteration">>,
   saying: Saying,
 ): Task<Pick<SignedEvent, "payload">> {
   const { event, step, iteration } = fact;
-  const { session, device, ledger, wait, write } = saying;
-  if (event.authorization === "device") return write(fact);
+  const { session, device, ledger, write } = saying;
+  if (event.authorization === "device")
+    return write({ ...fact, payload: new EncodedPayload(fact.payload) });
   const place = { account: session.account, session: session.id, step, iteration };
   const [before] = ledger.events({ session: session.id, step, iteration, authors: [device.id] });
   const said = { ...place, author: device.id, type: event.name };
   const payload =
-    before?.payload ??
-    (yield* signedByGroup(
-      event,
-      { ...said, payload: checkedPayload(event, fact.payload, wait.place) },
-      saying,
-    ));
-  const written = write({ ...fact, event: groupSigned(event), payload });
-  const reading = readPayload(event, written.payload);
-  return { payload: "value" in reading ? reading.value : undefined };
+    before?.payload ?? (yield* signedByGroup(event, { ...said, payload: fact.payload }, saying));
+  const written = write({ ...fact, payload: new EncodedPayload(payload) });
+  return { payload: saidIn(written.payload) };
 }

@@ -1,5 +1,5 @@
 /**
- * What a device keeps of a role as long as it plays it: what all its randomness comes from, what it brought, and when its
+ * What a device keeps of a role as long as it plays it: what all its randomness comes from, its inputs, its journal, and when its
  * pauses end. It is there again when the device starts again, and erased when the role has ended: what the device keeps
  * for good does not give it back.
  */
@@ -12,16 +12,31 @@ import type { SecretStreams } from "../crypto/entropy.ts";
 import { labelled, toHex } from "../crypto/hash.ts";
 import { encode, readCbor } from "../event/cbor.ts";
 import type { Device } from "../event/device.ts";
-import { MAX_KEPT_BYTES } from "../event/erasable.ts";
+import { MAX_KEPT_BYTES, memorySecrets } from "../event/erasable.ts";
 import { abortedStep, completedStep, openedStep } from "../event/record.ts";
 import { rolesPlayedBy } from "../event/session.ts";
 import type { Session } from "../event/session.ts";
 import type { Ledger } from "../ledger/ledger.ts";
-import { anything, boolean, bytes, fits, integer, optional, record, table } from "../schema.ts";
-import { plainPartOf, united } from "./brought.ts";
+import {
+  anything,
+  boolean,
+  bytes,
+  fits,
+  integer,
+  optional,
+  record,
+  table,
+  text,
+} from "../schema.ts";
+import { renewedInputs, resumedInputs, storedInputs } from "./brought.ts";
 import type { PlainPart } from "./brought.ts";
 import { settled } from "./task.ts";
 import type { Task } from "./task.ts";
+import { FORMAT, refuseNewer } from "../format/version.ts";
+import { present } from "../../dsl/present.ts";
+import { mutableCopy } from "../value/plain.ts";
+import { restore } from "../value/snapshot.ts";
+import { Journal } from "./journal/journal.ts";
 
 interface Part {
   readonly device: Device;
@@ -36,33 +51,54 @@ export interface RoleSecret {
   readonly isNew: boolean;
   /** What the device brings. Once it has said something, that is what it brought at first. */
   readonly inputs: unknown;
+  readonly journal: Journal;
+  /** @throws ProtocolError `InvalidState` if the role has run before and its journal is gone */
+  readonly requireJournal: () => void;
   /** When a pause ends, which is to end at that epoch where it begins now. */
   readonly pause: (name: string, end: number) => Task<number>;
 }
 
 /** As it is kept. */
 interface KeptRole extends PlainPart {
+  readonly version?: number | undefined;
+  /** Of the inputs; format 1 stored them as `data`. */
+  readonly snapshot?: string | undefined;
   readonly secret: Uint8Array;
   readonly pauses: Readonly<Record<string, number>>;
 }
 
 const keptRole = record<KeptRole>({
+  version: optional(integer()),
+  snapshot: optional(text()),
   secret: bytes(32),
   data: optional(anything()),
   isWhole: boolean(),
   pauses: table(integer()),
 });
 
+/** A longer snapshot of the inputs goes into the journal, under `INPUTS`. */
+const MAX_INLINE_INPUTS = 128 * 1024;
+const INPUTS = "inputs";
+
 /** The secret of a role that begins, or begins again. */
 export function* beginSecret(part: Part & { readonly inputs: unknown }): Task<RoleSecret> {
   const { device, session, script } = part;
   const name = nameOf(session.id, script.role);
   const before = yield* loadRole(device, name);
-  const isLate = hasActed(part);
-  const inputs = isLate ? united(before?.data, part.inputs) : united(part.inputs, before?.data);
+  const [isNew, isLate] = [before === undefined, hasActed(part)];
+  const isLost = isNew && isLate;
+  // A new secret must not pass for the lost one after the next restart.
+  const store = isLost ? memorySecrets() : device.erasable;
+  const journal = new Journal(store, name);
+  if (!isNew) yield* journal.recover();
+  const isBound = isLate || journal.keys.some((key) => key.startsWith("action "));
+  const inputs = (isBound ? resumedInputs : renewedInputs)(
+    before && inputsIn(before, journal),
+    part.inputs,
+  );
   const { secret = device.random(32), pauses = {} } = before ?? {};
-  let kept: KeptRole = { secret, pauses, ...plainPartOf(inputs) };
-  const save = () => settled(device.erasable.save(name, encode(kept)));
+  let kept: KeptRole = before ?? { secret, pauses, isWhole: false };
+  const save = () => settled(store.save(name, encode(kept)));
   const pause: RoleSecret["pause"] = function* (place, end) {
     const known = kept.pauses[place];
     if (known !== undefined) return known;
@@ -70,15 +106,28 @@ export function* beginSecret(part: Part & { readonly inputs: unknown }): Task<Ro
     yield* save();
     return end;
   };
-  if (!isLate) yield* save();
-  const derive: SecretStreams = (...path) => deriveEntropy(kept.secret, ...path);
-  const isNew = before === undefined;
-  return { derive: isNew && isLate ? gone(part) : derive, isNew, inputs, pause };
+  if (!isBound) {
+    const { snapshot, isWhole } = storedInputs(inputs);
+    const isLong = snapshot !== undefined && snapshot.length > MAX_INLINE_INPUTS;
+    kept = { version: FORMAT, secret, pauses, isWhole, ...(isLong ? {} : present({ snapshot })) };
+    yield* save();
+    if (isLong) journal.record(INPUTS, snapshot);
+    yield* journal.flush();
+  }
+  const derive: SecretStreams = isLost ? gone(part) : (...path) => deriveEntropy(secret, ...path);
+  const requireJournal = isLost ? gone(part) : () => undefined;
+  return { derive, isNew, inputs, pause, journal, requireJournal };
+}
+
+function inputsIn(kept: KeptRole, journal: Journal): unknown {
+  const snapshot = kept.snapshot ?? journal.recovered(INPUTS);
+  return snapshot === undefined ? mutableCopy(kept.data) : restore(snapshot);
 }
 
 function* loadRole({ erasable }: Device, name: string): Task<KeptRole | undefined> {
   const stored = yield* settled(erasable.load(name));
   const reading = stored && readCbor(stored, { maxBytes: MAX_KEPT_BYTES, maxDepth: 34 });
+  if (reading?.ok === true) refuseNewer(`the stored record "${name}"`, reading.value);
   return reading?.ok === true && fits(keptRole, reading.value) ? reading.value : undefined;
 }
 
@@ -89,20 +138,31 @@ export function* broughtTo(
 ): Task<PlainPart | undefined> {
   for (const role of rolesPlayedBy(participants, device.id)) {
     const kept = yield* loadRole(device, nameOf(id, role));
-    if (kept !== undefined) return kept;
+    if (kept === undefined) continue;
+    const journal = new Journal(device.erasable, nameOf(id, role));
+    if (kept.isWhole && kept.snapshot === undefined) yield* journal.recover();
+    const data = inputsIn(kept, journal);
+    return { data, isWhole: kept.isWhole && data !== undefined };
   }
   return undefined;
 }
 
 /** The same secret, for a session that is nested in the role's. */
 export function nestedSecret(secret: RoleSecret, part: Part): RoleSecret {
-  return secret.isNew && hasActed(part) ? { ...secret, derive: gone(part) } : secret;
+  return secret.isNew && hasActed(part)
+    ? { ...secret, derive: gone(part), requireJournal: gone(part) }
+    : secret;
 }
 
 /** Erases the secret, once the ledger says that the role has ended. */
 export function* eraseSecret({ device, ledger, session, script }: Part): Task<void> {
   if (!hasEnded({ ledger, device: device.id }, session.id, script.role)) return;
-  yield* settled(device.erasable.erase(nameOf(session.id, script.role)));
+  yield* eraseRole(device, nameOf(session.id, script.role));
+}
+
+function* eraseRole({ erasable }: Device, name: string): Task<void> {
+  yield* new Journal(erasable, name).erase();
+  yield* settled(erasable.erase(name));
 }
 
 /**
@@ -114,7 +174,7 @@ export function* eraseLeftOver({ device, ledger }: Pick<Part, "device" | "ledger
     const roles = rolesPlayedBy(participants, device.id);
     const isDone = roles.every((role) => hasEnded({ ledger, device: device.id }, id, role));
     if (!isDone && status !== "Aborted" && status !== "TimedOut") continue;
-    for (const role of roles) yield* settled(device.erasable.erase(nameOf(id, role)));
+    for (const role of roles) yield* eraseRole(device, nameOf(id, role));
   }
 }
 
@@ -145,7 +205,7 @@ export function hasEnded(
 }
 
 /** What it drew before is on the ledger in part: with another secret it would contradict itself, and be blamed. */
-function gone({ session, script, device }: Part): SecretStreams {
+function gone({ session, script, device }: Part): () => never {
   return () => {
     throw new ProtocolError({
       code: "InvalidState",

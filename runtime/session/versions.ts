@@ -12,10 +12,10 @@ import { carrierOf, legacyVersionOf } from "./legacy-digest.ts";
  * @param earlier newest first
  * @throws ProtocolError `InvalidInput` for a protocol with another name
  */
-export function withVersions<Params, Who extends Participants, Device, Result>(
-  current: Protocol<Params, Who, Device, Result>,
+export function withVersions<Params, Who extends Participants, Device, Result, Input = unknown>(
+  current: Protocol<Params, Who, Device, Result, Input>,
   ...earlier: readonly NoInfer<Protocol<Params, Who, Device, Result>>[]
-): Protocol<Params, Who, Device, Result> {
+): Protocol<Params, Who, Device, Result, Input> {
   for (const version of [current, ...earlier]) {
     requireProtocol(version);
     if (version.name === current.name) continue;

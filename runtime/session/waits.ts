@@ -6,7 +6,7 @@ import type { Instruction, OpenStep, Wanted } from "../interpreter/instruction.t
 import { membersOf } from "../event/session.ts";
 import type { Agreement } from "./agreement.ts";
 import type { Collectors } from "./collectors.ts";
-import type { ContextOptions } from "./context.ts";
+import type { Acting } from "./action-context.ts";
 import type { Notices } from "./notices.ts";
 import type { RoleSecret } from "./secret.ts";
 import type { Task } from "./task.ts";
@@ -19,10 +19,9 @@ import {
 } from "./wait.ts";
 import type { Aborts, Contributions, Looking, QuorumWait, SessionWait, Timed } from "./wait.ts";
 
-export interface WaitsOptions extends Pick<
-  ContextOptions,
-  "ledger" | "session" | "time" | "waitUntil"
-> {
+export interface WaitsOptions extends Pick<Acting, "ledger" | "session" | "time"> {
+  /** Required waits last at least until this epoch. */
+  readonly waitUntil?: number | undefined;
   readonly collectors: Collectors;
   readonly agreement: Agreement;
   readonly notices: Notices;

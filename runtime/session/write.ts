@@ -9,23 +9,18 @@ import { signEvent } from "../event/envelope.ts";
 import type { SignedEvent } from "../event/envelope.ts";
 import type { FirstEvent, OpenStep } from "../interpreter/instruction.ts";
 import type { Ledger } from "../ledger/ledger.ts";
-import {
-  SessionOpened,
-  checkedPayload,
-  completedStep,
-  confirmedStep,
-  openedStep,
-} from "../event/record.ts";
+import { SessionOpened, completedStep, confirmedStep, openedStep } from "../event/record.ts";
 import { sealPayload, sealedEvent } from "../event/sealed.ts";
 import type { Session } from "../event/session.ts";
 import type { TimeSource } from "../time/time-source.ts";
 import { CausalPast } from "./causal-past.ts";
-import type { ContextOptions } from "./context.ts";
+import type { Acting } from "./action-context.ts";
 import { settled } from "./task.ts";
 import type { Task } from "./task.ts";
 import { keyFor } from "./offers.ts";
 import type { SessionWait } from "./wait.ts";
 import type { RoleSecret } from "./secret.ts";
+import { wirePayload } from "./payload.ts";
 
 /** The epoch of the device's last event in a session; 0 where it has written none. */
 export function lastEpoch(ledger: Ledger, author: string, session: string): number {
@@ -71,9 +66,9 @@ export interface Writing {
  */
 export function writeEvent(writing: Writing): SignedEvent {
   const { ledger, past, device, session, step, iteration, event, place } = writing;
-  const payload = checkedPayload(event, writing.payload, place);
   const written = writtenBefore(writing);
   if (written !== undefined) return written;
+  const payload = wirePayload(event, writing.payload, writing);
   const [previous] = ledger.ends(device.id);
   const signed = signEvent(
     {
@@ -107,9 +102,8 @@ export function writeEvent(writing: Writing): SignedEvent {
 type Fact = Pick<Writing, "device" | "session" | "step" | "iteration" | "event" | "payload">;
 
 /**
- * Writes a payload that only `receiver` can read.
+ * Writes a payload, given in wire form, that only `receiver` can read.
  *
- * @returns the payload in plain
  * @throws ProtocolError `InvalidState` where this device has sealed something else in this slot
  */
 export function* writeSealed(
@@ -119,15 +113,14 @@ export function* writeSealed(
     readonly wait: SessionWait;
   },
   write: (sealed: Pick<Writing, "event" | "payload">) => Task<Pick<SignedEvent, "payload">>,
-): Task<unknown> {
+): Task<void> {
   const { device, session, step, iteration, event, receiver, secret, wait } = fact;
   const { place } = wait;
-  const plain = checkedPayload(event, fact.payload, place);
   const slot = { session, step, iteration, event, from: device.id, to: receiver };
   const key = yield* keyFor(receiver, session, wait);
-  const payload = yield* settled(sealPayload(plain, slot, secret.derive, key));
+  const payload = yield* settled(sealPayload(fact.payload, slot, secret.derive, key));
   const written = yield* write({ event: sealedEvent(event), payload });
-  if (equalBytes(encode(written.payload), encode(payload))) return plain;
+  if (equalBytes(encode(written.payload), encode(payload))) return;
   throw new ProtocolError({
     code: "InvalidState",
     what: "this device has sealed something else for this step before",
@@ -197,12 +190,7 @@ export function branchWritten(
  * and then that stands; or have gone on, and then it is too late: what it has written since would come before.
  */
 export function standingOf(
-  {
-    ledger,
-    session,
-    device,
-    script,
-  }: Pick<ContextOptions, "ledger" | "session" | "device" | "script">,
+  { ledger, session, device, script }: Pick<Acting, "ledger" | "session" | "device" | "script">,
   { step: slot, iteration: turn, later }: OpenStep,
 ): "open" | "written" | "passed" {
   const own = ledger.events({ session: session.id, authors: [device.id] });

@@ -74,6 +74,7 @@ function variants(value: unknown, names: readonly string[]): Partial<Record<Kind
     if (value.length === 0) return { unfit };
     return { ...(value.length === 1 ? {} : { moved: [moved] }), unfit, empty: [() => []] };
   }
+  if (value instanceof Date) return { other: [() => new Date(value.getTime() + 1)], unfit };
   switch (typeof value) {
     case "string": {
       const others = names.filter((name) => names.includes(value) && name !== value);
@@ -93,6 +94,8 @@ function variants(value: unknown, names: readonly string[]): Partial<Record<Kind
         unfit,
         ...(value === 0 ? {} : { zeros: [() => 0] }),
       };
+    case "bigint":
+      return { other: [1n, -1n].map((step) => () => value + step), unfit };
     case "boolean":
       return { other: [() => !value], unfit };
     default:

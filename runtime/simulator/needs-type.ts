@@ -1,9 +1,15 @@
 /** What the actions of scripts take: the session's parameters, and what a device brings. */
 import type { ScriptBody, ScriptNode } from "../../dsl/projection/script.ts";
 import type { ScriptsByRole } from "../monitor/local-types.ts";
+import type { PayloadSchema } from "../../dsl/event.ts";
+import type { GivenParams } from "../../dsl/protocol.ts";
 
-/** The parameters that all actions of `Scripts` can work with. */
-export type ParamsOf<Scripts extends ScriptsByRole> = Needed<ContextsOf<Scripts>, "params">;
+/** The input of the params' schema, or else the params that all actions of `Scripts` can work with. */
+export type ParamsOf<Scripts extends ScriptsByRole> = Scripts[keyof Scripts] extends {
+  readonly params: PayloadSchema<unknown, infer Input>;
+}
+  ? GivenParams<Needed<ContextsOf<Scripts>, "params">, Input>
+  : Needed<ContextsOf<Scripts>, "params">;
 
 /** What a device brings, whatever roles of `Scripts` it plays. */
 export type InputsOf<Scripts extends ScriptsByRole> = Needed<ContextsOf<Scripts>, "device">;

@@ -1,9 +1,9 @@
 /** Devices for tests: from a protocol to its result, in a world without networks, disks and clocks. */
 import { ProtocolError } from "../../dsl/errors.ts";
 import type { Blame } from "../../dsl/errors.ts";
-import type { Protocol } from "../../dsl/protocol.ts";
+import type { GivenParams, Protocol } from "../../dsl/protocol.ts";
 import type { Participants } from "../../dsl/role.ts";
-import { requireParams, requireProtocol, requireRoles } from "../session/beginning.ts";
+import { openingParams, requireProtocol, requireRoles } from "../session/beginning.ts";
 import type { Notice } from "../session/notices.ts";
 import type { Device } from "../event/device.ts";
 import type { AccountKeeper } from "../membership/keeper.ts";
@@ -12,6 +12,10 @@ import { wallClock } from "../time/wall-clock.ts";
 import { trialOf } from "./trial.ts";
 import type { Waiter } from "./world/role.ts";
 import { Simulation } from "./world/simulation.ts";
+import { disagreement } from "../session/finish/result-check.ts";
+import { sameValue } from "../value/canonical.ts";
+import { namesResult } from "./runs/properties.ts";
+import type { End, Trial } from "./trial.ts";
 
 /** What a session is about, who plays what, and what each device brings, by its id and its keeper of the account. */
 export type Play<Params, Who, Brought> = {
@@ -34,10 +38,10 @@ export interface Played<Result> {
 
 /** Devices of one account. */
 export interface Fleet {
-  /** Runs a session on all devices that take part. @throws ProtocolError where one of them gave up */
-  readonly play: <Params, Who extends Participants, Brought, Result>(
-    protocol: Protocol<Params, Who, Brought, Result>,
-    play: NoInfer<Play<Params, Who, Brought>>,
+  /** Runs a session on all devices that take part. @throws ProtocolError where one of them gave up; `Disagreement` if their results differ */
+  readonly play: <Params, Who extends Participants, Brought, Result, Input = unknown>(
+    protocol: Protocol<Params, Who, Brought, Result, Input>,
+    play: NoInfer<Play<GivenParams<Params, Input>, Who, Brought>>,
   ) => Promise<Played<Result>>;
 }
 
@@ -57,7 +61,7 @@ export function fleet(...devices: readonly string[]): Fleet {
   ): Promise<Played<unknown>> {
     requireProtocol(protocol);
     requireRoles(protocol, participants);
-    requireParams(protocol, params ?? {});
+    const given = openingParams(protocol, params ?? {});
     const events: Notice[] = [];
     const simulation = new Simulation(1, {
       patience,
@@ -66,7 +70,7 @@ export function fleet(...devices: readonly string[]): Fleet {
     simulation.addAccountWithDevices(devices);
     const begin = () => ({
       participants,
-      params: params ?? {},
+      params: given,
       inputs: ({ id }: Device, _: TimeSource, keeper: AccountKeeper) => inputs?.(id, keeper),
     });
     const trial = trialOf({ scripts: protocol.scripts, begin });
@@ -75,10 +79,26 @@ export function fleet(...devices: readonly string[]): Fleet {
     const error = ends.find((end) => end.error !== undefined)?.error;
     if (error !== undefined) throw error;
     if (ends.length < roles.length) throw neverOver(simulation.waiting(), protocol.name);
+    requireOneResult(ends, protocol);
     const [{ result, blamed = [] } = { result: undefined }] = ends;
     return { result, epochs: simulation.scheduler.epoch, blamed, events };
   }
   return { play };
+}
+
+/** Also covers what devices do not compare themselves: format 1 scripts, and secrets that they cannot seal. */
+function requireOneResult(
+  ends: readonly End[],
+  protocol: Pick<Trial, "scripts"> & { readonly name: string },
+): void {
+  const [first, ...others] = ends.filter(({ role }) => namesResult(protocol, role));
+  const differing = others.filter(({ result }) => !sameValue(result, first?.result));
+  if (first === undefined || differing.length === 0) return;
+  throw disagreement(
+    first.device,
+    differing.map(({ device }) => device),
+    { protocol: protocol.name },
+  );
 }
 
 interface AnyPlay {

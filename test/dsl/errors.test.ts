@@ -82,6 +82,7 @@ describe("a ProtocolError", () => {
       InvalidState: true,
       NotAdmitted: true,
       ActionFailed: true,
+      Disagreement: true,
       Storage: true,
     };
     for (const code of Object.keys(codes) as ProtocolErrorCode[]) {

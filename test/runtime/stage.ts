@@ -80,10 +80,10 @@ export function stageOf(
   ledgers: "shared" | "own" = "shared",
   roster: AccountRoster = makeRoster(size),
 ): Stage {
-  // Nothing is erased, as where the power goes just before: a role that has ended can run again.
+  // Only journals are erased, as if the power went just after that: a role that has ended can run again.
   const devices = deviceNames.slice(0, size).map((id) => ({
     ...makeDevice(id),
-    erasable: { ...memorySecrets(), erase: () => undefined },
+    erasable: keepingSecrets(),
     random: seededEntropy("stage", "draws", id),
   }));
   const shared = new MemoryLedger(roster);
@@ -123,6 +123,14 @@ export function stageOf(
     }
   };
   return { devices, roster, clock, notices, device, ledger, play, settle, running: () => running };
+}
+
+function keepingSecrets(): Device["erasable"] {
+  const store = memorySecrets();
+  return {
+    ...store,
+    erase: (name) => (name.includes("-journal-") ? store.erase(name) : undefined),
+  };
 }
 
 const sealing = await Promise.all(

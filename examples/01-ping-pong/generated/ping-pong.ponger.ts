@@ -14,6 +14,7 @@ export const ponger = {
   role: "ponger",
   digest: "48c54fd3fa4a24d5aabbe10da4ffd6b9de02755cc75e26bcad8f4ab8dbfeea49",
   legacyDigest: "3b8fea846a7c41852dcfb8d3ecf32f74db301db5bc80795d4ac772c245785419",
+  format: 2,
   abort: AbortRally,
   steps: [
     // Rally: repeat, up to 1000 turns.

@@ -13,6 +13,7 @@ export const alice = {
   role: "alice",
   digest: "b5927f43a83aa759fc79024bcc0962a04c0a6ca683d5e560aaec385afa012177",
   legacyDigest: "0cf9406ffe2625204a02ac5595cae2863b35168db1b66eb0e0c8fc73d05896b7",
+  format: 2,
   abort: AbortExchange,
   steps: [
     // Offer: write to the ledger, for bob.

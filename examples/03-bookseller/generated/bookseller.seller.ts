@@ -13,6 +13,7 @@ export const seller = {
   role: "seller",
   digest: "e50523f7e651578f6695f5e340b9206df21a6613446ee4f6d5348b2eb3d146f2",
   legacyDigest: "0732b823118a8ad1be3c6b192b3e771f70f3bd58962c7a0461e7f820f48abc00",
+  format: 2,
   abort: AbortSale,
   steps: [
     // Title: wait for buyer.

@@ -13,6 +13,7 @@ export const server = {
   role: "server",
   digest: "870fbe51e063dd42a5b2ca24a7507e4189d54b2e45b9f765374966c53b9bcb0a",
   legacyDigest: "640054ecaecd73bd22a93605d26417f1fb0f769c7ee712b6639c06c0e59380c1",
+  format: 2,
   abort: AbortAdding,
   steps: [
     // Adding: repeat, up to 100 turns.

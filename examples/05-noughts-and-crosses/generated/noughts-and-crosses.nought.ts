@@ -13,6 +13,7 @@ export const nought = {
   role: "nought",
   digest: "39e43e38811175396ed040857415342df3b5e1c8d9305ce487e0e6f1d3c3248b",
   legacyDigest: "f493a1b1c17f3933017f31f9db1a6536a2c5770347b561affe2eba9abd11d387",
+  format: 2,
   abort: AbortGame,
   steps: [
     // Game: repeat, up to 5 turns.

@@ -21,6 +21,7 @@ export const seller = {
   role: "seller",
   digest: "241df3781d98aca31e79d3156b9c424bc98f9d1b2523164a045f1c3295ee9c8a",
   legacyDigest: "97e588c1c9b0479c709ac7e004bf0ec573b5ec7c0a3f1c445d3359c53896a33a",
+  format: 2,
   abort: AbortPurchase,
   steps: [
     // Title: wait for buyer1.

@@ -22,6 +22,7 @@ export const customer = {
   role: "customer",
   digest: "d4e3ab2241a2f6572e990fba887d88e637d4f517aadca3dcad7279e1f0be28cd",
   legacyDigest: "d9bb4ea5b00a7a57716a446082077446062107b7d06abc62770332f9e2bb651a",
+  format: 2,
   abort: AbortTravel,
   steps: [
     // Shopping: repeat, up to 10 turns.

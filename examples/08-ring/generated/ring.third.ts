@@ -13,6 +13,7 @@ export const third = {
   role: "third",
   digest: "9e75188e1db3cc0eddb0ea95de3fb0ad93459ddcf4cc8d0871869695f63ab278",
   legacyDigest: "bf4f4ec18897dd70b55920c7b0fd4cbcdf7deb0a1337b8675e5008b4c451ef96",
+  format: 2,
   abort: AbortRing,
   steps: [
     // Lap: repeat, up to 100 turns.

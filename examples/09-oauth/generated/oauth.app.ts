@@ -13,6 +13,7 @@ export const app = {
   role: "app",
   digest: "e80579a3caf1e2356be8c94c34cfe48355827f538cf660b5047d573efd78a62e",
   legacyDigest: "83c2843d7c536fce242f80f92a9f06f42d65ba094152dcf01fcebe8c2e6c1081",
+  format: 2,
   abort: events.AbortAuthorization,
   steps: [
     // Request: write to the ledger, for owner.

@@ -13,6 +13,7 @@ export const authenticator = {
   role: "authenticator",
   digest: "24bf6b7635cf98bf8c0f1fa08e03815ea98fb3d0e98d755f537c4031611117a9",
   legacyDigest: "60e37efb3ca18d437d8a71c08e08622a024fc7e13d531e99506ca593569227d2",
+  format: 2,
   abort: events.AbortWallet,
   steps: [
     // Login: wait for client.

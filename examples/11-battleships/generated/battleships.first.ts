@@ -14,6 +14,7 @@ export const first = {
   role: "first",
   digest: "650adb3ddb91d19f8a4395abdac3bb1e1febe43d590303d737d316ced69fe9ad",
   legacyDigest: "4fdb26bf47b27bffa9318eb4dadd1295745fdc924fcbd3d4ebb492b1df194c85",
+  format: 2,
   abort: events.AbortBattle,
   steps: [
     // FirstFleet: compute.

@@ -24,6 +24,7 @@ export const client = {
   role: "client",
   digest: "9b9cba18e90f860ce92def6ca4d679e23f008b1b2ead80078a6e4d5465feafd3",
   legacyDigest: "04418263e6e39ff91c76691d45b401e883a61d1245dd0c51aad39a72f57f9ba5",
+  format: 2,
   abort: AbortMail,
   steps: [
     // Greeting: wait for server.

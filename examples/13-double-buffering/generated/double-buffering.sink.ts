@@ -13,6 +13,7 @@ export const sink = {
   role: "sink",
   digest: "f6e139b926bc4c333967c2ab2da0aee95217640a947d5c41ced3c9134ecc4d84",
   legacyDigest: "b57389e215e5b73574037fab43b8dd5fcb8b592b6b0ce8a4ac8015fdc27f2ff8",
+  format: 2,
   abort: AbortStream,
   steps: [
     // Stream: repeat, up to 1000 turns.

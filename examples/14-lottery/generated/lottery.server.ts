@@ -13,6 +13,7 @@ export const server = {
   role: "server",
   digest: "4f777b72d73e74078feb5245a45e38b1374ec2db8cb2d96bce5a511714705662",
   legacyDigest: "17c25f69e5bb280414c15f2d848dde6e2a2657daed295267d58081da037403e5",
+  format: 2,
   abort: AbortLottery,
   steps: [
     // Commit: write to the ledger, for everyone.

@@ -14,6 +14,7 @@ export const master = {
   role: "master",
   digest: "2089ced373938cb2974c5cd29d60b1412024f521f3305b75ba676f03f38900ed",
   legacyDigest: "206e6f8b19b86c50df26ed440a8a18d960dc85386a5b3e61f43773d74c09b7ef",
+  format: 2,
   abort: AbortJob,
   steps: [
     // Chunk: write to the ledger, for each of worker.

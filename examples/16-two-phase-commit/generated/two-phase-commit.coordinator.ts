@@ -13,6 +13,7 @@ export const coordinator = {
   role: "coordinator",
   digest: "5644a22f33b315b93548c2469c9ef00cbcdbfe92b33a6caa10aa1a1503626065",
   legacyDigest: "5f722d6e7d16548e86850057b56453e146741a9e5445546ac16bbffd26bfc0f7",
+  format: 2,
   abort: AbortTransaction,
   steps: [
     // Prepare: write to the ledger, for everyone.

@@ -13,6 +13,7 @@ export const service = {
   role: "service",
   digest: "54cddc1633f47daa06916864740284e01c04f01777b50f98572cde42463f8df5",
   legacyDigest: "881c9080873ef53da1cbb13b340f4c5f72d5bcabb20aebfcf4795fdf5b861cde",
+  format: 2,
   abort: events.AbortCircuit,
   steps: [
     // Circuit: repeat, up to calls turns.

@@ -13,6 +13,7 @@ export const client = {
   role: "client",
   digest: "70c2fabfa45187efa18d4df86316188fb471faf662ddc1f1a100aea8027ef544",
   legacyDigest: "3009b583c18e021b55429477b7a746b1cdaf4f470b37d550dc50c825d513361d",
+  format: 2,
   abort: events.AbortStore,
   steps: [
     // Serve: repeat, up to 1000 turns.

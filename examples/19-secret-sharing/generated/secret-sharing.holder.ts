@@ -13,6 +13,7 @@ export const holder = {
   role: "holder",
   digest: "c8fa3e3c2beb93de1d691f442aba92307b0b22e1777310832d2fc04f34bcb3dc",
   legacyDigest: "80e4d4448e5003ac26714f9e72d537fd777021585582066a4c81d7281bf77256",
+  format: 2,
   abort: AbortSharing,
   steps: [
     // Share: wait for dealer.

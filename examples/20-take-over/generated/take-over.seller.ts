@@ -14,6 +14,7 @@ export const seller = {
   role: "seller",
   digest: "67a5eeed53f712e8d63c8374b63db493267d65a595edae19f0914889f9d3b50c",
   legacyDigest: "68153d7093b0e1e31b9d24e450b326d7786688960751cbb4e33fbf0b971213d0",
+  format: 2,
   abort: AbortTakeOver,
   steps: [
     // Take | Refuse: go on as friend tells.

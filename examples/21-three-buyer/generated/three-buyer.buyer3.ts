@@ -15,6 +15,7 @@ export const buyer3 = {
   role: "buyer3",
   digest: "684c4ad5ca71b5e329c0247d245c9e983aef9beb796e9fd69f6619a1022059b0",
   legacyDigest: "d02bed8a60456340349d4c35059a85b2569a495aa4485710b0387043cc0cc05d",
+  format: 2,
   abort: AbortSharing,
   steps: [
     // Quote: wait for seller.

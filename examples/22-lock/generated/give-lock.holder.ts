@@ -13,6 +13,7 @@ export const holder = {
   role: "holder",
   digest: "47e604a96a066caee7304db8529d1ccd13bcbcebd76755351943b22124b53cf8",
   legacyDigest: "8b594eb1a095ce6cf3e8f47c47bc1aa4a6e4187fa3e366e515ce6f32a0c8ed5f",
+  format: 2,
   abort: events.AbortLock,
   steps: [
     // Give: write to the ledger, for everyone.

@@ -13,6 +13,7 @@ export const keeper = {
   role: "keeper",
   digest: "29ea96304b0e369d3edcc0e86d9988fd7043d7746d2339dc3d8caa2bc34193aa",
   legacyDigest: "130c92c982ac1ad24864aebf42b4866e8f78f928a8f31f339cff2e7170f952b3",
+  format: 2,
   abort: events.AbortLock,
   steps: [
     // Request: wait for holder.

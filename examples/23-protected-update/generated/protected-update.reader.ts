@@ -15,6 +15,7 @@ export const reader = {
   role: "reader",
   digest: "252e16127a2a271881fd36d5bab511a1bac0702f891f4ef1026dfc6cd4763f05",
   legacyDigest: "cab5bf03460235950ce5a5b78daaa723221f7c8fe40ebbce7c325e7379a4900d",
+  format: 2,
   abort: AbortUpdate,
   steps: [
     // Lock: take the lock register by take-lock as voter.

@@ -14,6 +14,7 @@ export const approver = {
   role: "approver",
   digest: "69bca96e68b388ad59683b2e4e15bc1f0ed4910584edc18ff0255097555d2b09",
   legacyDigest: "3ff99e8996032ab5bbd466ce77b3f3f974818f4c0d9d7e3ba68bfb2bde6d192e",
+  format: 2,
   abort: AbortPayment,
   steps: [
     // Request: wait for clerk.

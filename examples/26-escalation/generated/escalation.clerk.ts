@@ -21,6 +21,7 @@ export const clerk = {
   role: "clerk",
   digest: "206b23d30b2b842c2a3b11c2e8f05367b58b03e8ac34b9c09dbaeaf15b81f68f",
   legacyDigest: "1bc45bac85d1dbb7f96c4cc57f8be417537f961dcb99acacf22817a1c0216434",
+  format: 2,
   abort: AbortHoliday,
   steps: [
     // Ask: write to the ledger, for everyone.

@@ -13,6 +13,7 @@ export const owner = {
   role: "owner",
   digest: "00668105a0f298858fb0acc211ed88f2ad6950fdfc654a42ab14766032e0119b",
   legacyDigest: "fc4491df6ba4d9653ebd6ecdb06f3b493f1c57336ebb1c86d2663a8b187c34a9",
+  format: 2,
   abort: AbortAdmission,
   steps: [
     // Ask: wait for helper.

@@ -13,6 +13,7 @@ export const seller = {
   role: "seller",
   digest: "b557dbdbac352870c6ae9330b30bec54fe07bdec4a5949d71c4d1984037f447a",
   legacyDigest: "2c153488664362cb83c4b4825f76cfeb9c6a192ee6c8ad6e0758a531dd55c5fa",
+  format: 2,
   abort: AbortAuction,
   steps: [
     // Offer: write to the ledger, for everyone.

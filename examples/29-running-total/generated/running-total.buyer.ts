@@ -13,6 +13,7 @@ export const buyer = {
   role: "buyer",
   digest: "2fabaf6da4380c25b3f46a73c2b4c685adbd113ee40f30ad256b9a34332033ed",
   legacyDigest: "192d56dc4a8bd01b47f163605c4f1298dc01e5f602b0044b267b8ca5099b7759",
+  format: 2,
   abort: AbortPurchase,
   steps: [
     // Sum: repeat, up to 100 turns.

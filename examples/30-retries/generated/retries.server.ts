@@ -12,6 +12,7 @@ export const server = {
   role: "server",
   digest: "ef857e4476fdc19ba50c5c4af66b90df1392857412a4a3dca62795b6f67e23f3",
   legacyDigest: "e53095bc5020dbb91c026ef4f30d9391730d3f5631a5ed55d48418dd718212e7",
+  format: 2,
   abort: AbortRetries,
   steps: [
     // Try: repeat, up to tries turns.

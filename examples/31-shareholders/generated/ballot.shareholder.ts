@@ -14,6 +14,7 @@ export const shareholder = {
   role: "shareholder",
   digest: "7e14b13f23e45d26eb2306e65aa3096419c3a8fc2fedcd27cd2454225a66cec5",
   legacyDigest: "8ddedeee3174a76648146ff125371766327dba446d32313434a7836a4a28436d",
+  format: 2,
   abort: AbortMeeting,
   steps: [
     // Propose: wait for chair.

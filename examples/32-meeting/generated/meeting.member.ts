@@ -13,6 +13,7 @@ export const member = {
   role: "member",
   digest: "7289c9e210e79736ae9c97ab7af94e88506edb548dd610e791ff8acad48c0abe",
   legacyDigest: "61d9560ec964d7ff843ae9aea6f4d9dcfc1db5c77915a754f8b16d8cdd12f506",
+  format: 2,
   abort: AbortMeeting,
   steps: [
     // Next: repeat, up to ({ params }) => params.speeches + 1 turns.

@@ -12,6 +12,7 @@ export const seller = {
   role: "seller",
   digest: "159272a785fcae45f53ce6fb147f94ddf80cb17e06c131193f1d038d425c33be",
   legacyDigest: "1e4b36580165d37788ae305f1dce40780776e7094e306ddc0b77ddc600aea863",
+  format: 2,
   abort: AbortSale,
   steps: [
     // Deposit: wait for buyer.

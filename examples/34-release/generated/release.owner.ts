@@ -13,6 +13,7 @@ export const owner = {
   role: "owner",
   digest: "9056f19faae52769c87203ef9f5f422db3b97804e32e24a2d61d54b6daea4f72",
   legacyDigest: "fc1a04d8de88d82fc21defff67f22c414c114a83924e300374f83cb9419d338e",
+  format: 2,
   abort: AbortRelease,
   steps: [
     // Approve: wait for 2 of keeper, or go on without.

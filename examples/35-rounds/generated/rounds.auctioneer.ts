@@ -12,6 +12,7 @@ export const auctioneer = {
   role: "auctioneer",
   digest: "16d01c38bd32455f7a94ae4240df08fc679abf0e091d99d04bfb01b504509bb8",
   legacyDigest: "8c7b9d09bda7587edc26f531178793c3cacdae88ec5680006d11dd4615912e35",
+  format: 2,
   abort: AbortAuction,
   steps: [
     // Round: repeat, up to 50 turns.

@@ -13,6 +13,7 @@ export const owner = {
   role: "owner",
   digest: "751dce0b94de16e691b0748f34f02ff297b8bf14fa1ef165806ac54e54f057ad",
   legacyDigest: "f5d3dd1a0df788d58380c47f9ce8d25daa3d2426b8760c96da5975614e2f53d9",
+  format: 2,
   abort: AbortLaunch,
   steps: [
     // Fund: run release as owner.

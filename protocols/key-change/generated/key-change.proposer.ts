@@ -11,7 +11,7 @@ interface ScriptOfToday extends ScriptOf<typeof keyChange, "proposer"> {}
 export const proposer = {
   protocol: "key-change",
   role: "proposer",
-  digest: "9869dbb651467dd92d4803875ea2404e2c519ddb84e5c2bbc1d64b676cc02630",
+  digest: "137895f2da2a2c90fb11fa1e5363d34349ccc1cdb8a87e296564801abae9a32e",
   abort: AbortKeyChange,
   steps: [
     // Consent: compute.

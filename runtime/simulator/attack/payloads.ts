@@ -3,13 +3,14 @@ import { allNodes, isEventWrite } from "../../../dsl/projection/script.ts";
 import type { EventWrite, Script } from "../../../dsl/projection/script.ts";
 import { addressedStep } from "../../event/addressed.ts";
 import type { SignedEvent } from "../../event/envelope.ts";
-import { sealPayload } from "../../event/sealed.ts";
+import { SEALED_LIMITS, sealPayload } from "../../event/sealed.ts";
 import { offeredBy } from "../../session/offers.ts";
 import { aside, pause, replaced, saying, unchecked } from "../edit.ts";
 import { secondHalf } from "./liar.ts";
 import type { Liar } from "./liar.ts";
 import { liesAbout } from "../lies.ts";
 import type { Attack, Overheard, Mutation } from "./mutation.ts";
+import { toWire } from "../../value/wire.ts";
 
 /** A change of each write that an honest session has come to. */
 const each =
@@ -115,7 +116,12 @@ const misseal = each((node, script) => {
     const place = { session, step, iteration: 0, event, from: device.id, to: device.id };
     const [{ key } = { key: new Uint8Array() }] = offeredBy(ledger, device.id);
     const payload = async (context: never) =>
-      sealPayload(await node.payload(context), place, () => device.random, key);
+      sealPayload(
+        toWire(await node.payload(context), SEALED_LIMITS),
+        place,
+        () => device.random,
+        key,
+      );
     return replaced(script, node, [{ ...raw(node, () => undefined), payload }]);
   };
   return [{ name: `misseal:${step}`, does: `seals ${step} for itself`, change }];

@@ -4,7 +4,7 @@ import { allNodes, isEventWait } from "../../../dsl/projection/script.ts";
 import type { EventWait } from "../../../dsl/projection/script.ts";
 import { toHex } from "../../crypto/hash.ts";
 import type { SignedEvent } from "../../event/envelope.ts";
-import { show } from "../../event/show.ts";
+import { canonicalText } from "../../value/canonical.ts";
 import { isPartial } from "../../session/agreement.ts";
 import type { SimulatedDevice } from "../world/device.ts";
 import type { Waiter } from "../world/role.ts";
@@ -25,6 +25,8 @@ export interface Run {
   readonly events: readonly SignedEvent[];
   /** What two quorums of one collect do not give alike. */
   readonly quorums: readonly string[];
+  /** Actions that answered differently after a restart, and could not be journalled. */
+  readonly replays?: readonly string[];
   /** What nobody but the device may see. */
   readonly secrets: readonly { readonly device: string; readonly bytes: Uint8Array }[];
 }
@@ -47,10 +49,18 @@ export const properties = Object.freeze({
       what: `value of ${label}`,
       all: own.map(({ device, facts }) => ({ device, value: valueIn(facts, label) })),
     }));
-    return [{ what: "result", all: results }, ...values].flatMap(({ what, all }) =>
+    const found = [{ what: "result", all: results }, ...values].flatMap(({ what, all }) =>
       differing(what, all),
     );
+    // A Byzantine device can cause this error, as it can abort.
+    const caught = ends.every(({ device }) => honest.has(device))
+      ? ends.find(({ error }) => error?.code === "Disagreement")?.error
+      : undefined;
+    return caught === undefined ? found : [...found, caught.what];
   },
+
+  /** After a restart, each action's answer comes from the journal or is the same again. */
+  replay: ({ replays = [] }) => replays,
 
   /** Every quorum gives the same, on one device too. */
   quorums: ({ quorums }) => quorums,
@@ -115,7 +125,7 @@ export const properties = Object.freeze({
   },
 } satisfies Readonly<Record<string, Property>>);
 
-function namesResult({ scripts }: Trial, role: string): boolean {
+export function namesResult({ scripts }: Trial, role: string): boolean {
   return allNodes(scripts[role]?.steps ?? []).some(
     ({ instruction, label }) => instruction === "Return" && label !== undefined,
   );
@@ -130,11 +140,11 @@ interface Held {
 export function differing(what: string, all: readonly Held[]): readonly string[] {
   const [first, ...others] = all.filter(({ value }) => value !== undefined);
   if (first === undefined) return [];
-  const text = show(first.value);
-  const other = others.find(({ value }) => show(value) !== text);
+  const text = canonicalText(first.value);
+  const other = others.find(({ value }) => canonicalText(value) !== text);
   if (other === undefined) return [];
   return [
-    `${first.device} and ${other.device} differ in their ${what}: ${brief(text)}, and ${brief(show(other.value))}`,
+    `${first.device} and ${other.device} differ in their ${what}: ${brief(text)}, and ${brief(canonicalText(other.value))}`,
   ];
 }
 

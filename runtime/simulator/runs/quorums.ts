@@ -6,9 +6,11 @@ import { accepted } from "../../../dsl/action.ts";
 import type { AnyAccept, Awaitable, Contribution, Verdict } from "../../../dsl/action.ts";
 import { allNodes, changedBody } from "../../../dsl/projection/script.ts";
 import type { Script, ScriptNode } from "../../../dsl/projection/script.ts";
+import type { AnyEvent } from "../../../dsl/event.ts";
 import { detached } from "../../event/detached.ts";
 import type { SignedEvent } from "../../event/envelope.ts";
-import { show } from "../../event/show.ts";
+import { readPayload } from "../../event/group-signed.ts";
+import { sameValue } from "../../value/canonical.ts";
 import { callAuthor } from "../../interpreter/instruction.ts";
 import type { Action } from "../../interpreter/instruction.ts";
 import type { ScriptsByRole } from "../../monitor/local-types.ts";
@@ -29,6 +31,8 @@ export class QuorumWitness {
   readonly #combinations: Combination[] = [];
   /** By collect and device. */
   readonly #judges = new Map<string, Judge>();
+  /** The event types of collects, by label and name. */
+  readonly #types = new Map<string, AnyEvent>();
 
   /** The same scripts; what their actions combine is kept in mind. */
   watch(scripts: ScriptsByRole): ScriptsByRole {
@@ -39,17 +43,27 @@ export class QuorumWitness {
 
   /** Says of which steps two quorums among the honest `events` give different values. */
   async differing(events: readonly SignedEvent[]): Promise<readonly string[]> {
+    const parsed = events.map((event) => this.#parsed(event));
     const wrong = new Map<string, string>();
     for (const combination of this.#combinations) {
       const { label, of, action, context, value } = combination;
       const judge = this.#judges.get(`${of} ${String(context["self"])}`);
-      const other = await otherQuorum(combination, events, judge);
+      const other = await otherQuorum(combination, parsed, judge);
       if (wrong.has(label) || other === undefined) continue;
       const again = await callAuthor(action, given(context, of, other));
-      if (show(again) === show(await value)) continue;
+      if (sameValue(again, await value)) continue;
       wrong.set(label, `two quorums of ${of} give different values of ${label}`);
     }
     return [...wrong.values()];
+  }
+
+  /** The event with its payload as actions see it. */
+  #parsed(event: SignedEvent): SignedEvent {
+    const type = this.#types.get(`${event.step} ${event.type}`);
+    const reading = type && readPayload(type, event.payload);
+    return reading !== undefined && "value" in reading
+      ? { ...event, payload: reading.value }
+      : event;
   }
 
   #watched(script: Script): Script {
@@ -63,6 +77,8 @@ export class QuorumWitness {
     if (node.instruction === "RunSubProtocol") {
       return { ...node, script: this.#watched(node.script) };
     }
+    if (node.instruction === "AwaitThreshold")
+      this.#types.set(`${node.label} ${node.event.name}`, node.event);
     if (node.instruction === "AwaitThreshold" && node.accept !== undefined) {
       return { ...node, accept: this.#judging(node.label, node.accept) };
     }

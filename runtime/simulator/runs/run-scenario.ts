@@ -86,13 +86,24 @@ export async function runScenario(
   await world.run(core, scenario.healed);
   heal();
   const stuck = await finish(world, core);
-  const { trace, blames, secrets, honest } = witness;
+  const { trace, blames, secrets, honest, replays } = witness;
   const ends = roles.flatMap(({ end }) => end ?? []);
   const healthy = world.devices.filter(({ id }) => well.includes(id));
   const events = eventsIn(world);
   const honestEvents = events.filter(({ author }) => honest.has(author));
   const quorums = await witness.quorums.differing(honestEvents);
-  const run: Run = { trial, ends, honest, healthy, stuck, blames, secrets, events, quorums };
+  const run: Run = {
+    trial,
+    ends,
+    honest,
+    healthy,
+    stuck,
+    blames,
+    secrets,
+    events,
+    quorums,
+    replays,
+  };
   const { epoch: epochs, steps: happenings } = world.scheduler;
   return {
     scenario,
@@ -150,6 +161,7 @@ class Witness {
   readonly trace: TraceStep[] = [];
   readonly blames: Run["blames"][number][] = [];
   readonly secrets: Run["secrets"][number][] = [];
+  readonly replays: string[] = [];
   readonly quorums = new QuorumWitness();
   readonly honest: ReadonlySet<string>;
   world: Simulation | undefined;
@@ -177,6 +189,11 @@ class Witness {
     if (this.world?.device(device).disk?.hasPower === false) return;
     if (kind === "blamed" && this.honest.has(device)) {
       this.blames.push({ by: device, ...notice.blame });
+    }
+    if (kind === "computed" && notice.diverged !== undefined && this.honest.has(device)) {
+      this.replays.push(
+        `${step} answered differently after ${device} restarted, and its answer could not be journalled: ${notice.diverged}`,
+      );
     }
     const written =
       kind === "wrote"

@@ -105,7 +105,7 @@ describe("what cannot be written", () => {
       ...Said,
       schema: { "~standard": { version: 1, vendor: "test", validate: (value) => ({ value }) } },
     };
-    expect(failure(() => say("Hello", { half: 0.5 }, Free)).code).toBe("InvalidInput");
+    expect(failure(() => say("Hello", { half: Number.NaN }, Free)).code).toBe("InvalidInput");
     expect(failure(() => say("Hello", new Uint8Array(70_000), Free)).code).toBe("InvalidInput");
     expect(eventsAt("Hello")).toEqual([]);
   });

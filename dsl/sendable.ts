@@ -1,0 +1,55 @@
+/** Type level: the value that a sender gives to a schema, and whether it has a wire encoding. */
+
+/**
+ * The sender's type for a schema with these input and output types. Either form may go on the wire; if neither can, this
+ * is the compiler's message.
+ */
+export type SenderType<Input, Output> = unknown extends Input
+  ? true extends CanSend<Output>
+    ? Output
+    : Refusal<Output>
+  : true extends CanSend<Input> | CanSend<Output>
+    ? Accepted<Input, Output>
+    : Refusal<Input>;
+
+/** A received value can be forwarded, even if its schema has made it read-only. */
+type Accepted<Input, Output> = [Output] extends [Input]
+  ? Input
+  : [Output] extends [DeepReadonly<Input>]
+    ? Input | Output
+    : Input;
+
+type DeepReadonly<T> = T extends Scalar ? T : { readonly [K in keyof T]: DeepReadonly<T[K]> };
+
+type Scalar = string | number | bigint | boolean | null | undefined | void | Uint8Array | Date;
+
+type Opaque =
+  | symbol
+  | ((...given: never) => unknown)
+  | ReadonlyMap<unknown, unknown>
+  | ReadonlySet<unknown>;
+
+/** Includes `true` if some value of the type can be sent. Deeper levels, as of recursive types, are left to the runtime. */
+type CanSend<T, Depth extends string = ""> = [T] extends [Scalar]
+  ? true
+  : Depth extends "......"
+    ? true
+    : T extends Scalar
+      ? true
+      : T extends Opaque
+        ? false
+        : T extends readonly (infer Item)[]
+          ? CanSend<Item, `${Depth}.`>
+          : [BadField<T, `${Depth}.`>] extends [never]
+            ? true
+            : false;
+
+type BadField<T, Depth extends string, K extends keyof T = keyof T> = K extends string
+  ? true extends CanSend<T[K], Depth>
+    ? never
+    : K
+  : never;
+
+type Refusal<T> = `${T extends Opaque | readonly unknown[]
+  ? "this value"
+  : `the field '${BadField<T, ".">}'`} cannot be sent: use plain data, without functions, Maps, Sets or class instances`;

@@ -1,0 +1,188 @@
+/**
+ * Compares what the devices of a session computed alike, before any of them returns. No static analysis sees every
+ * source of difference: a library's version, a locale, a time zone.
+ *
+ * A false commitment cannot be proved false, so it gets no more power than an abort. Only devices that the session
+ * cannot do without can fail the others; any other device that differs fails alone.
+ */
+import { ProtocolError } from "../../../dsl/errors.ts";
+import type { ErrorPlace } from "../../../dsl/errors.ts";
+import { allNodes, isEventWait } from "../../../dsl/projection/script.ts";
+import { equalBytes, labelled, toHex } from "../../crypto/hash.ts";
+import type { SignedEvent } from "../../event/envelope.ts";
+import { saidIn } from "../../event/group-signed.ts";
+import { abortedStep, completedStep, confirmedStep, openedStep } from "../../event/record.ts";
+import { membersOf } from "../../event/session.ts";
+import { isFormat1 } from "../../format/format1-script.ts";
+import type { ScriptsByRole } from "../../monitor/local-types.ts";
+import { canonicalText, sameValue } from "../../value/canonical.ts";
+import { isPlainObject } from "../../value/plain.ts";
+import { fromWire } from "../../value/wire.ts";
+import type { Acting } from "../action-context.ts";
+import type { Agreement } from "../agreement.ts";
+import type { CausalPast } from "../causal-past.ts";
+import type { Notices } from "../notices.ts";
+import type { Task } from "../task.ts";
+import { commitmentTo, committedHash } from "./commitment.ts";
+import type { Commitment } from "./commitment.ts";
+
+/** Epochs that a role waits for commitments. A peer that finishes later makes the comparison itself. */
+export const COMPARE_WITHIN = 10;
+
+interface ResultCheckOptions extends Acting {
+  readonly scripts: ScriptsByRole;
+  readonly hasSealedParams: boolean;
+  readonly past: CausalPast;
+  readonly agreement: Pick<Agreement, "isOptional">;
+  readonly notices: Pick<Notices, "blamed">;
+}
+
+/** Another device, in one of its roles. */
+interface Peer {
+  readonly device: string;
+  readonly role: string;
+  readonly isRequired: boolean;
+  status: "pending" | "same" | "differs" | "unknown";
+}
+
+export class ResultCheck {
+  readonly #options: ResultCheckOptions;
+  /** A hash for each value that everyone computed. */
+  readonly #computed: string[] = [];
+  #hash: Uint8Array = new Uint8Array();
+  #peers: readonly Peer[] = [];
+
+  constructor(options: ResultCheckOptions) {
+    this.#options = options;
+  }
+
+  /** Everyone computes this value, or takes this branch. */
+  note(call: string, value: unknown): void {
+    if (isFormat1(this.#options.script)) return;
+    this.#computed.push(toHex(labelled("aura/session/agreed/v1", call, canonicalText(value))));
+  }
+
+  /** Starts the comparison. `undefined` if nothing was computed, so that the signed events already settle the result. */
+  *commit(result: unknown, label: string | undefined): Task<Commitment | undefined> {
+    const { script, session, device: self } = this.#options;
+    if (isFormat1(script)) return undefined;
+    if (this.#computed.length === 0 && this.#isOnLedger(result, label)) return undefined;
+    // Sorted, because parallel blocks finish in any order.
+    const computed = this.#computed.toSorted().join("");
+    this.#hash = labelled("aura/session/result/v1", session.id, computed, canonicalText(result));
+    const commitment = yield* commitmentTo(this.#hash, this.#options);
+    if (commitment.sealed !== undefined && Object.keys(commitment.sealed).length === 0)
+      return commitment;
+    this.#peers = Object.keys(session.participants).flatMap((role) => {
+      const isRequired = this.#isRequired(role);
+      return membersOf(session.participants, role)
+        .filter((device) => device !== self.id || role !== script.role)
+        .map((device): Peer => ({ device, role, isRequired, status: "pending" }));
+    });
+    return commitment;
+  }
+
+  /** Reads the commitments that have arrived. */
+  *read(): Task<void> {
+    for (const peer of this.#peers)
+      if (peer.status === "pending") peer.status = yield* this.#statusOf(peer);
+  }
+
+  /** Devices whose commitments could still change the verdict. */
+  unheard(): readonly string[] {
+    const pending = this.#with("pending");
+    if (pending.length === 0 || this.#with("differs").some(({ isRequired }) => isRequired))
+      return [];
+    if (
+      this.#isRequired(this.#options.script.role) ||
+      this.#peers.some(({ isRequired }) => isRequired)
+    )
+      return devicesOf(pending.filter(({ isRequired }) => isRequired));
+    const hasMajority = 2 * (this.#with("same").length + 1) > this.#peers.length + 1;
+    return hasMajority ? [] : devicesOf(pending).filter((device) => this.#hasTakenPart(device));
+  }
+
+  /** The error, if a required device differs; without one to go by, if this device is not in the majority. */
+  verdict(where: ErrorPlace): ProtocolError | undefined {
+    const [same, differing] = [this.#with("same"), this.#with("differs")];
+    if (differing.length === 0) return undefined;
+    const isBacked =
+      this.#isRequired(this.#options.script.role) ||
+      same.some(({ isRequired }) => isRequired) ||
+      same.length + 1 > differing.length;
+    if (isBacked && !differing.some(({ isRequired }) => isRequired)) return undefined;
+    return disagreement(this.#options.device.id, devicesOf(differing), where);
+  }
+
+  *#statusOf({ device, role }: Peer): Task<Peer["status"]> {
+    const { ledger, session, past } = this.#options;
+    // Only with its causal past, which shows whether an equivocation caused the difference.
+    const record = (step: string): SignedEvent | undefined =>
+      ledger
+        .events({ session: session.id, step, iteration: 0, authors: [device] })
+        .find((event) => past.isWhole(event));
+    const confirmed = record(confirmedStep(role));
+    if (confirmed === undefined && record(completedStep(role)) === undefined)
+      return record(abortedStep(role)) === undefined ? "pending" : "unknown";
+    const hash = confirmed === undefined ? "none" : yield* committedHash(confirmed, this.#options);
+    if (typeof hash !== "string") return equalBytes(hash, this.#hash) ? "same" : "differs";
+    // The peer's schema left the payload as it was, and this device's did not.
+    return hash === "none" && this.#computed.length === 0 ? "differs" : "unknown";
+  }
+
+  #with(status: Peer["status"]): readonly Peer[] {
+    const blamed = new Set(this.#options.notices.blamed().map(({ device }) => device));
+    return this.#peers.filter((peer) => peer.status === status && !blamed.has(peer.device));
+  }
+
+  /** Whether each device of the role could end the session anyway, by aborting or by staying silent. */
+  #isRequired(role: string): boolean {
+    const { agreement, session, scripts } = this.#options;
+    if (agreement.isOptional(role)) return false;
+    if (typeof session.participants[role] === "string") return true;
+    const nodes = Object.values(scripts).flatMap(({ steps }) => allNodes(steps));
+    return nodes.some((node) => isEventWait(node) && node.from === role);
+  }
+
+  #hasTakenPart(device: string): boolean {
+    const { ledger, session } = this.#options;
+    const events = ledger.events({ session: session.id, authors: [device] });
+    return events.some(({ step }) => step !== openedStep);
+  }
+
+  /** Whether the result is a payload or a collect exactly as signed, or comes from a call, which compares its own. */
+  #isOnLedger(result: unknown, label: string | undefined): boolean {
+    const { ledger, session, script } = this.#options;
+    if (label === undefined) return true;
+    const nodes = allNodes(script.steps).filter((node) => node.label === label);
+    if (nodes.some(({ instruction }) => instruction === "RunSubProtocol")) return true;
+    const says = (event: SignedEvent | undefined, value: unknown): boolean =>
+      event !== undefined && sameValue(fromWire(saidIn(event.payload)), value);
+    const isSigned = (item: unknown): boolean =>
+      isPlainObject(item) &&
+      typeof item["hash"] === "string" &&
+      says(ledger.get(item["hash"]), item["payload"]);
+    if (nodes.some((node) => node.instruction === "AwaitThreshold" || "pins" in node))
+      return Array.isArray(result) && result.every(isSigned);
+    const events = ledger.events({ session: session.id, step: label });
+    return events.toReversed().some((event) => says(event, result));
+  }
+}
+
+function devicesOf(peers: readonly Peer[]): readonly string[] {
+  return [...new Set(peers.map(({ device }) => device))].sort();
+}
+
+/** Names the devices and never the values, which may be secret. */
+export function disagreement(
+  device: string,
+  others: readonly string[],
+  where: ErrorPlace,
+): ProtocolError {
+  return new ProtocolError({
+    code: "Disagreement",
+    what: `${device} computed other agreed values than ${others.join(", ")}`,
+    todo: "Check that schemas and steps at everyone do not depend on a library version, locale, clock or mutable state; or let one role compute the value and broadcast it",
+    where,
+  });
+}

@@ -1,0 +1,129 @@
+/**
+ * A role's journal: what it computed and saw, so that it continues from the same facts after a restart. It is stored
+ * with the device's erasable secrets, as numbered pages of JSON lines. A flush rewrites only the last page.
+ */
+import * as v from "valibot";
+import { ProtocolError } from "../../../dsl/errors.ts";
+import type { ErasableSecrets } from "../../event/erasable.ts";
+import { FORMAT, refuseNewer } from "../../format/version.ts";
+import { isPromise, settled } from "../task.ts";
+import type { Task } from "../task.ts";
+
+/** A page with this many characters is full. */
+const PAGE_LENGTH = 8 * 1024;
+/** Longer entries are split, so that a page fits a key store's record at six bytes a character. */
+const PART_LENGTH = 128 * 1024;
+
+const HEADER = JSON.stringify({ version: FORMAT });
+/** Key, offset of this part, length of the entry, and the part. */
+const lineShape = v.strictTuple([v.string(), v.number(), v.number(), v.string()]);
+
+const encoder = new TextEncoder();
+
+export class Journal {
+  readonly #store: ErasableSecrets;
+  readonly #name: string;
+  readonly #recovered = new Map<string, string>();
+  readonly #unsaved: string[] = [];
+  #page = { index: 0, text: HEADER };
+  #saving: Promise<void> | undefined;
+
+  constructor(store: ErasableSecrets, name: string) {
+    [this.#store, this.#name] = [store, name];
+  }
+
+  /** Keys of the entries of earlier runs. */
+  get keys(): readonly string[] {
+    return [...this.#recovered.keys()];
+  }
+
+  /**
+   * Reads the entries of earlier runs. An entry that a crash cut short is ignored: nothing depended on it yet.
+   *
+   * @throws ProtocolError `Storage` for a damaged page, `Outdated` for one of a newer format
+   */
+  *recover(): Task<void> {
+    let entry = "";
+    for (const [index, bytes] of (yield* this.#pages()).entries()) {
+      const text = new TextDecoder().decode(bytes);
+      for (const [key, offset, length, part] of linesOf(text, this.#pageName(index))) {
+        entry = offset === 0 ? part : entry + part;
+        if (entry.length === length) this.#recovered.set(key, entry);
+      }
+      this.#page = { index, text };
+    }
+  }
+
+  /** What an earlier run recorded. */
+  recovered(key: string): string | undefined {
+    return this.#recovered.get(key);
+  }
+
+  /** Adds an entry, which is durable after the next {@link flush}. */
+  record(key: string, entry: string): void {
+    if (this.#recovered.get(key) === entry) return;
+    for (let offset = 0; offset === 0 || offset < entry.length; offset += PART_LENGTH) {
+      const part = entry.slice(offset, offset + PART_LENGTH);
+      this.#unsaved.push(JSON.stringify([key, offset, entry.length, part]));
+    }
+  }
+
+  *flush(): Task<void> {
+    while (this.#unsaved.length > 0) {
+      // Parallel blocks share the journal, and take turns.
+      this.#saving ??= this.#savePage();
+      yield* settled(this.#saving);
+    }
+  }
+
+  /** Erases from the end, so that the pages that a crash leaves are found again. */
+  *erase(): Task<void> {
+    // One page more than exist: an interrupted write may have left a temporary file.
+    for (let index = (yield* this.#pages()).length; index >= 0; index -= 1)
+      yield* settled(this.#store.erase(this.#pageName(index)));
+  }
+
+  #savePage(): Promise<void> | undefined {
+    const isFull = this.#page.text.length >= PAGE_LENGTH;
+    const page = isFull ? { index: this.#page.index + 1, text: HEADER } : { ...this.#page };
+    let count = 0;
+    for (; count < this.#unsaved.length && page.text.length < PAGE_LENGTH; count += 1)
+      page.text += `\n${this.#unsaved[count]}`;
+    const commit = (): undefined => {
+      this.#page = page;
+      this.#unsaved.splice(0, count);
+    };
+    const saved = this.#store.save(this.#pageName(page.index), encoder.encode(page.text));
+    if (!isPromise(saved)) return commit();
+    return saved.then(commit).finally(() => (this.#saving = undefined));
+  }
+
+  *#pages(): Task<readonly Uint8Array[]> {
+    const pages: Uint8Array[] = [];
+    for (;;) {
+      const page = yield* settled(this.#store.load(this.#pageName(pages.length)));
+      if (page === undefined) return pages;
+      pages.push(page);
+    }
+  }
+
+  #pageName(index: number): string {
+    return `${this.#name}-journal-${index}`;
+  }
+}
+
+function linesOf(page: string, name: string): readonly v.InferOutput<typeof lineShape>[] {
+  const [header = "", ...lines] = page.split("\n");
+  try {
+    refuseNewer(`the session journal "${name}"`, JSON.parse(header));
+    return lines.map((line) => v.parse(lineShape, JSON.parse(line)));
+  } catch (error) {
+    if (error instanceof ProtocolError) throw error;
+    // Without the cause, which quotes the page.
+    throw new ProtocolError({
+      code: "Storage",
+      what: `the session journal "${name}" is damaged`,
+      todo: "Cancel the session on another device and start a new one",
+    });
+  }
+}

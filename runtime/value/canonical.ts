@@ -1,0 +1,72 @@
+/** Structural equality of arbitrary values, through a text that is the same on every device. */
+import { toHex } from "../crypto/hash.ts";
+import { isPlainObject } from "./plain.ts";
+
+/** An instance may be a handle that reaches most of the heap, so only this many of the objects in it are visited. */
+const MAX_VISITS = 10_000;
+const MAX_DEPTH = 200;
+
+export function sameValue(a: unknown, b: unknown): boolean {
+  return a === b || canonicalText(a) === canonicalText(b);
+}
+
+/**
+ * Ignores the order of keys and of Map and Set entries, `undefined` fields, and the sign of zero. All functions are equal.
+ * A class instance is represented by its `toJSON`, else by its own `toString`, else by its fields; class names do not
+ * count, since bundlers change them. Commitments on the ledger hash this text: changing it needs a new format.
+ */
+export function canonicalText(value: unknown): string {
+  return textOf(value, [], undefined);
+}
+
+interface Budget {
+  left: number;
+}
+
+function textOf(value: unknown, ancestors: object[], budget: Budget | undefined): string {
+  if (typeof value === "string") return JSON.stringify(value);
+  if (typeof value === "bigint") return `${value}n`;
+  if (typeof value === "number" || typeof value === "boolean" || value === null) return `${value}`;
+  if (typeof value !== "object") return typeof value;
+  if (value instanceof Uint8Array) return `h'${toHex(value)}'`;
+  if (value instanceof Date) return `Date(${value.getTime()})`;
+  const isSpent = budget !== undefined && (budget.left -= 1) < 0;
+  if (isSpent || ancestors.length > MAX_DEPTH || ancestors.includes(value)) return "…";
+  ancestors.push(value);
+  const text = containerText(value, ancestors, budget);
+  ancestors.pop();
+  return text;
+}
+
+function containerText(value: object, ancestors: object[], budget: Budget | undefined): string {
+  const inner = (part: unknown): string => textOf(part, ancestors, budget);
+  if (Array.isArray(value)) return `[${Array.from(value, inner).join(", ")}]`;
+  if (value instanceof Map) return `Map(${Array.from(value, inner).sort().join(", ")})`;
+  if (value instanceof Set) return `Set(${Array.from(value, inner).sort().join(", ")})`;
+  if (!isPlainObject(value))
+    return `Object(${textOf(contentOf(value), ancestors, budget ?? { left: MAX_VISITS })})`;
+  const fields = Object.keys(value)
+    .sort()
+    .flatMap((key) => {
+      // Getters are not run.
+      const field: unknown = Object.getOwnPropertyDescriptor(value, key)?.value;
+      if (field === undefined) return [];
+      return `${/^\w+$/.test(key) ? key : JSON.stringify(key)}: ${inner(field)}`;
+    });
+  return `{${fields.join(", ")}}`;
+}
+
+function contentOf(instance: object): unknown {
+  if (instance instanceof ArrayBuffer) return new Uint8Array(instance);
+  try {
+    for (const name of ["toJSON", "toString"]) {
+      const method: unknown = Reflect.get(instance, name);
+      if (typeof method !== "function") continue;
+      const content: unknown = Reflect.apply(method, instance, []);
+      if (typeof content !== "string" || !content.startsWith("[object ")) return content;
+    }
+  } catch {
+    // Some instances refuse to be serialised; their fields remain.
+  }
+  return Object.defineProperties({}, Object.getOwnPropertyDescriptors(instance));
+}

@@ -1,0 +1,79 @@
+/**
+ * Chooses the wire form of a payload or of params. Every device, the sender included, reads `parse(fromWire(wire))`, and
+ * the sender checks beforehand that this gives the schema's output. So no receiver blames an honest sender.
+ */
+import type { PayloadSchema } from "../../dsl/event.ts";
+import { decode, encode } from "../event/cbor.ts";
+import type { CborLimits, CborValue } from "../event/cbor.ts";
+import { sameValue } from "./canonical.ts";
+import { minimalInput } from "./minimal-input.ts";
+import { parse } from "./parse.ts";
+import { Unencodable, mutableCopy } from "./plain.ts";
+import { byWireOrder, fromWire, toWire } from "./wire.ts";
+import type { WireOptions } from "./wire.ts";
+
+export type Outgoing = { readonly wire: CborValue } | Refusal;
+
+interface Refusal {
+  readonly issue: string;
+  /** Absent if the schema refuses the value. */
+  readonly todo?: string;
+  readonly cause?: unknown;
+}
+
+export interface Sending extends CborLimits, Pick<WireOptions, "format1"> {
+  readonly schema: PayloadSchema<unknown> | undefined;
+}
+
+const unstable: Refusal = {
+  issue: "its schema gives another value each time it parses it",
+  todo: "Move clocks and randomness out of the schema's transforms, into the action",
+};
+
+/** The schema's output if parsing that again gives the same value, otherwise its input. */
+export function outgoing(value: unknown, sending: Sending): Outgoing {
+  const { schema } = sending;
+  const parsed = parse(schema, mutableCopy(value));
+  if ("issue" in parsed) return parsed;
+  const asOutput = candidate(parsed.value, parsed.value, sending);
+  if ("wire" in asOutput || schema === undefined) return asOutput;
+  // A transform may depend on the order of keys.
+  const input = mutableCopy(value, byWireOrder);
+  const ordered = parse(schema, mutableCopy(input));
+  if ("issue" in ordered) return ordered;
+  const output = ordered.value;
+  const canSend = (part: unknown): boolean => "wire" in encoded(part, sending);
+  return candidate(minimalInput(schema, { input, output }, canSend), output, sending);
+}
+
+/** The wire form of `value`, if receivers read it as `output`. */
+function candidate(value: unknown, output: unknown, sending: Sending): Outgoing {
+  for (const keepUndefined of [false, true]) {
+    const result = encoded(value, { ...sending, keepUndefined });
+    if ("issue" in result) return result;
+    const read = parse(sending.schema, fromWire(result.wire));
+    if ("issue" in read) continue;
+    if (sameValue(read.value, output)) return result;
+    // Format 1 turns small bigints into numbers, for all devices alike.
+    if (sending.format1 === true && value === output && sameValue(read.value, result.wire))
+      return result;
+  }
+  return unstable;
+}
+
+function encoded(value: unknown, options: WireOptions & CborLimits): Outgoing {
+  try {
+    const bytes = encode(toWire(value, options));
+    if (bytes.length <= options.maxBytes) return { wire: decode(bytes, options) };
+    return {
+      issue: `it takes ${bytes.length} bytes, and the limit is ${options.maxBytes}`,
+      todo: "Send it in parts, or send a hash and transfer the data separately",
+    };
+  } catch (error) {
+    if (!(error instanceof Unencodable)) throw error;
+    return {
+      issue: `${error.message}, which cannot be sent`,
+      todo: "Use finite numbers, bigints, strings, booleans, null, Uint8Arrays, Dates, arrays and plain objects",
+    };
+  }
+}

@@ -1,0 +1,65 @@
+/** Helpers for walking plain data. */
+
+/** The keys and indices that lead to a part of a value. */
+export type Path = readonly PropertyKey[];
+
+const MAX_FIELD_NAME = 100;
+
+/** Names a part of a value in an error. */
+export function fieldName(path: Path): string {
+  const name = path.map(String).join(".").slice(0, MAX_FIELD_NAME);
+  return name === "" ? "it" : `the field '${name}'`;
+}
+
+/** A part of a value has no encoding. The message names the field and never quotes its content. */
+export class Unencodable extends Error {
+  constructor(path: Path, kind: string) {
+    super(`${fieldName(path)} is ${kind}`);
+  }
+}
+
+export function kindOf(value: unknown): string {
+  if (typeof value === "number") return Number.isFinite(value) ? "a float" : "not a finite number";
+  if (value instanceof Date) return Number.isNaN(value.getTime()) ? "an invalid Date" : "a Date";
+  if (value === undefined || value === null) return String(value);
+  if (typeof value !== "object") return `a ${typeof value}`;
+  const maker: unknown = value.constructor;
+  return `an instance of ${(typeof maker === "function" && maker.name) || "a class"}`;
+}
+
+export function isPlainObject(value: unknown): value is Record<string, unknown> {
+  if (typeof value !== "object" || value === null) return false;
+  const prototype: unknown = Object.getPrototypeOf(value);
+  return prototype === Object.prototype || prototype === null;
+}
+
+/** Treats `__proto__` as an ordinary key. */
+export function setField<Value>(target: Record<string, Value>, key: string, value: Value): void {
+  if (key !== "__proto__") target[key] = value;
+  else Object.defineProperty(target, key, { ...ordinary, value });
+}
+
+const ordinary: PropertyDescriptor = { enumerable: true, writable: true, configurable: true };
+
+/**
+ * Copies arrays and plain objects, without freezing them: some validators write to their input.
+ *
+ * @param order sorts the keys
+ */
+export function mutableCopy(value: unknown, order?: (a: string, b: string) => number): unknown {
+  const ancestors = new Set<unknown>();
+  const copyOf = (part: unknown): unknown => {
+    if (ancestors.has(part) || !(Array.isArray(part) || isPlainObject(part))) return part;
+    ancestors.add(part);
+    const copy = Array.isArray(part) ? Array.from(part, copyOf) : fieldsOf(part);
+    ancestors.delete(part);
+    return copy;
+  };
+  const fieldsOf = (part: Record<string, unknown>): unknown => {
+    const keys = order === undefined ? Object.keys(part) : Object.keys(part).sort(order);
+    const copy: Record<string, unknown> = {};
+    for (const key of keys) setField(copy, key, copyOf(part[key]));
+    return copy;
+  };
+  return copyOf(value);
+}

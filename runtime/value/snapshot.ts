@@ -1,0 +1,87 @@
+/**
+ * Serialises plain data for a device's own storage. Unlike the wire form it is exact rather than canonical: the order of
+ * keys, `undefined`, `NaN` and `-0` survive, so code sees the same value after a restart.
+ */
+import { fromHex, toHex } from "../crypto/hash.ts";
+import { Unencodable, isPlainObject, kindOf } from "./plain.ts";
+import type { Path } from "./plain.ts";
+
+/** JSON in which every array starts with a tag. */
+type Tree = null | boolean | string | readonly [string, ...Tree[]];
+
+const MAX_DEPTH = 200;
+
+/** @param withCollections whether Maps and Sets count as plain data */
+export function snapshotOf(value: unknown, withCollections = true): string | Unencodable {
+  const path: PropertyKey[] = [];
+  const at = (part: unknown, key: PropertyKey): Tree => {
+    if (path.push(key) > MAX_DEPTH) throw new Unencodable(path, "circular or nested too deeply");
+    const tree = treeOf(part);
+    path.pop();
+    return tree;
+  };
+  const treeOf = (part: unknown): Tree => {
+    if (Array.isArray(part)) return ["array", ...Array.from(part, at)];
+    if (isPlainObject(part))
+      return ["object", ...Object.keys(part).flatMap((key) => [key, at(part[key], key)])];
+    if (withCollections && part instanceof Set) return ["set", ...Array.from(part, at)];
+    if (withCollections && part instanceof Map) return ["map", ...[...part].flat().map(at)];
+    return scalarOf(part, path);
+  };
+  try {
+    return JSON.stringify(treeOf(value));
+  } catch (error) {
+    if (error instanceof Unencodable) return error;
+    throw error;
+  }
+}
+
+/** Node's subclass of `Uint8Array`; browsers have none. */
+const nodeBuffer: typeof Buffer | undefined = "Buffer" in globalThis ? Buffer : undefined;
+
+function scalarOf(value: unknown, path: Path): Tree {
+  if (value === null || typeof value === "boolean" || typeof value === "string") return value;
+  if (value === undefined) return ["undefined"];
+  if (typeof value === "number") return ["number", Object.is(value, -0) ? "-0" : `${value}`];
+  if (typeof value === "bigint") return ["bigint", `${value}`];
+  if (value instanceof Date) return ["date", `${value.getTime()}`];
+  if (!(value instanceof Uint8Array)) throw new Unencodable(path, kindOf(value));
+  return [nodeBuffer?.isBuffer(value) === true ? "buffer" : "bytes", toHex(value)];
+}
+
+/** A fresh, mutable copy of the value. */
+export function restore(snapshot: string): unknown {
+  return valueOf(JSON.parse(snapshot));
+}
+
+function valueOf(tree: unknown): unknown {
+  if (!Array.isArray(tree)) return tree;
+  const [tag, ...parts] = tree.map(valueOf);
+  const text = typeof parts[0] === "string" ? parts[0] : "";
+  switch (tag) {
+    case "array":
+      return parts;
+    case "object":
+      return Object.fromEntries(pairsOf(parts));
+    case "map":
+      return new Map(pairsOf(parts));
+    case "set":
+      return new Set(parts);
+    case "number":
+      return Number(text);
+    case "bigint":
+      return BigInt(text);
+    case "date":
+      return new Date(Number(text));
+    case "bytes":
+      return fromHex(text);
+    case "buffer":
+      return nodeBuffer?.from(text, "hex") ?? fromHex(text);
+    default:
+      return undefined;
+  }
+}
+
+function pairsOf(parts: readonly unknown[]): readonly (readonly [unknown, unknown])[] {
+  return parts.flatMap((key, at) => (at % 2 === 0 ? [[key, parts[at + 1]] as const] : []));
+}
