@@ -177,9 +177,9 @@ class Countersigner implements Group {
   async #judgeWithoutShare(signing: Session, author: string): Promise<string> {
     const { params, account } = signing;
     const { signal = new AbortController().signal } = this.#options;
-    const event = fits(eventSigning.params, params) && { ...params.event, account, author };
-    const verdict = event && (await this.#foresee(event, signing, signal));
-    return verdict && verdict.accepted ? APPROVED_WITHOUT_SHARE : "it does not accept the event";
+    if (!fits(eventSigning.params, params)) return "it cannot read the event";
+    const verdict = await this.#foresee({ ...params.event, account, author }, signing, signal);
+    return verdict.accepted ? APPROVED_WITHOUT_SHARE : "it does not accept the event";
   }
 
   /** @param judge given if this device is the author; other signers find it in their scripts */

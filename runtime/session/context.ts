@@ -21,7 +21,7 @@ import type { Drafts } from "./drafts.ts";
 import type { Group } from "./group.ts";
 import { Guards } from "./guards.ts";
 import type { CallSite } from "./guards.ts";
-import { stayForVetoes, vetoesIn } from "./veto.ts";
+import { stayForVetoes, vetoesAgainst } from "./veto.ts";
 import type { Observer } from "./notices.ts";
 import { Notices } from "./notices.ts";
 import {
@@ -144,7 +144,7 @@ export class ProtocolContext {
       givenUp: this.givenUp(),
       pause: secret.pause,
       aborts: (from, isOptional) => this.aborts(from, isOptional),
-      vetoes: (family) => vetoesIn(this, family),
+      vetoes: (label, family) => vetoesAgainst(label, this, family),
       ending: () => this.#endRecords.ending(this.#agreement),
     });
     const role = { ...world, inputs, place, notices: this.#notices, waits: this.#waits };

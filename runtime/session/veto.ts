@@ -4,7 +4,7 @@
  */
 import type { ProtocolError } from "../../dsl/errors.ts";
 import { allNodes, bodiesIn } from "../../dsl/projection/script.ts";
-import type { ScriptBody, ScriptNode } from "../../dsl/projection/script.ts";
+import type { Script, ScriptBody, ScriptNode } from "../../dsl/projection/script.ts";
 import { abortedStep, completedStep, confirmedStep } from "../event/record.ts";
 import { membersOf } from "../event/session.ts";
 import { amountsOf } from "../interpreter/amount.ts";
@@ -16,8 +16,17 @@ import { lookUntil, lookingForAbort, vetoed } from "./wait.ts";
 import type { Aborts, SessionWait } from "./wait.ts";
 import { sessionDuration } from "./duration.ts";
 
+/** The vetoes against this role's cooldown. One that it passed before a restart stays passed. */
+export function vetoesAgainst(label: string, context: ProtocolContext, family: string): Aborts {
+  const vetoes = vetoesIn(context, family);
+  if (vetoes.left.length === 0) return vetoes;
+  const { script, device } = context.options;
+  const isOver = hasPassed({ context, device: device.id, laterSteps: stepsAfter(label, script) });
+  return isOver ? { ...vetoes, left: [] } : vetoes;
+}
+
 /** Aborts by members of `family`, including those who finished this call and cancelled in a caller. */
-export function vetoesIn(context: ProtocolContext, family: string): Aborts {
+function vetoesIn(context: ProtocolContext, family: string): Aborts {
   const own = context.aborts(family);
   const { around, call } = context.options;
   const outerFamily = call?.roles[family];
@@ -74,15 +83,22 @@ function cooldownsIn(context: ProtocolContext): readonly Cooldown[] {
     allNodes(steps).flatMap((node) => {
       if (node.instruction !== "WaitEpochs" || node.vetoedBy !== script.role) return [];
       if (contains(script.steps, node.label)) return [];
-      const earlier = new Set(writesBefore(node.label, steps));
-      const later = allNodes(steps).flatMap((each) =>
-        each.instruction === "WriteToLedger" && !earlier.has(each.label) ? [each.label] : [],
-      );
-      const laterSteps = new Set([...later, confirmedStep(role), completedStep(role)]);
+      const laterSteps = stepsAfter(node.label, { role, steps });
       const sleepers = membersOf(session.participants, role);
       return sleepers.map((device) => ({ context, node, device, role, laterSteps }));
     }),
   );
+}
+
+function stepsAfter(
+  label: string,
+  { role, steps }: Pick<Script, "role" | "steps">,
+): ReadonlySet<string> {
+  const earlier = new Set(writesBefore(label, steps));
+  const later = allNodes(steps).flatMap((each) =>
+    each.instruction === "WriteToLedger" && !earlier.has(each.label) ? [each.label] : [],
+  );
+  return new Set([...later, confirmedStep(role), completedStep(role)]);
 }
 
 /** Labels of the writes that the step `label` can follow, or run in parallel with. */
@@ -112,7 +128,7 @@ function isPending(cooldown: Cooldown): boolean {
   );
 }
 
-function hasPassed({ context, device, laterSteps }: Cooldown): boolean {
+function hasPassed({ context, device, laterSteps }: Omit<Cooldown, "node" | "role">): boolean {
   const { ledger, session } = context.options;
   return ledger
     .events({ session: session.id, authors: [device] })

@@ -27,7 +27,7 @@ export interface WaitsOptions extends Pick<Acting, "ledger" | "session" | "time"
   readonly notices: Notices;
   readonly aborts: (from?: string, isOptional?: boolean) => Aborts;
   /** The same, with the members of a family who cancelled in a calling session. */
-  readonly vetoes: (family: string) => Aborts;
+  readonly vetoes: (label: string, family: string) => Aborts;
   /** Who gave the session up, and whether that ends it for good. */
   readonly ending: () => Aborts;
   /** Ids of the session and of those around it, and what fires when one is given up here. */
@@ -109,7 +109,7 @@ export class Waits {
     this.#slept.set(label, turn);
     // A device that starts again in the midst of it, or after it, does not begin anew.
     const deadline = yield* pause(`${session.id} ${label} ${turn}`, time.epoch() + epochs);
-    const vetoes = veto && { aborts: () => this.#options.vetoes(veto.by) };
+    const vetoes = veto && { aborts: () => this.#options.vetoes(label, veto.by) };
     const over = yield* sleepUntil(deadline, { ...this.waiting(label), ...vetoes }, veto?.atLeast);
     if (over !== undefined) throw over;
     this.#options.notices.tell(label, { kind: "slept", epochs });

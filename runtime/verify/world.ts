@@ -205,7 +205,7 @@ function trackedIn(
   const nodes = withCalled(scripts).flatMap((script) =>
     allNodes(script.steps).map((node) => ({ node, protocol: script.protocol })),
   );
-  const pinned = nodes.flatMap(({ node }) => ("pins" in node ? [node.pins] : []));
+  const pinned = new Set(nodes.flatMap(({ node }) => ("pins" in node ? [node.pins] : [])));
   const results = (steps: ScriptBody) =>
     allNodes(steps).flatMap((node) =>
       node.instruction === "Return" && node.label !== undefined ? [node.label] : [],
@@ -216,8 +216,7 @@ function trackedIn(
     if ("only" in node) node.agreed?.forEach((label) => tracked.add(label));
     // Whether a pin has its quorum depends on what an optional collect gathered.
     const isOptional = node.instruction === "AwaitThreshold" && node.onTimeout !== undefined;
-    if (isOptional && node.atLeast !== "all" && pinned.includes(node.label))
-      tracked.add(node.label);
+    if (isOptional && node.atLeast !== "all" && pinned.has(node.label)) tracked.add(node.label);
     if (node.instruction !== "Branch") continue;
     for (const label of meaning(protocol, node.label).from ?? []) tracked.add(label);
   }

@@ -5,8 +5,7 @@ import type { Participants } from "../../../dsl/role.ts";
 import type { ScriptsByRole, SignedEvent } from "../../../runtime/index.ts";
 import { Simulation, trialOf } from "../../../runtime/simulator/index.ts";
 import type { End } from "../../../runtime/simulator/index.ts";
-import { scriptsOf } from "../../fuzz/play.ts";
-import type { Global } from "../../fuzz/steps.ts";
+import { scriptsOf as project } from "../../fuzz/play.ts";
 import { GaveUp, Said } from "../scripts.ts";
 
 export const head = { params: type<object>(), abort: GaveUp } as const;
@@ -15,9 +14,7 @@ export const av = { ...head, roles: { a: one, v: many } } as const;
 export const abv = { ...head, roles: { a: one, b: one, v: many } } as const;
 export const said = { event: Said, payload: () => ({ text: "hi" }), within: 200 } as const;
 
-export function project(choreography: GlobalType<unknown>): ScriptsByRole {
-  return scriptsOf(choreography as Global);
-}
+export { project };
 
 interface Options {
   readonly participants?: Participants;

@@ -2,8 +2,10 @@
 import { expect, it } from "vitest";
 import { choreography, everyone, type } from "../../../dsl/index.ts";
 import { readRecord } from "../../../runtime/event/record.ts";
+import { childSession, openSession } from "../../../runtime/index.ts";
 import { SessionMonitor } from "../../../runtime/monitor/monitor.ts";
-import { found } from "../stage.ts";
+import { announce } from "../../../runtime/session/write.ts";
+import { found, outcomeOf, sealingKeysOf, stageOf } from "../stage.ts";
 import { ab, play, project, said } from "./play.ts";
 import type { Played } from "./play.ts";
 
@@ -74,4 +76,28 @@ it("lets no third party find fault with the callee's events for lack of params",
     get: (hash) => ledger.get(hash),
   });
   for (const event of events) expect(monitor.judge(event).status).toBe("conforms");
+});
+
+it("joins the call that a format 1 device opened with its params", async () => {
+  const stage = stageOf(2);
+  const scripts = project(direct);
+  const participants = { a: "alice", b: "bob" };
+  const session = openSession({
+    roster: stage.roster,
+    script: found(scripts["a"]),
+    params: {},
+    participants,
+    nonce: new Uint8Array(16),
+    sealingKeys: sealingKeysOf(stage),
+  });
+  const call = { label: "Sub", iteration: 0, roles, params: { text: secret } };
+  const child = childSession(session, { ...call, script: found(project(echo)["a"]) });
+  const ledger = stage.ledger("bob");
+  const endings = Object.entries(participants).map(([role, device]) =>
+    stage.play({ session, scripts, script: found(scripts[role]), device }),
+  );
+  await stage.settle();
+  announce({ session: child, device: stage.device("bob"), ledger, time: stage.clock });
+  for (const ending of await Promise.all(endings)) expect(outcomeOf(ending).result).toBe(secret);
+  expect(ledger.events({ session: child.id, step: "Hi" })).toHaveLength(1);
 });

@@ -86,6 +86,23 @@ it("can be cast after a restart", async () => {
   expect(codes).toEqual(all(4, "Aborted"));
 });
 
+it("does not count a late cancellation when the sleeper restarts", async () => {
+  const program = choreography("late", { ...av, session: "Sub . Rest . Pay" })
+    .call("Sub", callCool)
+    .wait("Rest", { at: "a", epochs: 10 })
+    .broadcast("Pay", { by: "a", ...said })
+    .returns("Pay");
+  const { codes } = await play(program, {
+    cancels: { x: 22 },
+    faults: async (world) => {
+      await world.advanceTime(25);
+      world.crash("a");
+      world.restart("a");
+    },
+  });
+  expect(codes).toEqual(["ok", "Aborted", "ok", "ok"]);
+});
+
 it("does not wait forever for a crashed sleeper", async () => {
   const { codes } = await play(cool, { faults: (world) => world.crash("a") });
   expect(codes).toEqual(all(3, "ok"));
