@@ -101,3 +101,22 @@ it("joins the call that a format 1 device opened with its params", async () => {
   for (const ending of await Promise.all(endings)) expect(outcomeOf(ending).result).toBe(secret);
   expect(ledger.events({ session: child.id, step: "Hi" })).toHaveLength(1);
 });
+
+it.each(["a", "b"])("withholds it again when %s restarts inside the call", async (device) => {
+  const slow = choreography("slow", { ...withText, session: "Nap . Inner" })
+    .wait("Nap", { at: everyone, epochs: 5 })
+    .call("Inner", { ...callEcho, params: ({ params }) => params })
+    .returns("Inner");
+  const program = sent
+    .call("Sub", { choreography: slow, roles, params: ({ Key }) => Key })
+    .returns("Sub");
+  const played = await play(program, {
+    faults: async (world) => {
+      await world.advanceTime(2);
+      world.crash(device);
+      world.restart(device);
+    },
+  });
+  expect(played.ends.map(({ result, error }) => error ?? result)).toEqual([secret, secret]);
+  expect(publishes(played, secret)).toBe(false);
+});
