@@ -26,7 +26,7 @@ const exemption =
 /** Spans and counts, and what their functions are given. */
 const amounts = new Set(["within", "epochs", "atLeast", "atMost"]);
 const ofAmounts: ReadonlySet<string> = new Set(["params", "turn"]);
-const todoOfAmount = "Work it out from params and turn alone";
+const todoOfAmount = "Compute it from params and turn only";
 
 /** What the functions of `choreography`, which `file` holds, make differ between devices. */
 export function checkActions(
@@ -111,7 +111,7 @@ function faultOf(
   if (unknown !== undefined) {
     const [name, node] = unknown;
     const isOwn = own.includes(name);
-    const why = isOwn ? "is another on each device" : "is nothing that all agree on here";
+    const why = isOwn ? "differs between devices" : "is not an Agreed value here";
     return { node, what: `'${name}' ${why}` };
   }
   const found = differenceIn(expression.compilerNode, graphOf(file));

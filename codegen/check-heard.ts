@@ -33,8 +33,8 @@ export function checkHeard(
         return [
           {
             ...({ code: "AURA1808", protocol: global.name, role, step: step.label } as const),
-            what: `'${role}' is not told of each turn of 'rec ${label}', so that it can have '${name}' of another, and everyone computes this from it`,
-            todo: `Tell '${role}' something in each turn, or let one role broadcast what it makes of '${name}'`,
+            what: `'${role}' does not observe every iteration of 'rec ${label}', so its '${name}' may be stale, but this shared computation reads it`,
+            todo: `Send '${role}' an event in each iteration, or let one role broadcast a value computed from '${name}'`,
             places: [place],
           },
         ];

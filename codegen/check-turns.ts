@@ -33,8 +33,8 @@ export function checkTurns({
       };
       if (atMost === undefined) {
         return problem(
-          `'${role}' is not told of each turn of 'rec ${label}', and this reads '${name}'`,
-          `Tell '${role}' something in each turn, or do without '${name}'`,
+          `'${role}' does not observe every iteration of 'rec ${label}', but this reads '${name}'`,
+          `Send '${role}' an event in each iteration, or do not read '${name}'`,
         );
       }
       if (name !== "last") return [];

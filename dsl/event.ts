@@ -116,8 +116,8 @@ export function event(
   if (isOfAccount || !/^[A-Za-z][A-Za-z0-9_.-]{0,63}$/.test(name)) {
     throw new ProtocolError({
       code: "InvalidDeclaration",
-      what: `'${name}' ${isOfAccount ? "is an event of the account itself" : "is no name of an event"}`,
-      todo: "Name it with letters and digits, like CastVote, and like no event of the account",
+      what: `'${name}' ${isOfAccount ? "is reserved for account events" : "is not a valid event name"}`,
+      todo: "Use letters and digits, like CastVote, and avoid the names of account events",
     });
   }
   return Object.freeze({ kind: "event", name, schema, authorization });

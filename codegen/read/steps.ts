@@ -195,7 +195,7 @@ function readLast(options: Options): { readonly last?: readonly string[] } {
   if (value.getSourceFile().getExtension() === ".js") return {};
   const [kept] = Node.isCallExpression(value) ? value.getTypeArguments() : [];
   if (Node.isTypeLiteral(kept)) return { last: kept.getProperties().map((each) => each.getName()) };
-  const what = "the option 'last' does not name the steps of which the next turn reads";
+  const what = "the option 'last' does not list the steps that the next iteration reads";
   throw refuse(value, what, "Write them out, as in type<{ readonly Total: number }>()");
 }
 

@@ -177,6 +177,6 @@ export function optionFault(
   const names = Object.entries(optionNames).find(([name]) => name === verb)?.[1] ?? [];
   const option = given.find((name) => !names.includes(name));
   if (option === undefined) return undefined;
-  const what = `'${option}' is no option of ${verb}`;
+  const what = `'${option}' is not an option of ${verb}`;
   return { what, todo: `Use ${names.join(", ")}`, option };
 }

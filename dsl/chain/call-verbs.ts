@@ -81,7 +81,7 @@ type Players<G, H extends HeadType, M, InSession> = string extends HeadOf<G>["ro
 /** The roles as the session says who plays them. */
 type PlayersInSession<M, InSession> = [Exclude<keyof InSession, keyof M>] extends [never]
   ? { readonly [K in keyof M]: K extends keyof InSession ? InSession[K] : M[K] }
-  : `the session says who plays '${Exclude<keyof InSession, keyof M> & string}', which is no role of what is called`;
+  : `the session says who plays '${Exclude<keyof InSession, keyof M> & string}', which is not a role of the callee`;
 
 /** The role that plays the callee's `holder`, or else its only single-device role. */
 type HolderOf<G, M> = M[HolderRole<HeadOf<G>["ones"]> & keyof M] & string;

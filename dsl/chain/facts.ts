@@ -63,9 +63,10 @@ export type AgreedContext<
 export type NoView<_Sentence extends string, T> = { readonly [K in keyof T]: T[K] };
 
 type ViewSentence =
-  `what everyone computes is given what all agree on, by its label (is it spelt right?), and no View, of which ${ViewRemedy}`;
+  `a step at everyone reads only Agreed values, and this label is misspelt, private or a View, ${ViewRemedy}`;
 
-type ViewRemedy = "devices may hold different ones: let one role broadcast what it makes of it";
+type ViewRemedy =
+  "which can differ between devices: let one role compute the value and broadcast it";
 
 /** What the action of a `local` step is given. */
 export type LocalContext<

@@ -96,7 +96,7 @@ type PinnableLabel<Shared, E, Pins> =
   E extends OfPin<unknown>
     ? Shared extends Readonly<Record<Pins & string, View<Collected<unknown>>>>
       ? Pins & string
-      : `'${Pins & string}' is no collect of M of N that everyone knows here: name one that comes before the pin`
+      : `'${Pins & string}' is not an M-of-N collect that everyone knows here: name one that comes before the pin`
     : "the event of a pin is the runtime's: leave event and payload out";
 
 /** Of `send`, beside. */
@@ -166,7 +166,7 @@ export type WithOptions<Given extends string> = { readonly [Name in Given]: {} }
 
 /** The same of a verb with few options, each of which is judged by itself: `Known` are those it knows. */
 export type OptionsOf<Verb extends string, Known extends string, Given extends string> = {
-  readonly [Name in Given]: Name extends Known ? unknown : `'${Name}' is no option of ${Verb}`;
+  readonly [Name in Given]: Name extends Known ? unknown : `'${Name}' is not an option of ${Verb}`;
 };
 
 /** Those of the options that a local script must repeat. */

@@ -118,7 +118,7 @@ function pinFaults<Code>(
   if (isQuorum && Object.keys(roles).every((role) => fact.audience.includes(role))) {
     return fact.inBranch ? unlikeCollects(pins, steps) : [];
   }
-  const what = `'${pins}' is no collect of M of N that everyone knows here`;
+  const what = `'${pins}' is not an M-of-N collect that everyone knows here`;
   return [{ code: "AURA1207", what, todo: "Name one that comes before the pin" }];
 }
 
@@ -195,7 +195,7 @@ function resultFaults<Code>(
   const fact = known.get(result);
   if (fact?.view === true) {
     const what = `the result '${result}' is a View: devices may hold different ones`;
-    return [{ code: "AURA1202", what, todo: "Let one role broadcast what it makes of it" }];
+    return [{ code: "AURA1202", what, todo: "Let one role compute the result and broadcast it" }];
   }
   if (fact === undefined || !roles.every((role) => fact.audience.includes(role))) {
     const what = `the result '${result}' is not known to everyone`;

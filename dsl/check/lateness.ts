@@ -158,8 +158,8 @@ class TimeWalk<Code> {
           todo: `Make within ${late} epochs or more, or the waits of '${by}' before it shorter`,
         }
       : {
-          what: `${waits} falls further behind it in each turn`,
-          todo: `Let '${role}' hear of each turn, or make within as long as all turns`,
+          what: `${waits} falls further behind it in each iteration`,
+          todo: `Send '${role}' an event in each iteration, or make within cover all iterations`,
         };
     const problem = problemAt<Code>(step, { code: "AURA1602", ...fault, role });
     this.found.set(step, { late, problem });

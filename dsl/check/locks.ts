@@ -166,7 +166,7 @@ class LockWalk<Code> {
     for (const [lock, taken] of held) {
       this.refuse(step, {
         code: "AURA1510",
-        what: `${step.callee.name} can give the session up while the lock '${lock}' is held`,
+        what: `${step.callee.name} can abort while the lock '${lock}' is held`,
         todo: 'Call it before the lock is taken; or write onAbort: "absent", and release the lock after it',
         also: [taken],
       });
@@ -302,7 +302,7 @@ class LockWalk<Code> {
       this.refuse(step, {
         code: "AURA1512",
         what: `the lock '${lock}' is taken while '${lower}' is held, and elsewhere the other way round`,
-        todo: "Take the locks in one order everywhere: else two sessions wait for each other",
+        todo: "Take the locks in one order everywhere, or two sessions can deadlock",
         also: [opposite],
       });
       return;

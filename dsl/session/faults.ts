@@ -37,11 +37,11 @@ const faults = {
   unreached: ["AURA1403", "the session goes on after '%', where nothing can follow"],
   dead: [
     "AURA1407",
-    "the session goes on after '%', which always goes again or aborts: let a way through it come to its end",
+    "the session goes on after '%', which always repeats or aborts: let one path through it continue",
   ],
   endless: [
     "AURA1409",
-    "the session never leaves the recursion '%': write a choice in it, with a branch that does not go again",
+    "the session never leaves the recursion '%': write a choice in it, with a branch that does not repeat",
   ],
 
   // Labels that do not go together.
@@ -126,8 +126,8 @@ const verbs = {
   choice: ["'%' is a choice", "Write it with choice"],
   rec: ["'rec %' is a recursion", "Write it with rec"],
   again: ["'%' goes back to 'rec %'", "Write it with again"],
-  parallel: ["'%' are blocks side by side", "Write them with parallel"],
-  abort: ["the session is given up here", "Write it with abort"],
+  parallel: ["'%' are parallel blocks", "Write them with parallel"],
+  abort: ["the session aborts here", "Write it with abort"],
 } as const;
 
 type Verbs = typeof verbs;

@@ -79,5 +79,5 @@ export function readSigned(
   const isSigned =
     group === asked || (groupKey !== undefined && signatures.verify(groupKey, bytes, group));
   if (isSigned) return reading;
-  return { issue: "the group has not signed it, where it stands", code: "NotSigned" };
+  return { issue: "it has no valid group signature for this slot", code: "NotSigned" };
 }

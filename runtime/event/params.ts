@@ -50,8 +50,8 @@ export function invalidParams(
 ): ProtocolError {
   return new ProtocolError({
     code: "InvalidInput",
-    what: `the parameters do not fit: ${issue}`,
-    todo: todo ?? "Give what the choreography's params ask for",
+    what: `invalid parameters: ${issue}`,
+    todo: todo ?? "Pass values that match the params schema",
     where: { protocol },
     cause,
   });

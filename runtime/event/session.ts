@@ -234,7 +234,7 @@ function asKind(
   if (typeof players === "string") return [players];
   throw new ProtocolError({
     code: "InvalidState",
-    what: `a family is to play the role '${role}', which a single device plays`,
+    what: `a family is mapped to the single-device role '${role}'`,
     todo: "Map the role to one that a single device plays",
     where: { protocol, role },
   });
@@ -266,14 +266,14 @@ function checkParticipants(
       devices.length === 0
         ? "nobody plays it"
         : new Set(devices).size < devices.length
-          ? "a device stands in it twice"
+          ? "a device is listed twice"
           : unknown === undefined
             ? undefined
             : `the account has no device '${unknown}'`;
     if (problem === undefined) continue;
     throw new ProtocolError({
       code: "InvalidInput",
-      what: `the participants cannot be: ${problem}`,
+      what: `invalid participants: ${problem}`,
       todo: "Name devices and guardians of the account, each once",
       where: { protocol, role },
     });

@@ -214,7 +214,7 @@ function payloadFor(
     const open = openStepAt(state, addressedStep(label, to));
     return { ...asked, to, ...present({ open }) };
   }
-  const todo = "Cast at least one device";
+  const todo = "Assign at least one device to the role";
   return failed(state, { code: "InvalidState", what: `nobody plays the role '${toEach}'`, todo });
 }
 
@@ -336,7 +336,7 @@ function offerOf({ label, from, branches }: Offer, state: InterpreterState): Ins
   const other = ways.find(({ first }) => first === undefined);
   if (ways.length === 0 || other !== undefined) {
     const what = `the branch '${other?.branch ?? ""}' of '${label}' does not begin with a wait for its event`;
-    return failed(state, { code: "InvalidState", what, todo: "Generate the script anew" });
+    return failed(state, { code: "InvalidState", what, todo: "Run aura generate" });
   }
   const alternatives = ways.flatMap(({ branch, body, first }): readonly Alternative[] => {
     if (first === undefined) return [];
@@ -382,7 +382,7 @@ function firstsOf({ branches }: Branch, state: InterpreterState): readonly First
 
 function resultOf(label: string | undefined, state: InterpreterState): Instruction {
   if (state.outer.length > 0) {
-    const todo = "Generate the script anew";
+    const todo = "Run aura generate";
     return failed(state, { code: "InvalidState", what: "a block of a fork cannot return", todo });
   }
   if (label === undefined) return { kind: "Return", result: undefined };

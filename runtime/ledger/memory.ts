@@ -299,7 +299,7 @@ function unstored(cause: unknown): ProtocolError {
   return new ProtocolError({
     code: "Storage",
     what: `the event could not be stored (${cause instanceof Error ? cause.message : "unknown"})`,
-    todo: "free space or mend the disk, and offer the event again",
+    todo: "free space or repair the disk, and append the event again",
     cause,
   });
 }

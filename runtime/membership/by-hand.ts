@@ -93,7 +93,7 @@ export function readRoster(bytes: Uint8Array): AccountRoster {
   refuseNewerMessage("the roster", bytes);
   throw new ProtocolError({
     code: "NotAdmitted",
-    what: "these bytes do not say where an account stands",
-    todo: "scan the code again, or have the other device show it anew",
+    what: "the data is not a valid account roster",
+    todo: "scan the code again, or export it again on the other device",
   });
 }

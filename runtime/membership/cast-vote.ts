@@ -74,8 +74,8 @@ export function knowsItself(
 export function forgetful(device: string): ProtocolError {
   return new ProtocolError({
     code: "InvalidState",
-    what: "this device's ledger lacks some of what the device has said: it does not vote",
-    todo: "Connect it with the other devices; if that does not help, have them admit it anew under another name",
+    what: "this device cannot vote because its ledger is missing some of its own events",
+    todo: "Connect it to the other devices; if that does not help, add it again under another name",
     where: { device },
   });
 }
@@ -86,7 +86,7 @@ export function requireAdmitted(ledger: Ledger, event: SignedEvent): void {
   if (admission.status !== "quarantined") return;
   throw new ProtocolError({
     code: "NotAdmitted",
-    what: `the ledger refuses what this device says of the account (${admission.reason})`,
+    what: `the ledger rejected this device's account event (${admission.reason})`,
     todo: "Check that the device belongs to the account, with the keys that it has here",
     where: { device: event.author, step: event.step },
   });

@@ -139,8 +139,8 @@ export class VotingMemory {
     if (now === undefined || now.secret.height > secret.height) {
       throw new ProtocolError({
         code: "InvalidState",
-        what: "this device has voted while it was about to vote",
-        todo: "let one process at a time keep the account for a device",
+        what: "another process voted for this device at the same time",
+        todo: "open the device in one process at a time",
       });
     }
     await this.#secrets.save(name, encode({ secret: forgetBelow(secret, height + 1), vote }));

@@ -281,7 +281,7 @@ export class SessionMonitor {
     if (iteration > 0) {
       return {
         code: "TooManyTurns",
-        what: "a role ends once, and this is its record of a later turn",
+        what: "its end record has a nonzero iteration",
       };
     }
     return { role };
@@ -347,15 +347,18 @@ export class SessionMonitor {
 /** What keeps an event from following its author's last one; else `undefined`. */
 function misplacement({ point, forked }: Mark, nonce: number): Breach | undefined {
   if (forked)
-    return { code: "Forked", what: "it follows two events with one number of its author" };
+    return {
+      code: "Forked",
+      what: "it follows two events of its author with the same sequence number",
+    };
   const next = point === undefined ? 0 : point.nonce + 1;
   if (nonce === next) return undefined;
-  if (nonce < next) return { code: "Forked", what: "it uses the number of an earlier event again" };
+  if (nonce < next) return { code: "Forked", what: "it reuses a sequence number" };
   return { code: "OutOfOrder", what: "its author's event before it is not in its past" };
 }
 
 function afterEnd(ended: string): Breach {
-  const what = "its author has written before that the role has ended";
+  const what = "its author had already ended this role";
   return { code: "AfterEnd", what, contradicts: [ended] };
 }
 

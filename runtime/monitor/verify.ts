@@ -61,12 +61,12 @@ function verifyPair({ kind, events }: Pair, { roster }: Judging): EvidenceVerdic
   if (refusal !== undefined) return refusal;
   const [first, second] = admitted;
   if (first === undefined || second === undefined || first.hash === second.hash) {
-    return refused("NoFault", "it is one event");
+    return refused("NoFault", "both events are the same");
   }
   const { author: device, session } = first;
   if (kind === "equivocation") {
     if (ledger.equivocation(first).length === 0) {
-      return refused("NoFault", "the events do not fill one slot with two contents");
+      return refused("NoFault", "the events are not conflicting versions of one slot");
     }
     return proved(device, "Equivocation", "a device fills a slot with one content");
   }
@@ -75,14 +75,14 @@ function verifyPair({ kind, events }: Pair, { roster }: Judging): EvidenceVerdic
     ledger.forks(session).length === 0 ||
     equalBytes(unsignedBytes(first), unsignedBytes(second))
   ) {
-    return refused("NoFault", "the events are not two with one number of one author");
+    return refused("NoFault", "the events do not share an author and sequence number");
   }
   return proved(device, "Forked", rules.Forked);
 }
 
 function verifyOrder(order: Order, { roster, scripts = {} }: Judging): EvidenceVerdict {
   const session = readOrigin(order.origin);
-  if (session === undefined) return refused("WrongSession", "its origin is that of no session");
+  if (session === undefined) return refused("WrongSession", "its session origin is invalid");
   const isKnown = Object.keys(session.participants).every((role) => {
     const script = Object.hasOwn(scripts, role) ? scripts[role] : undefined;
     const digests = [script?.digest, script?.legacyDigest];
@@ -93,12 +93,12 @@ function verifyOrder(order: Order, { roster, scripts = {} }: Judging): EvidenceV
   if (refusal !== undefined) return refusal;
   const event = admitted.at(-1);
   if (event === undefined || admitted.some((each) => each.session !== session.id)) {
-    return refused("WrongSession", "an event is of another session than the origin says");
+    return refused("WrongSession", "an event belongs to a different session");
   }
   const past = pastOf(event, (hash) => ledger.get(hash));
-  if (past === undefined) return refused("Incomplete", "not all that the event followed is in it");
+  if (past === undefined) return refused("Incomplete", "the event's causal past is incomplete");
   if (past.length !== order.past.length || past.includes(event)) {
-    return refused("Irrelevant", "not all that is in it was followed by the event, each once");
+    return refused("Irrelevant", "it contains duplicates or events outside the causal past");
   }
   const lacksParams = order.origin.kind === "called" && session.params === WITHHELD_PARAMS;
   const monitor = new SessionMonitor({

@@ -70,7 +70,7 @@ export function changesOf({ roster, votes }: History): readonly AccountChange[] 
     for (const vote of own) left.delete(vote);
     const votedBy = [...new Set(own.map(({ author }) => author))].toSorted();
     if (previous !== undefined && votedBy.length > 0 && votedBy.length < previous.quorum)
-      return `${votedBy.join(" and ")} alone cannot make change ${height}`;
+      return `${votedBy.join(" and ")} cannot authorize membership change ${height} without a quorum`;
     const endorsed = [at, at + 1].flatMap((index) => recoveryAt(chain, index, votes));
     for (const endorsement of endorsed) left.delete(endorsement);
     const guardians = endorsed.map(({ author }) => author).toSorted();
@@ -81,7 +81,7 @@ export function changesOf({ roster, votes }: History): readonly AccountChange[] 
         : { height, says, votedBy },
     );
   }
-  if (left.size > 0) return "a vote in it is none, or not signed by its device";
+  if (left.size > 0) return "a vote is malformed or has an invalid signature";
   return changes;
 }
 
@@ -95,14 +95,16 @@ export function lastProved(
 
 /** Some between them may be missing: even then, nobody who was ever known is forgotten, or has another key. */
 function orderFault(before: Constitution, next: Constitution): string | undefined {
-  if (next.height <= before.height) return "its changes are out of order";
+  if (next.height <= before.height) return "its membership changes are out of order";
   if (next.previous === before.hash) return successionFault(before, next);
   const known = [...before.members, ...before.former];
   const other = known.find(({ id, signingKey }) => {
     const later = memberOf(next, id)?.signingKey;
     return later === undefined || toHex(later) !== toHex(signingKey);
   });
-  return other === undefined ? undefined : `${other.id} has another signing key later, or none`;
+  return other === undefined
+    ? undefined
+    : `${other.id} has a changed or missing signing key in a later configuration`;
 }
 
 /** Whoever belongs to the account or did before: nobody has another key later, or the id of somebody else. */

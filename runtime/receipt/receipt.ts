@@ -148,7 +148,7 @@ function inHex({ roster, votes, events }: Proof): Receipt["proof"] {
 function indexOf(events: readonly SignedEvent[]): SessionIndex {
   // The index would take a copy for a second event that its author has signed under one number.
   if (new Set(events.map(({ hash }) => hash)).size < events.length)
-    throw doesNotHold("an event is in it twice");
+    throw doesNotHold("it contains a duplicate event");
   const index = new SessionIndex();
   for (const event of events) index.add(event);
   return index;
@@ -233,7 +233,7 @@ function sessionIn(events: readonly SignedEvent[]) {
     if (record.kind === "opened")
       return { ...record.session, ...present({ calledBy: callerOf(record.origin) }) };
   }
-  throw doesNotHold("no event in it says what the session is");
+  throw doesNotHold("the session's opening event is missing");
 }
 
 interface Surroundings {
@@ -251,8 +251,8 @@ function check(
   const name = `event ${numbers.get(hash) ?? 0}, of ${author},`;
   const member = memberOf(constitution, author);
   if (event.account !== account || event.session !== session)
-    throw doesNotHold(`${name} is of another session`);
-  if (member === undefined) throw doesNotHold(`${name} is of nobody who belongs to the account`);
+    throw doesNotHold(`${name} belongs to another session`);
+  if (member === undefined) throw doesNotHold(`${name} has an author outside the account`);
   if (event.authorization.kind !== member.kind || !isSignedBy(event, member.signingKey))
     throw doesNotHold(`${name} is not signed with the key of ${author}`);
 }
@@ -260,7 +260,7 @@ function check(
 export function doesNotHold(what: string): ProtocolError {
   return new ProtocolError({
     code: "NotAdmitted",
-    what: `the receipt does not hold: ${printable(what)}`,
-    todo: "Believe nothing of it, and ask another device of the account for one",
+    what: `invalid receipt: ${printable(what)}`,
+    todo: "Do not trust it. Request a new one from another device of the account",
   });
 }

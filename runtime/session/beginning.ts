@@ -37,7 +37,7 @@ export function requireProtocol(protocol: { readonly name: string }): void {
   const { name } = protocol;
   throw new ProtocolError({
     code: "InvalidInput",
-    what: "this is the choreography, and devices run its protocol",
+    what: "expected a generated protocol, but got a choreography",
     todo: `Import it from generated/${name}.protocol, which aura generate writes`,
     where: { protocol: name },
   });
@@ -79,7 +79,7 @@ export function requireRoles(
 /** What is wrong with the parameters of a session; nothing where the protocol has no schema of them. */
 export function paramsFault({ params: schema }: WithParams, params: unknown): string | undefined {
   const valid = parse(schema, mutableCopy(params));
-  return "issue" in valid ? `the parameters do not fit: ${valid.issue}` : undefined;
+  return "issue" in valid ? `invalid parameters: ${valid.issue}` : undefined;
 }
 
 /** @throws ProtocolError `InvalidInput` for parameters that the protocol's schema refuses */

@@ -149,7 +149,7 @@ export class Collectors {
     if (blamed.length === 0) return undefined;
     const what =
       versions.length > 0
-        ? "something that all devices must agree on was written in two versions"
+        ? "a device equivocated on a value that all must agree on"
         : "two branches of one choice were taken at once";
     const where = this.#options.place(label);
     return new ProtocolError({ code: "Rejected", what, todo: restart, where, blamed });

@@ -75,7 +75,7 @@ export function groupKeyFor(
   if (key !== undefined) return key;
   throw new ProtocolError({
     code: "InvalidState",
-    what: `the group is to sign a step, and the account has no key '${signingKeyset}'`,
+    what: `a step needs a threshold signature, but the account has no key '${signingKeyset}'`,
     todo: "Make it once: AccountDevice.makeKey does, or a genesis and AccountKeeper.change({ keys })",
   });
 }
@@ -103,7 +103,7 @@ export async function groupKeyFault(
   const cancel = time.at(time.epoch() + patience, () => late.abort());
   await accountSays(ledger, isKnown, late.signal);
   cancel();
-  return isKnown() ? undefined : "the session names another key than the account's group has";
+  return isKnown() ? undefined : "the session's group key is not the account's";
 }
 
 interface Asking {
@@ -129,8 +129,8 @@ export function* signedByGroup(
   const refused = (what: string, todo: string): ProtocolError =>
     new ProtocolError({ code: "InvalidState", what, todo, where: wait.place });
   if (group === undefined) {
-    const what = `the group is to sign ${type.name}, and this device has no way to ask it`;
-    throw refused(what, "Give its DeviceAgent a group, as countersigning makes one");
+    const what = `${type.name} needs a threshold signature, but this agent has no group signer`;
+    throw refused(what, "Use Home, or pass group: countersigning(…) to the DeviceAgent");
   }
   const judge = judgeOf(event, { session, scripts });
   if ("awaitApproval" in group) yield* group.awaitApproval({ event, session, judge, wait });
@@ -144,7 +144,7 @@ export function* signedByGroup(
   const reading = readSigned(type, { ...event, payload }, session.groupKey);
   if ("value" in reading) return payload;
   throw refused(
-    `what the group gave for ${type.name} is no signature of it`,
-    "Mend the agent's group",
+    `the group signer returned an invalid signature for ${type.name}`,
+    "Check the agent's group option",
   );
 }

@@ -52,8 +52,8 @@ export function wirePayload(event: AnyEvent, payload: unknown, sender: Sender): 
   }
   throw new ProtocolError({
     code: "InvalidInput",
-    what: `the payload is not that of ${event.name}: ${result.issue}`,
-    todo: result.todo ?? "Return what the event's schema asks for",
+    what: `invalid payload for ${event.name}: ${result.issue}`,
+    todo: result.todo ?? "Return a value that matches the event's schema",
     where: place,
     cause: result.cause,
   });

@@ -98,7 +98,7 @@ export function waitForAbort(wait: Timed): Task<ProtocolError> {
   const late = () =>
     new ProtocolError({
       code: "Timeout",
-      what: `the session was to be given up by ${members.join(", ")}, and was not by epoch ${deadline}`,
+      what: `the expected abort from ${members.join(", ")} did not arrive by epoch ${deadline}`,
       todo: "Start a new session when these devices are reachable",
       where: place,
       missing: members,
@@ -310,7 +310,7 @@ function givenUp(
   // Somebody else wrote the reason: quoted, it cannot pass for more than that.
   const why = first === undefined ? "" : `, for the reason ${JSON.stringify(first.reason)}`;
   const who = decided && first !== undefined ? first.author : by.join(", ");
-  const what = `the session was given up by ${who}${why}`;
+  const what = `the session was aborted by ${who}${why}`;
   const todo = blamed.length === 0 ? startAgain : restart;
   return new ProtocolError({ code: "Aborted", what, todo, where, blamed });
 }
@@ -332,7 +332,7 @@ function timedOut(wait: QuorumWait): ProtocolError {
   const missing = silent(wait);
   return new ProtocolError({
     code: "Timeout",
-    what: `${wait.collector.count} of ${wait.count} came by epoch ${wait.deadline}; not heard from: ${missing.join(", ")}`,
+    what: `${wait.collector.count} of ${wait.count} events arrived by epoch ${wait.deadline}; not heard from: ${missing.join(", ")}`,
     todo: "Start a new session when these devices are reachable",
     where: wait.place,
     blamed: wait.collector.blamed(),
@@ -350,7 +350,7 @@ export function asProtocolError(error: unknown, where: ErrorPlace): ProtocolErro
   return new ProtocolError({
     code: "ActionFailed",
     what: "an action of the protocol threw",
-    todo: "See the cause of this error, and mend the action",
+    todo: "See this error's cause, and fix the action",
     where,
     cause: error,
   });

@@ -124,7 +124,7 @@ export function* writeSealed(
   throw new ProtocolError({
     code: "InvalidState",
     what: "this device has sealed something else for this step before",
-    todo: "Give the session up and start a new one: nobody can read the first again here",
+    todo: "Abort the session and start a new one: this device cannot decrypt its first payload",
     where: place,
   });
 }
@@ -138,7 +138,7 @@ function writtenBefore({ ledger, device, session, step, iteration, event, place 
   throw new ProtocolError({
     code: "InvalidState",
     what: "this device has signed something else for this step before",
-    todo: "Give the session up and start a new one: signing twice would be equivocation",
+    todo: "Abort the session and start a new one: signing twice would be equivocation",
     where: place,
   });
 }

@@ -124,8 +124,8 @@ function neverOver([waiter]: readonly Waiter[], protocol: string): ProtocolError
   const { device, role, step } = waiter;
   return new ProtocolError({
     code: "ActionFailed",
-    what: "the action does not answer, and nothing else can happen",
-    todo: "Let it answer, or the test give other inputs",
+    what: "the action never returned, and no other step can run",
+    todo: "Make the action return, or change the test's inputs",
     where: { protocol, device, role, step },
   });
 }

@@ -104,7 +104,7 @@ export const fileCases: readonly FileCase[] = [
     path: "poll.ts",
     text: edited(["action: count", "acton: count"]),
     exit: 1,
-    says: "poll.ts:12:35: 'acton' is no option of local. Use at, action, combines, unblinds. (AURA1020)",
+    says: "poll.ts:12:35: 'acton' is not an option of local. Use at, action, combines, unblinds. (AURA1020)",
   },
   {
     code: "AURA1807",
@@ -120,7 +120,7 @@ export const fileCases: readonly FileCase[] = [
     path: "poll.ts",
     text: untold,
     exit: 1,
-    says: "poll.ts:18:53: step Count: 'voter' is not told of each turn of 'rec Loop', and this reads 'turn'. Tell 'voter' something in each turn, or do without 'turn'. (AURA1808)",
+    says: "poll.ts:18:53: step Count: 'voter' does not observe every iteration of 'rec Loop', but this reads 'turn'. Send 'voter' an event in each iteration, or do not read 'turn'. (AURA1808)",
   },
   {
     code: "AURA1808",
@@ -144,7 +144,7 @@ export const fileCases: readonly FileCase[] = [
     path: "poll.ts",
     text: blurred,
     exit: 1,
-    says: "poll.ts:22:46: step Count: 'voter' is not told of each turn of 'rec Loop', so that it can have 'Tell' of another, and everyone computes this from it. Tell 'voter' something in each turn, or let one role broadcast what it makes of 'Tell'. (AURA1808)",
+    says: "poll.ts:22:46: step Count: 'voter' does not observe every iteration of 'rec Loop', so its 'Tell' may be stale, but this shared computation reads it. Send 'voter' an event in each iteration, or let one role broadcast a value computed from 'Tell'. (AURA1808)",
   },
   {
     code: "AURA1516",

@@ -59,14 +59,14 @@ const wrong: readonly (readonly [string, string, string])[] = [
     "'draw' uses Math.random",
   ],
   ["() => kept.n; import { kept } from './parts.ts'", "count.ts:1:28", "'kept', which its module"],
-  ["({ self }) => self", "count.ts:1:25", "'self' is another on each device"],
-  ["(context) => context.device", "count.ts:1:43", "'device' is another on each device"],
+  ["({ self }) => self", "count.ts:1:25", "'self' differs between devices"],
+  ["(context) => context.device", "count.ts:1:43", "'device' differs between devices"],
   [
     "(c) => deep({ ...c, a: 1 }); const deep = ({ self }) => self",
     "count.ts:1:67",
     "'self' is another",
   ],
-  ["({ Votes }) => Votes", "count.ts:1:25", "'Votes' is nothing that all agree on here"],
+  ["({ Votes }) => Votes", "count.ts:1:25", "'Votes' is not an Agreed value here"],
 ];
 
 const parts = `export const kept = { n: 0 };
@@ -107,7 +107,7 @@ describe("what everyone computes", () => {
     bench.write("poll.ts", source.replace(', combines: "Answer"', ""));
     const [found] = await says(text);
     bench.write("poll.ts", source);
-    expect(found).toContain("'Answer' is nothing that all agree on here");
+    expect(found).toContain("'Answer' is not an Agreed value here");
   });
 
   it("is how long a wait is, too", async () => {
@@ -115,7 +115,7 @@ describe("what everyone computes", () => {
     const [found, ...others] = await says("() => 1");
     bench.write("poll.ts", source);
     expect(found).toContain("everyone computes this, and it uses the device's clock");
-    expect(found).toContain("Work it out from params and turn alone");
+    expect(found).toContain("Compute it from params and turn only");
     expect(others).toEqual([]);
   });
 

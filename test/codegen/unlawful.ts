@@ -87,14 +87,14 @@ export const unlawful: readonly Wrong[] = [
     name: "a View that is returned",
     edits: [['.returns("Count")', '.returns("Answer")']],
     says: [
-      "poll.ts:13:12, protocol poll: the result 'Answer' is a View: devices may hold different ones. Let one role broadcast what it makes of it.",
+      "poll.ts:13:12, protocol poll: the result 'Answer' is a View: devices may hold different ones. Let one role compute the result and broadcast it.",
     ],
   },
   {
     name: "a View that everyone computes from",
     edits: [['count, combines: "Answer"', "({ Answer }) => Answer.length"]],
     says: [
-      "poll.ts:12:46, protocol poll, step Count: everyone computes this, and 'Answer' is nothing that all agree on here. Let one role compute it, and broadcast it.",
+      "poll.ts:12:46, protocol poll, step Count: everyone computes this, and 'Answer' is not an Agreed value here. Let one role compute it, and broadcast it.",
     ],
   },
   {

@@ -127,7 +127,9 @@ export const unreadable: readonly Wrong[] = [
   {
     name: "a misspelt option",
     edits: [['combines: "Answer" }', 'combine: "Answer" }']],
-    says: ["poll.ts:12:50: 'combine' is no option of local. Use at, action, combines, unblinds."],
+    says: [
+      "poll.ts:12:50: 'combine' is not an option of local. Use at, action, combines, unblinds.",
+    ],
   },
   {
     name: "a step without options",

@@ -182,13 +182,13 @@ export const blockCases: readonly DiagnosticCase[] = [
       s.rec("Loop", [ask, s.choice("chair", { More: more, No: [no, s.abort()] })]),
       yes,
     ]),
-    says: "session: the session goes on after 'Loop', which always goes again or aborts: let a way through it come to its end. Correct the session notation at the head of the choreography. Also: Yes.",
+    says: "session: the session goes on after 'Loop', which always repeats or aborts: let one path through it continue. Correct the session notation at the head of the choreography. Also: Yes.",
   },
   {
     code: "AURA1409",
     name: "a recursion that nothing leaves",
     global: s.poll("rec Loop { Ask . Loop }", [s.rec("Loop", [ask, s.again("Loop")])]),
-    says: "session: the session never leaves the recursion 'Loop': write a choice in it, with a branch that does not go again. Correct the session notation at the head of the choreography. Also: Loop.",
+    says: "session: the session never leaves the recursion 'Loop': write a choice in it, with a branch that does not repeat. Correct the session notation at the head of the choreography. Also: Loop.",
   },
   {
     code: "AURA1408",

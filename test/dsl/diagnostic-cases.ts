@@ -259,13 +259,13 @@ export const diagnosticCases: readonly DiagnosticCase[] = [
     code: "AURA1202",
     name: "a View as the result",
     global: s.poll("Answer*", [s.collect("Answer", { atLeast: 2 })], { result: "Answer" }),
-    says: "end: the result 'Answer' is a View: devices may hold different ones. Let one role broadcast what it makes of it.",
+    says: "end: the result 'Answer' is a View: devices may hold different ones. Let one role compute the result and broadcast it.",
   },
   {
     code: "AURA1202",
     name: "what may be missing as the result",
     global: s.poll("Ask?", [s.broadcast("Ask", { onTimeout: "absent" })], { result: "Ask" }),
-    says: "end: the result 'Ask' is a View: devices may hold different ones. Let one role broadcast what it makes of it.",
+    says: "end: the result 'Ask' is a View: devices may hold different ones. Let one role compute the result and broadcast it.",
   },
   {
     code: "AURA1203",
@@ -323,7 +323,7 @@ export const diagnosticCases: readonly DiagnosticCase[] = [
     code: "AURA1207",
     name: "a pin of what everyone agrees on",
     global: s.poll("Answer* . Pin", [s.collect("Answer"), s.broadcast("Pin", { pins: "Answer" })]),
-    says: "Pin: 'Answer' is no collect of M of N that everyone knows here. Name one that comes before the pin.",
+    says: "Pin: 'Answer' is not an M-of-N collect that everyone knows here. Name one that comes before the pin.",
   },
   {
     code: "AURA1207",
@@ -335,7 +335,7 @@ export const diagnosticCases: readonly DiagnosticCase[] = [
       }),
       s.broadcast("Pin", { pins: "Answer" }),
     ]),
-    says: "Pin: 'Answer' is no collect of M of N that everyone knows here. Name one that comes before the pin.",
+    says: "Pin: 'Answer' is not an M-of-N collect that everyone knows here. Name one that comes before the pin.",
   },
   ...timeCases,
   {

@@ -77,7 +77,7 @@ export const lockCases: readonly DiagnosticCase[] = [
       s.call("Sub", { callee: { ...s.sub, steps: [s.abort()] } }),
       give,
     ]),
-    says: `Sub: sub can give the session up while the lock 'keys' is held. Call it before the lock is taken; or write onAbort: "absent", and release the lock after it. Also: Take.`,
+    says: `Sub: sub can abort while the lock 'keys' is held. Call it before the lock is taken; or write onAbort: "absent", and release the lock after it. Also: Take.`,
   },
   {
     code: "AURA1510",
@@ -112,7 +112,7 @@ export const lockCases: readonly DiagnosticCase[] = [
       s.release("G", "keys"),
       s.release("H", "doors"),
     ]),
-    says: "F: the lock 'keys' is taken while 'doors' is held, and elsewhere the other way round. Take the locks in one order everywhere: else two sessions wait for each other. Also: B.",
+    says: "F: the lock 'keys' is taken while 'doors' is held, and elsewhere the other way round. Take the locks in one order everywhere, or two sessions can deadlock. Also: B.",
   },
   {
     code: "AURA1512",
@@ -126,7 +126,7 @@ export const lockCases: readonly DiagnosticCase[] = [
       s.release("E", "doors"),
       s.release("F", "keys"),
     ]),
-    says: "D: the lock 'doors' is taken while 'keys' is held, and elsewhere the other way round. Take the locks in one order everywhere: else two sessions wait for each other. Also: Sub.",
+    says: "D: the lock 'doors' is taken while 'keys' is held, and elsewhere the other way round. Take the locks in one order everywhere, or two sessions can deadlock. Also: Sub.",
   },
   {
     code: "AURA1512",
@@ -138,7 +138,7 @@ export const lockCases: readonly DiagnosticCase[] = [
       s.release("D", "doors"),
       s.call("Sub", { callee: takesDoorsInside }),
     ]),
-    says: "Sub: the lock 'doors' is taken while 'keys' is held, and elsewhere the other way round. Take the locks in one order everywhere: else two sessions wait for each other. Also: B.",
+    says: "Sub: the lock 'doors' is taken while 'keys' is held, and elsewhere the other way round. Take the locks in one order everywhere, or two sessions can deadlock. Also: B.",
   },
   {
     code: "AURA1514",

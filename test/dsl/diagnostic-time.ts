@@ -61,7 +61,7 @@ export const timeCases: readonly DiagnosticCase[] = [
       ),
       s.broadcast("Ask", { within: "60" }),
     ]),
-    says: "Ask, role voter: 'voter' waits 60 epochs for 'Ask', and 'chair' falls further behind it in each turn. Let 'voter' hear of each turn, or make within as long as all turns.",
+    says: "Ask, role voter: 'voter' waits 60 epochs for 'Ask', and 'chair' falls further behind it in each iteration. Send 'voter' an event in each iteration, or make within cover all iterations.",
   },
   {
     code: "AURA1602",

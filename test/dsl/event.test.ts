@@ -6,12 +6,12 @@ import { record, text } from "../../runtime/schema.ts";
 const schema = record({ word: text() });
 
 it.each(["", "cast a vote", "1st", "Vote?", "V".repeat(65)])("%j is no name", (name) => {
-  expect(() => event(name, schema, "device")).toThrow(`'${name}' is no name of an event`);
+  expect(() => event(name, schema, "device")).toThrow(`'${name}' is not a valid event name`);
 });
 
 it("what changes an account is no event of a choreography", () => {
   expect(() => event("AdoptConstitution", schema, "device")).toThrow(
-    "is an event of the account itself",
+    "is reserved for account events",
   );
   expect(event("CastVote", schema, "device").name).toBe("CastVote");
 });

@@ -36,10 +36,10 @@ expectType<"the session expects '.' before 'B'">(fault("A B"));
 expectType<"the session expects a step before '|'">(fault("{ | A }"));
 expectType<"the session does not close '('">(fault("( A || B"));
 // Every step can be reached, and every recursion left.
-expectType<"the session never leaves the recursion 'X': write a choice in it, with a branch that does not go again">(
+expectType<"the session never leaves the recursion 'X': write a choice in it, with a branch that does not repeat">(
   fault("rec X { A . { B . X | C . X } }"),
 );
-expectType<"the session goes on after 'B | C', which always goes again or aborts: let a way through it come to its end">(
+expectType<"the session goes on after 'B | C', which always repeats or aborts: let one path through it continue">(
   fault("rec X { A . { B . X | C . abort } . D }"),
 );
 expectType<never>(fault("rec X { A . rec Y { B . { C . X | D . Y | E . abort } } }"));

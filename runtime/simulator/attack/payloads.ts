@@ -43,7 +43,7 @@ const copy = each((node, script, { scripts }) => {
   return [
     {
       name: `copy:${node.label}`,
-      does: `writes somebody else's payload of ${node.label}`,
+      does: `copies a peer's payload for ${node.label}`,
       change: (liar) =>
         replaced(script, node, [pause, raw(node, (step) => found(liar, step)?.payload)]),
     },
@@ -53,7 +53,7 @@ const copy = each((node, script, { scripts }) => {
 const replay = each((node, script) => [
   {
     name: `replay:${node.label}`,
-    does: `writes its ${node.label} of an earlier session again`,
+    does: `replays its ${node.label} from an earlier session`,
     isLater: true,
     change: ({ ledger, session, device }) => {
       const old = (step: string): SignedEvent | undefined =>
@@ -75,7 +75,7 @@ const again = each((node, script) => {
   return [
     {
       name: `again:${node.label}`,
-      does: `writes its ${node.label} of the first turn in each later one`,
+      does: `repeats its first ${node.label} in every later iteration`,
       change: () => {
         let told: { readonly payload: unknown } | undefined;
         const payload = async (context: never) => {
@@ -105,7 +105,7 @@ const double = each((node, script, { payloads, devices }) => {
     };
     return replaced(script, node, [pause, aside(() => liar.hush(half)), node, aside(second)]);
   };
-  const does = `says one thing at ${label} to half of the others, and another to the rest`;
+  const does = `equivocates at ${label}: half of the peers see each version`;
   return [{ name: `double:${label}`, does, change }];
 });
 

@@ -71,7 +71,7 @@ export const properties = Object.freeze({
     const digest = ({ ledger }: SimulatedDevice) => toHex(ledger.shared().digest());
     return others
       .filter((other) => digest(other) !== digest(first))
-      .map(({ id }) => `the ledgers of ${first.id} and ${id} differ, though they hear each other`);
+      .map(({ id }) => `the ledgers of ${first.id} and ${id} differ although they are connected`);
   },
 
   /** To be slow, silent or without power is no fault. */
@@ -95,7 +95,7 @@ export const properties = Object.freeze({
       const secret = toHex(bytes);
       const written = toHex(new TextEncoder().encode(secret));
       const found = texts.find(({ text }) => text.includes(secret) || text.includes(written));
-      return found === undefined ? [] : [`a secret of ${device} stands in ${found.place}`];
+      return found === undefined ? [] : [`a secret of ${device} appears in ${found.place}`];
     });
   },
 

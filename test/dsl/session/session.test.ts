@@ -294,15 +294,15 @@ describe("parseSession refuses", () => {
     ["rec X { A . X* }", "the session names a step and a recursion 'X': rename one"],
     [
       "rec X { A . { B . X | C . X } }",
-      "the session never leaves the recursion 'X': write a choice in it, with a branch that does not go again",
+      "the session never leaves the recursion 'X': write a choice in it, with a branch that does not repeat",
     ],
     [
       "rec X { A . rec Y { B . { C . X | D . Y } } . E }",
-      "the session goes on after 'Y', which always goes again or aborts: let a way through it come to its end",
+      "the session goes on after 'Y', which always repeats or aborts: let one path through it continue",
     ],
     [
       "( A . abort || B ) . C",
-      "the session goes on after 'A || B', which always goes again or aborts: let a way through it come to its end",
+      "the session goes on after 'A || B', which always repeats or aborts: let one path through it continue",
     ],
     [
       "rec X { A . ( B . X || C ) }",

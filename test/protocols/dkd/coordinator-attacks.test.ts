@@ -103,7 +103,7 @@ it("nobody but the coordinator finishes the session for others", async () => {
   for (const ending of await Promise.all(endings)) {
     expect(errorOf(ending)).toMatchObject({
       code: "Timeout",
-      what: "0 of 1 came by epoch 40; not heard from: alice",
+      what: "0 of 1 events arrived by epoch 40; not heard from: alice",
       blamed: [{ device: "bob", reason: "NotInRole", evidence: [hash] }],
     });
   }

@@ -118,7 +118,9 @@ describe("silent devices", () => {
     for (const ending of await endings) {
       const error = errorOf(ending);
       expect(error).toMatchObject({ code: "Timeout", blamed: [], where: { step: "Reveal" } });
-      expect(error.what).toBe("2 of 3 came by epoch 40; not heard from: carol, dave, erin");
+      expect(error.what).toBe(
+        "2 of 3 events arrived by epoch 40; not heard from: carol, dave, erin",
+      );
     }
   });
 
@@ -128,7 +130,7 @@ describe("silent devices", () => {
     const endings = deriveAll(stage, session, shares, ["bob", "carol", "dave"]);
     await untilOver(stage);
     for (const ending of await endings) {
-      expect(errorOf(ending).what).toBe("0 of 1 came by epoch 10; not heard from: alice");
+      expect(errorOf(ending).what).toBe("0 of 1 events arrived by epoch 10; not heard from: alice");
     }
   });
 

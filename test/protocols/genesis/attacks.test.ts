@@ -134,7 +134,7 @@ describe("a member that cheats is named, and the session ends", () => {
     for (const index of [0, 2]) {
       expect(errorOf(endings[index])).toMatchObject({
         code: "Timeout",
-        what: "2 of 3 came by epoch 20; not heard from: bob",
+        what: "2 of 3 events arrived by epoch 20; not heard from: bob",
         blamed: [],
       });
     }

@@ -89,7 +89,7 @@ describe("guardians", () => {
     const event = signEvent(again, makeDevice("bob").signing.secretKey);
     expect(ledger.append(event.bytes).status).toBe("admitted");
     await untilOver(scene.stage);
-    expect(errorOf((await endings)["sponsor of bob"]).what).toMatch(/^1 of 2 came/);
+    expect(errorOf((await endings)["sponsor of bob"]).what).toMatch(/^1 of 2 events arrived/);
   });
 
   it("are none any more once they were removed", () => {

@@ -32,7 +32,7 @@ describe("one device of the owner", () => {
     const { endings } = await vetoed(scene, { bob: cooldown - 1 });
     for (const name of ["sponsor of dave", "guardian of erin", "seeker of grace"]) {
       const { what, blamed } = errorOf(endings[name]);
-      expect(what).toMatch(/(vetoed|given up) by .*I have all my devices/);
+      expect(what).toMatch(/(vetoed|aborted) by .*I have all my devices/);
       expect(blamed).toEqual([]);
     }
     expect(isDealt(scene)).toBe(false);

@@ -255,7 +255,7 @@ describe("a device that does without the group", () => {
     const run = company.agent("bob").run(sessionOf(company, own), payment.scripts, inputs);
     await expect(company.until(run)).rejects.toMatchObject({
       code: "Aborted",
-      what: "this device cancelled its part: the session names another key than the account's group has",
+      what: "this device cancelled its part: the session's group key is not the account's",
     });
   });
 });

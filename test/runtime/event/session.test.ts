@@ -74,11 +74,11 @@ describe("the id of a session", () => {
 
 describe("a session that cannot be", () => {
   it.each<[string, SessionSpec["participants"]]>([
-    ["the participants cannot be: the account has no device 'mallory'", { leader: "mallory" }],
-    ["the participants cannot be: the account has no device ''", { leader: "" }],
-    ["the participants cannot be: the account has no device 'erin'", { crowd: ["bob", "erin"] }],
-    ["the participants cannot be: nobody plays it", { leader: "alice", crowd: [] }],
-    ["the participants cannot be: a device stands in it twice", { crowd: ["bob", "bob"] }],
+    ["invalid participants: the account has no device 'mallory'", { leader: "mallory" }],
+    ["invalid participants: the account has no device ''", { leader: "" }],
+    ["invalid participants: the account has no device 'erin'", { crowd: ["bob", "erin"] }],
+    ["invalid participants: nobody plays it", { leader: "alice", crowd: [] }],
+    ["invalid participants: a device is listed twice", { crowd: ["bob", "bob"] }],
   ])("%s", (what, participants) => {
     const error = failure(() => openSession({ ...spec, participants }));
     expect(error).toMatchObject({ code: "InvalidInput", what, where: { protocol: "test" } });

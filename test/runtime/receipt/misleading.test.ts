@@ -33,7 +33,7 @@ const checked = (events: readonly SignedEvent[], under: AccountRoster = roster) 
 it("an event that is there twice is no proof that its author has cheated", () => {
   const { opened, approval } = sessionOf("alice");
   const twice = [opened, approval("alice"), approval("alice")];
-  expect(() => checked(twice).faults).toThrow(/an event is in it twice/);
+  expect(() => checked(twice).faults).toThrow(/it contains a duplicate event/);
 });
 
 it("a device that a stranger has made up is named, and the receipt is not proved", () => {

@@ -112,9 +112,9 @@ describe("a receipt that was changed", () => {
     const places = leavesOf(cheated);
     expect(places.length).toBeGreaterThan(100);
     for (const place of places) {
-      const refusal = place.join(".") === "version" ? /newer version/ : /does not hold/;
+      const refusal = place.join(".") === "version" ? /newer version/ : /invalid receipt/;
       expect(refusalOf(changed(cheated, place, other)), place.join(".")).toMatch(refusal);
-      expect(refusalOf(changed(cheated, place)), place.join(".")).toMatch(/does not hold/);
+      expect(refusalOf(changed(cheated, place)), place.join(".")).toMatch(/invalid receipt/);
     }
     expect(refusalOf({ ...honest, note: "paid" })).toMatch(/the field note does not match/);
   });
@@ -129,7 +129,7 @@ describe("a receipt that was changed", () => {
         (...drawn) => {
           const [place, at, by] = drawn;
           const flipped = (value: unknown) => flip(String(value), at, by);
-          expect(refusalOf(changed(cheated, place, flipped))).toMatch(/does not hold/);
+          expect(refusalOf(changed(cheated, place, flipped))).toMatch(/invalid receipt/);
         },
       ),
       { seed, numRuns: 300 },
@@ -142,7 +142,7 @@ describe("a receipt that was changed", () => {
     const event = changed(honest, ["proof", "events", "1"], (hex) => flip(String(hex), -100, 1));
     expect(refusalOf(event)).toMatch(/event \d+, of laptop, is not signed with the key of laptop/);
     const votes = { ...honest.proof, votes: honest.proof.votes.slice(1) };
-    expect(refusalOf({ ...honest, proof: votes })).toMatch(/alone cannot make change 1/);
+    expect(refusalOf({ ...honest, proof: votes })).toMatch(/cannot authorize membership change 1/);
     expect(refusalOf("not a receipt")).toMatch(/the file is not a receipt of a supported version/);
   });
 
@@ -180,7 +180,7 @@ describe("a receipt that was changed", () => {
     // Nor where it is said that there was much between the two.
     const later = { height: 9, previous: "00".repeat(32) };
     expect(() => under({ ...later, members: stolen })).toThrow(
-      /phone has another signing key later/,
+      /phone has a changed or missing signing key/,
     );
     expect(under(later).doubts).toHaveLength(1);
     const byHand = under({});

@@ -38,7 +38,7 @@ describe("to cancel", () => {
     const { simulation, cancelAt } = await worldOf(tellAll.host, tellAll.voter);
     const [alice, ...others] = await cancelAt(5, "alice", "I did not ask for this");
     expect(alice).toBe("this device cancelled its part: I did not ask for this");
-    const told = `the session was given up by alice, for the reason "Aborted: ${String(alice)}"`;
+    const told = `the session was aborted by alice, for the reason "Aborted: ${String(alice)}"`;
     expect(others).toEqual([told, told, told]);
     expect(simulation.scheduler.epoch).toBe(5);
   });

@@ -92,7 +92,7 @@ describe("a choice", () => {
     await pass(stage, 1);
     expect(errorOf(await bob)).toMatchObject({
       code: "Timeout",
-      what: "0 of 1 came by epoch 10; not heard from: alice",
+      what: "0 of 1 events arrived by epoch 10; not heard from: alice",
     });
     const waiting = stage.notices.find(({ kind }) => kind === "waiting");
     expect(waiting).toMatchObject({ step: "Yes | No", from: ["alice"], need: 1, deadline: 10 });
@@ -254,7 +254,7 @@ describe("a branch that gives up", () => {
     for (const ending of [await bob, await carol]) {
       expect(errorOf(ending)).toMatchObject({
         code: "Aborted",
-        what: 'the session was given up by alice, for the reason "Aborted: sold out"',
+        what: 'the session was aborted by alice, for the reason "Aborted: sold out"',
       });
     }
     const [abort] = stage.ledger("bob").events({ session: session.id, step: "aborted.leader" });
@@ -269,7 +269,7 @@ describe("a branch that gives up", () => {
     await pass(stage, 1);
     expect(errorOf(await bob)).toMatchObject({
       code: "Timeout",
-      what: "the session was to be given up by alice, and was not by epoch 10",
+      what: "the expected abort from alice did not arrive by epoch 10",
       where: { step: "abort" },
     });
   });

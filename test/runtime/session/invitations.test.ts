@@ -115,7 +115,7 @@ describe("parameters with a schema", () => {
   it("are checked before a session is started", () => {
     const start = (params: object) => () =>
       agentOf("alice").start(checked, { participants, inputs: brings, ...params } as never);
-    const fault = "the parameters do not fit: its schema refuses the field 'item'";
+    const fault = "invalid parameters: its schema refuses the field 'item'";
     expect(start({})).toThrow(fault);
     expect(start({ params: { item: 7, least: 10 } })).toThrow(fault);
     expect(stage.ledger("alice").sessions()).toEqual([FORMAT_SESSION]);
@@ -127,7 +127,7 @@ describe("parameters with a schema", () => {
     const invitations = agentOf("bob").invitations(checked);
     expect(invitations.now()).toEqual([]);
     const coming = invitations.next();
-    const why = "the parameters do not fit: its schema refuses the field 'least'";
+    const why = "invalid parameters: its schema refuses the field 'least'";
     await expect(run.result).rejects.toThrow(why);
     sell("a chair");
     expect((await coming).session.params.item).toBe("a chair");

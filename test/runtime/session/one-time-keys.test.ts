@@ -153,7 +153,7 @@ it("is there again when the device has restarted, and not offered twice", async 
 });
 
 it.each([
-  ["was used up", (used: Session) => found(used.sealingKeys)],
+  ["was already used", (used: Session) => found(used.sealingKeys)],
   [
     "is another device's",
     ({ sealingKeys = {} }: Session) => ({ ...sealingKeys, bob: found(sealingKeys["alice"]) }),

@@ -70,7 +70,7 @@ describe("a contribution that followed an event that is taken back", () => {
     remove("carol");
     vote("dave", "yes", { parents: [] });
     await untilOver(stage);
-    expect(errorOf(await alice).what).toContain("1 of 2 came");
+    expect(errorOf(await alice).what).toContain("1 of 2 events arrived");
     const [own] = ledger().events({
       session: session.id,
       authors: ["alice"],

@@ -210,7 +210,7 @@ describe("in the runtime", () => {
     expect(errorOf(await bob).code).toBe("Timeout");
     const late = errorOf(await stage.play({ script: word, scripts, session, device: "alice" }));
     expect(late).toMatchObject({ code: "Aborted", where: { step: "Word" } });
-    expect(late.what).toContain("given up by bob");
+    expect(late.what).toContain("aborted by bob");
     expect(stage.ledger("alice").events({ session: session.id, step: "Word" })).toEqual([]);
   });
 

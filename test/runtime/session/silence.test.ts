@@ -121,7 +121,7 @@ describe("a person who thinks for long", () => {
     const { run, log } = await worldOf({ vote: all, thinks: { bob: 1, carol: 3 } });
     const [alice, , , dave] = await run();
     expect(alice).toContain("not heard from: dave");
-    expect(dave).toContain("the session was given up by alice");
+    expect(dave).toContain("the session was aborted by alice");
     expect(log.at(-1)).toBe("dave stops at 10");
   });
 

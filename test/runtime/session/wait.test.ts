@@ -75,7 +75,7 @@ describe("what counts", () => {
     write(ledger, stage.device("carol"), session, "Votes", Said, payload, { iteration: 1 });
     const ending = play();
     await untilOver(stage);
-    expect(errorOf(await ending).what).toContain("0 of 2 came");
+    expect(errorOf(await ending).what).toContain("0 of 2 events arrived");
   });
 });
 
@@ -114,7 +114,7 @@ describe("the deadline", () => {
     const error = errorOf(await ending);
     expect(error).toMatchObject({ code: "Timeout", blamed: [], where: { step: "Votes" } });
     expect(error.message).toBe(
-      "protocol test, step Votes, role leader, device alice: 1 of 2 came by epoch 10; " +
+      "protocol test, step Votes, role leader, device alice: 1 of 2 events arrived by epoch 10; " +
         "not heard from: carol, dave. Start a new session when these devices are reachable.",
     );
   });
@@ -248,7 +248,7 @@ describe("aborts", () => {
     const [one, other] = [errorOf(await waiting), errorOf(await others)];
     expect(one).toMatchObject({
       code: "Aborted",
-      what: 'the session was given up by alice, for the reason "no more"',
+      what: 'the session was aborted by alice, for the reason "no more"',
     });
     expect(other.code).toBe("Aborted");
     expect(stage.clock.epoch()).toBe(0);
@@ -278,7 +278,7 @@ describe("aborts", () => {
     const error = errorOf(await ending);
     expect(error).toMatchObject({
       code: "Aborted",
-      what: 'the session was given up by bob, dave, for the reason "no more"',
+      what: 'the session was aborted by bob, dave, for the reason "no more"',
     });
     expect(stage.clock.epoch()).toBe(0);
   });

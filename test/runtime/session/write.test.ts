@@ -96,7 +96,7 @@ describe("what cannot be written", () => {
   it("is a payload that is not the event's", () => {
     const error = failure(() => say("Hello", { text: 7 }));
     expect(error).toMatchObject({ code: "InvalidInput", where: { step: "Hello" } });
-    expect(error.what).toContain("the payload is not that of Said");
+    expect(error.what).toContain("invalid payload for Said");
     expect(eventsAt("Hello")).toEqual([]);
   });
 

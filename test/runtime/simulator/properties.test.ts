@@ -41,7 +41,7 @@ describe("what is found", () => {
       text: `my key is ${toHex(device.key)}`,
     }));
     const told = await brokenBy(member(tell, gather("Tell", "member", "all")));
-    expect(told.join("\n")).toMatch(/secrecy: a secret of alice stands in what \w+ wrote in Tell/);
+    expect(told.join("\n")).toMatch(/secrecy: a secret of alice appears in what \w+ wrote in Tell/);
   });
 
   it("blame of an honest device", async () => {
@@ -62,7 +62,7 @@ describe("what is found", () => {
   it("a payload that the event refuses, as without the trial's parameters", async () => {
     const tell = say("Tell", () => ({ text: undefined }));
     expect(await brokenBy(member(tell))).toContainEqual(
-      expect.stringMatching(/^reasons: alice failed: .*the payload is not that of /),
+      expect.stringMatching(/^reasons: alice failed: .*invalid payload for /),
     );
   });
 
@@ -83,7 +83,7 @@ describe("what is found", () => {
     const nothing = { ends: [], honest: new Set<string>(), stuck: [], blames: [] };
     const run = { ...nothing, trial: poll, healthy, events: [], secrets: [], quorums: [] };
     expect(properties.convergence(run)).toEqual([
-      "the ledgers of alice and bob differ, though they hear each other",
+      "the ledgers of alice and bob differ although they are connected",
     ]);
     await world.heal();
     expect(properties.convergence(run)).toEqual([]);

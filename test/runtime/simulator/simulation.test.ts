@@ -94,7 +94,7 @@ describe("a simulated world", () => {
     const [alice, bob, ...others] = resultsOf(await simulation.run(roles));
     for (const each of [alice, ...others]) expect(each).toContain("not heard from: bob");
     // He has heard all, and ends as the others do: the tally is nobody's without alice.
-    expect(bob).toContain("given up by alice");
+    expect(bob).toContain("aborted by alice");
   });
 
   it("lets a paused device sleep, and a clock go wrong", async () => {
