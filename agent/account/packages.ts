@@ -66,6 +66,7 @@ export class Packages {
   /** Results of the elliptic-curve checks, by note hash or by content. */
   readonly #checked = new Map<string, Hashed | undefined>();
   readonly #certificates = new Map<string, PackageCertificate | undefined>();
+  readonly #found = new Map<string, PublicPackage | undefined>();
   #guardianPackages: readonly GuardianPackage[] | undefined;
 
   constructor(context: AccountContext) {
@@ -93,9 +94,13 @@ export class Packages {
 
   /** The devices' package with this hash. */
   find(hash: Uint8Array): PublicPackage | undefined {
+    const found = this.#found.get(toHex(hash)) ?? this.#recorded(hash) ?? this.#reshared(hash);
+    this.#found.set(toHex(hash), found);
+    return found;
+  }
+
+  #reshared(hash: Uint8Array): PublicPackage | undefined {
     const { ledger } = this.#context;
-    const recorded = this.#recorded(hash);
-    if (recorded !== undefined) return recorded;
     const wanted = show({ packageHash: hash });
     return this.resharings
       .all()

@@ -150,7 +150,7 @@ class FolderLedger {
       lost: Math.max(0, (contents.state?.events ?? 0) - found.events),
       problems: contents.problems,
     });
-    this.#kept = this.#tidy(contents, found.recovered);
+    this.#kept = this.#tidy(contents, [...found.recovered, ...found.admitted]);
   }
 
   flush(): void {

@@ -8,6 +8,8 @@ export interface Recovered {
   readonly events: number;
   /** Events that only documents had. */
   readonly recovered: readonly Uint8Array[];
+  /** Events that were waiting, and count under the roster that the folder is opened with now. */
+  readonly admitted: readonly Uint8Array[];
   /** Records that hold no event of this account: quarantined. */
   readonly refused: number;
 }
@@ -33,10 +35,12 @@ export function recover(
   for (const bytes of refused) refuseNewerEvent(`an event in ${folder}`, bytes);
   const isWhole = problems.length === 0 && held.size >= (state?.events ?? 0);
   const copies = isWhole ? [] : documents.flatMap((document) => document.events);
-  const recovered = copies.filter((bytes) => {
+  const isNew = (bytes: Uint8Array): boolean => {
     const before = held.size;
     return !isRefused(bytes) && held.size > before;
-  });
-  for (const bytes of state?.waiting ?? []) isRefused(bytes);
-  return { recovered, refused: refused.length, events: held.size };
+  };
+  const recovered = copies.filter(isNew);
+  const waiting = state?.waiting ?? [];
+  for (const bytes of waiting) admit(bytes);
+  return { recovered, admitted: waiting.filter(isNew), refused: refused.length, events: held.size };
 }

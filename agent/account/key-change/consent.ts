@@ -199,7 +199,7 @@ export class Consent {
     ).catch((error: unknown) => {
       if (signal.aborted || isLate()) return undefined;
       onError(error);
-      return { ...NO, reason: "its policy threw an error" };
+      return { ...NO, isUnable: true, reason: "its policy threw an error" };
     });
     if (answer !== undefined && !signal.aborted) reply(this.#context, plan, answer);
   }
@@ -207,7 +207,8 @@ export class Consent {
   async #ask(plan: Plan, asking: Asking): Promise<Answer> {
     const { policy, device, keys } = this.#context;
     const { params, leader } = plan;
-    if (!this.#isTruthful(params)) return { ...NO, reason: "the plan does not match the account" };
+    if (!this.#isTruthful(params))
+      return { ...NO, isUnable: true, reason: "the plan does not match the account" };
     const dealt = params.keys.filter((key) =>
       (generatesKey(params) ? key : sourceOf(this.#context, key.keyset))?.members.includes(
         device.id,
@@ -221,7 +222,12 @@ export class Consent {
     }
     for (const { keyset } of generatesKey(params) ? [] : dealt) {
       if ((await keys.usable(keyset)) === undefined)
-        return { ...answer, deals: false, reason: `it has lost its share of the ${keyset} key` };
+        return {
+          ...answer,
+          deals: false,
+          isUnable: true,
+          reason: `it has lost its share of the ${keyset} key`,
+        };
     }
     return answer;
   }

@@ -206,7 +206,9 @@ export class Proposer {
           usesLock &&
           (state.nextToken("resharing") === token || state.lock("resharing")?.holder !== device.id);
         const timedOut = error.code === "Timeout" || error.what.includes('"Timeout: ');
-        const isTransient = missedLock || timedOut || state.constitution.height > height;
+        const wentOffline = this.#blockers(plan, this.#isReady(plan)).length > 0;
+        const isTransient =
+          missedLock || wentOffline || timedOut || state.constitution.height > height;
         if (!isTransient || time.epoch() >= plan.params.deadline) throw error;
         await reconciler.until(() => false, { deadline: time.epoch() + attempt, signal });
       }

@@ -15,6 +15,8 @@ export interface Answer {
   /** The device votes for the result. */
   readonly votes: boolean;
   readonly reason?: string;
+  /** The refusal is not the user's decision. */
+  readonly isUnable?: boolean;
 }
 
 interface Reply {
@@ -29,7 +31,12 @@ const replies = noteType(
   record<Reply>({
     plan: text({ max: 64 }),
     answer: optional(
-      record<Answer>({ deals: boolean(), votes: boolean(), reason: optional(text({ max: 200 })) }),
+      record<Answer>({
+        deals: boolean(),
+        votes: boolean(),
+        isUnable: optional(boolean()),
+        reason: optional(text({ max: 200 })),
+      }),
     ),
   }),
 );

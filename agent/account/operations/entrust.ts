@@ -8,10 +8,10 @@ import { membersOf } from "../../../runtime/event/session.ts";
 import { show } from "../../../runtime/event/show.ts";
 import { onlineMembers } from "../context.ts";
 import { isOutdated } from "../key-change/consent.ts";
-import { ROUND_TRIP, WEEK, generatesKey, isUpgraded } from "../key-change/context.ts";
+import { ROUND_TRIP, WEEK, generatesKey, isUpgraded, standBy } from "../key-change/context.ts";
 import type { KeyContext, Plan } from "../key-change/context.ts";
 import type { Draft, Execution, Proposer } from "../key-change/proposer.ts";
-import { blockers, refusersOf, remainingKeys } from "../key-change/quorums.ts";
+import { answersTo, blockers, refusersOf, remainingKeys } from "../key-change/quorums.ts";
 import { dueSharing, isStranded, sourceOf } from "../key-change/targets.ts";
 import type { Sharing } from "../options.ts";
 import type { DueWork } from "../reconcile.ts";
@@ -171,7 +171,7 @@ export class Entrusting {
   }
 
   #due(): readonly DueWork[] {
-    const { ledger, device, plans, time } = this.#context;
+    const { ledger, device } = this.#context;
     return ledger.state.constitution.keys.flatMap(({ keyset }) => {
       const target = this.#target(keyset);
       const source = target && sourceOf(this.#context, keyset);
@@ -182,31 +182,42 @@ export class Entrusting {
         (id) => online.includes(id),
       );
       const offline = target.members.filter((id) => !online.includes(id));
-      const isUnderWay = plans
-        .open(time.epoch())
-        .some(
-          ({ params }) =>
-            params.operation === "entrust" && params.keys.some((key) => key.keyset === keyset),
-        );
+      const leaders = source.members.filter(
+        (id) => online.includes(id) && isUpgraded(this.#context, id),
+      );
       const canRun =
-        !isUnderWay &&
+        !this.#isUnderWay(keyset) &&
         dealers.length === 0 &&
         dueSharing(this.#context, keyset) === undefined &&
         // A format 1 guardian does not wait for the others.
         (offline.length === 0 || target.members.every((id) => isUpgraded(this.#context, id))) &&
-        source.members.find((id) => online.includes(id) && isUpgraded(this.#context, id)) ===
-          device.id;
+        leaders.includes(device.id);
       return {
         subject: keyset,
         waitingFor: [...dealers, ...offline],
-        run: canRun ? () => this.#refresh(keyset) : undefined,
+        run: canRun ? () => this.#refresh(keyset, leaders) : undefined,
       };
     });
   }
 
-  #refresh(keyset: string): Promise<void> {
+  #isUnderWay(keyset: string): boolean {
+    const { plans, time } = this.#context;
+    return plans
+      .open(time.epoch())
+      .some(
+        ({ params }) =>
+          params.operation === "entrust" && params.keys.some((key) => key.keyset === keyset),
+      );
+  }
+
+  async #refresh(keyset: string, leaders: readonly string[]): Promise<void> {
+    await standBy(
+      this.#context,
+      leaders,
+      () => this.#isUnderWay(keyset) || this.#target(keyset) === undefined,
+    );
     const draft = async (): Promise<Draft | undefined> => {
-      const target = this.#target(keyset);
+      const target = this.#isUnderWay(keyset) ? undefined : this.#target(keyset);
       return target && this.draft([keyset], target);
     };
     return this.#proposer.propose(draft, { automatic: true });
@@ -259,7 +270,9 @@ export class Entrusting {
               show(one.before?.packageHash) === show(key.before?.packageHash) &&
               !isOutdated(plan.params, one, this.#context.keys.named(key.keyset)),
           ) &&
-          refusersOf(this.#context, plan).length > 0,
+          refusersOf(this.#context, plan).some(
+            (id) => answersTo(this.#context, plan).get(id)?.isUnable !== true,
+          ),
       );
   }
 }

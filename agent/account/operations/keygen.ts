@@ -1,9 +1,12 @@
 /** Distributed key generation: a new key, or one that replaces another. */
 import { ProtocolError } from "../../../dsl/index.ts";
 import { present } from "../../../dsl/present.ts";
-import { genesisProtocol, groupKeyOf } from "../../../protocols/index.ts";
+import { genesisProtocol, groupKeyOf, packageHash } from "../../../protocols/index.ts";
 import type { GenesisDevice, PublicPackage } from "../../../protocols/index.ts";
 import type { PlannedKey } from "../../../protocols/key-change/context.ts";
+import { abortedStep, completedStep, openedStep } from "../../../runtime/event/record.ts";
+import { show } from "../../../runtime/event/show.ts";
+import type { SignedEvent } from "../../../runtime/index.ts";
 import { askWhileWanted } from "../asking.ts";
 import { respondTo } from "../context.ts";
 import { isOutdated } from "../key-change/consent.ts";
@@ -14,7 +17,7 @@ import type { Draft, Execution } from "../key-change/proposer.ts";
 import { holdersOf } from "../key-change/targets.ts";
 import type { NewKey, NewSharing, Sharing } from "../options.ts";
 import { abortedBy } from "../session-log.ts";
-import { idsOf, sharingOf, withoutFormer } from "../sharing.ts";
+import { idsOf, isSameSharing, sharingOf, withoutFormer } from "../sharing.ts";
 
 const MOST_KEYS = 16;
 
@@ -28,10 +31,11 @@ export class KeyGeneration {
     this.#inputs = { account: ledger.account, save: (share) => shares.save(share) };
     respondTo(context, genesisProtocol, async (invitation) => {
       const { from: proposer, session } = invitation;
-      if (proposer === device.id) return agent.decline(invitation, "a restart interrupted it");
+
       const request = { ...session.params, members: session.participants.member, proposer };
       const isLate = (): boolean => abortedBy(ledger, session, "member").includes(proposer);
       const isApproved =
+        proposer === device.id ||
         ledger.events({ session: session.id, step: "Commit", authors: [device.id] }).length > 0 ||
         (
           await askWhileWanted({ ledger, signal, isLate }, (asking) =>
@@ -105,7 +109,9 @@ export class KeyGeneration {
     try {
       for (const key of params.keys) {
         if (isOutdated(params, key, keys.named(key.keyset))) throw keys.outdone(key.keyset);
-        const made = await this.#generate(key, execution);
+        const made =
+          (await this.#resumed(key, execution)) ?? (await this.#generate(key, execution));
+        this.#context.packages.record(made);
         await keeper.change(
           { keys: [groupKeyOf(made, lock?.token ?? 0)], remove: params.remove },
           { signal },
@@ -116,21 +122,53 @@ export class KeyGeneration {
     }
   }
 
+  /** The key of a session that this plan started before a restart; they share their expiry. */
+  async #resumed(key: PlannedKey, { plan, signal }: Execution): Promise<PublicPackage | undefined> {
+    const { ledger, reconciler, shares, device } = this.#context;
+    if (plan.params.operation !== "make") return undefined;
+    for (const { id: session, protocol, expires } of ledger.state.sessions()) {
+      const own = (step: string): SignedEvent | undefined =>
+        ledger.events({ session, step, authors: [device.id] })[0];
+      if (
+        protocol !== genesisProtocol.name ||
+        expires !== plan.expires ||
+        own(openedStep) === undefined
+      )
+        continue;
+      const hasFailed = (): boolean =>
+        own(abortedStep("member")) !== undefined ||
+        ledger.state.session(session)?.status === "Aborted";
+      const isComplete = (): boolean => own(completedStep("member")) !== undefined;
+      await reconciler.until(() => hasFailed() || isComplete(), {
+        deadline: plan.params.deadline,
+        signal,
+      });
+      const made = (await shares.latest(key.keyset))?.publicPackage;
+      if (made === undefined || !isComplete() || !isSameSharing(made, key)) continue;
+      if (
+        show(own("Confirm")?.payload) === show({ packageHash: packageHash(made), complaints: [] })
+      )
+        return made;
+    }
+    return undefined;
+  }
+
   async #generate(
     { keyset, members, threshold }: PlannedKey,
     { plan, signal }: Execution,
   ): Promise<PublicPackage> {
-    const { agent, shares, keys, packages } = this.#context;
+    const { agent, shares, keys } = this.#context;
     const [confirmed] = await agent.start(genesisProtocol, {
       params: { keyset, threshold },
       participants: { member: members },
       inputs: this.#inputs,
       pace: plan.params.pace,
+      ...present({ expires: plan.expires }),
       signal,
     }).result;
     const made = confirmed && (await shares.of(confirmed.payload.packageHash));
     if (made === undefined) throw keys.outdone(keyset);
-    packages.record(made.publicPackage);
+
     return made.publicPackage;
   }
 

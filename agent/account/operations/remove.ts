@@ -1,7 +1,7 @@
 /** Removing a member, and resharing the keys that a removal or a recovery has left behind. */
 import { ProtocolError } from "../../../dsl/index.ts";
 import { onlineMembers } from "../context.ts";
-import { WEEK, isUpgraded } from "../key-change/context.ts";
+import { WEEK, isUpgraded, standBy } from "../key-change/context.ts";
 import type { KeyContext } from "../key-change/context.ts";
 import { keysWithout } from "../key-change/drafts.ts";
 import type { Draft, Proposer } from "../key-change/proposer.ts";
@@ -70,35 +70,36 @@ export class Removals {
         { duty: "deals", devices: source.members, count: source.threshold },
         { duty: "receives", devices: target.members, count: target.members.length },
       ];
-      const leader = source.members.find((id) => isUpgraded(this.#context, id));
+      const leaders = source.members.filter((id) => isUpgraded(this.#context, id));
       const waitingFor =
-        leader === undefined ? source.members : blockers(quorums, (id) => online.includes(id));
+        leaders.length === 0 ? source.members : blockers(quorums, (id) => online.includes(id));
       const isBusy = lockedResharings
         .open(time.epoch())
         .some((session) => session.leader === device.id);
       const canRun =
-        leader === device.id &&
+        leaders.includes(device.id) &&
         waitingFor.length === 0 &&
         !isBusy &&
         (await this.#hasShare(keyset));
       work.push({
         subject: keyset,
         waitingFor,
-        run: canRun ? () => this.#reshare(keyset) : undefined,
+        run: canRun ? () => this.#reshare(keyset, leaders) : undefined,
       });
     }
     return work;
   }
 
   async #hasShare(keyset: string): Promise<boolean> {
-    const { recoveries, shares } = this.#context;
-    return (
-      !isStranded(this.#context, keyset) ||
-      recoveries.recoveredShare(await shares.all(), keyset) !== undefined
-    );
+    const { recoveries, shares, keys } = this.#context;
+    const share = isStranded(this.#context, keyset)
+      ? recoveries.recoveredShare(await shares.all(), keyset)
+      : await keys.present(keyset);
+    return share !== undefined;
   }
 
-  #reshare(keyset: string): Promise<void> {
+  async #reshare(keyset: string, leaders: readonly string[]): Promise<void> {
+    await standBy(this.#context, leaders, () => dueSharing(this.#context, keyset) === undefined);
     return this.#proposer.inTurn(async () => {
       const [target, online] = [dueSharing(this.#context, keyset), onlineMembers(this.#context)];
       if (target !== undefined)

@@ -133,8 +133,10 @@ export class Resharings {
       // A replay must not bring back a share that has been erased since.
       save: (share) => (this.hasWritten(session, "Acknowledge") ? undefined : this.#save(share)),
       adopt: async (next: GroupKey, remove: readonly string[], asking?: Asking): Promise<void> => {
-        if (show(keys.named(next.keyset)) !== show(next))
-          await keeper.change({ keys: [next], remove }, asking);
+        if (show(keys.named(next.keyset)) === show(next)) return;
+        // A format 1 voter says no by silence, which must not hold up later changes beyond the lease.
+        const expires = ledger.state.lock("resharing")?.until;
+        await keeper.change({ keys: [next], remove }, present({ signal: asking?.signal, expires }));
       },
     };
   }

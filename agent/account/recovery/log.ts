@@ -79,12 +79,15 @@ export class RecoveryLog {
     const constitution = base && this.#lineage().find(({ height }) => height === base.height + 2);
     if (base === undefined || constitution === undefined) return undefined;
     const { add, remove, nextThreshold: threshold } = attempt.params;
+    const guardians = idsOf(base.members.filter(({ kind }) => kind === "guardian"));
     const isResult =
+      this.dealersOf(attempt).every((id) => guardians.includes(id)) &&
       add.every(({ device, votingKey }) =>
         constitution.voters.some(
           (one) => one.id === device && show(one.votingKey) === show(votingKey),
         ),
-      ) && remove.every(({ device }) => idsOf(constitution.former).includes(device));
+      ) &&
+      remove.every(({ device }) => idsOf(constitution.former).includes(device));
     const keyset = this.keysetOf(attempt);
     if (!isResult || keyset === undefined) return undefined;
     const newDevices = { members: add.map(({ device }) => device), threshold };

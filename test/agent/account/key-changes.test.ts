@@ -131,3 +131,16 @@ it("keeps the guardians' shares current", async () => {
   expect(w.takeQuestions("phone")).toEqual(["change", "reshare"]);
   expect(await w.on("ed").shares.all()).toEqual([]);
 });
+
+it("generates a key on devices that are never online together", async () => {
+  const w = await Scene.create(both.members);
+  await w.close("phone");
+  w.on("laptop")
+    .makeKey("dkd", { ...both, pace: 3600 })
+    .catch(() => undefined);
+  await w.settle();
+  await w.close("laptop");
+  for (let round = 0; round < 8; round++) await w.visit("phone", "laptop");
+  await w.open("phone");
+  expect((await w.on("phone").status()).keys).toMatchObject([{ ...both, hasShare: true }]);
+});
