@@ -162,13 +162,14 @@ export class Reconciler {
     while (this.#isStale && !signal.aborted) {
       this.#isStale = false;
       const due = await this.#due();
-      if (!this.#isStale && !signal.aborted) this.#start(due);
+      this.#start(due);
     }
     this.#isPassing = false;
   }
 
   #start(due: ReadonlyMap<string, DueWork>): void {
-    const { time } = this.#options;
+    const { time, signal } = this.#options;
+    if (this.#isStale || signal.aborted) return;
     for (const [id, { isRunning }] of this.#attempts) {
       if (!isRunning && !due.has(id)) this.#attempts.delete(id);
     }

@@ -3,7 +3,7 @@
  * play no role here, because consent needs several overlapping quorums: the voters', and each key's threshold.
  */
 import { choreography, one, type } from "../../dsl/index.ts";
-import { apply, awaitConsent } from "./actions.ts";
+import { apply, awaitConsent } from "./actions/proposer.ts";
 import { keyPlan } from "./context.ts";
 import type { KeyChangeDevice } from "./context.ts";
 import { AbortKeyChange } from "./events.ts";

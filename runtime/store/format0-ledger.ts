@@ -132,6 +132,11 @@ export function replayFormat0({
   const ledger = new MemoryLedger({ ...roster, account });
   for (const { bytes } of events) ledger.append(bytes);
   const contents = { state: undefined, events: [], documents: [], problems, incarnation };
-  const found = { events: ledger.size, recovered: [], refused: events.length - ledger.size };
+  const found = {
+    events: ledger.size,
+    recovered: [],
+    admitted: [],
+    refused: events.length - ledger.size,
+  };
   return { ledger, contents, device, found };
 }

@@ -6,7 +6,7 @@ import { groupKeyOf } from "../../../protocols/index.ts";
 import type { Asking, Resharing } from "../../../protocols/index.ts";
 import type { KeyPlan, PlannedKey } from "../../../protocols/key-change/context.ts";
 import { amended } from "../../../runtime/account/constitution.ts";
-import { equalBytes } from "../../../runtime/crypto/hash.ts";
+import { isOutdated } from "../../../protocols/key-change/checks.ts";
 import { show } from "../../../runtime/event/show.ts";
 import type { GroupKey, Proposal } from "../../../runtime/index.ts";
 import { askWhileWanted } from "../asking.ts";
@@ -209,10 +209,11 @@ export class Consent {
     const { params, leader } = plan;
     if (!this.#isTruthful(params))
       return { ...NO, isUnable: true, reason: "the plan does not match the account" };
-    const dealt = params.keys.filter((key) =>
-      (generatesKey(params) ? key : sourceOf(this.#context, key.keyset))?.members.includes(
-        device.id,
-      ),
+    const dealt = params.keys.filter(
+      (key) =>
+        (generatesKey(params) ? key : sourceOf(this.#context, key.keyset))?.members.includes(
+          device.id,
+        ) === true,
     );
     let answer = YES;
     if (!this.#isImplied(params)) {
@@ -327,16 +328,4 @@ export class Consent {
       keys,
     };
   }
-}
-
-/** Whether the key has changed so much since the plan was made that consent to it no longer applies. */
-export function isOutdated(
-  { operation }: KeyPlan,
-  { before, threshold }: PlannedKey,
-  named: GroupKey | undefined,
-): boolean {
-  if (before === undefined || named === undefined) return (before ?? named) !== undefined;
-  const wasRaised =
-    operation !== "entrust" && named.threshold > Math.max(before.threshold, threshold);
-  return wasRaised || !equalBytes(before.groupKey, named.groupKey);
 }

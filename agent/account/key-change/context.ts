@@ -4,7 +4,7 @@ import type { ProtectedParams } from "../../../protocols/index.ts";
 import { protectedParams } from "../../../protocols/resharing/context.ts";
 import { keyPlan } from "../../../protocols/key-change/context.ts";
 import type { KeyPlan } from "../../../protocols/key-change/context.ts";
-import { keyChange } from "../../../protocols/key-change/generated/key-change.protocol.ts";
+import { keyChangeProtocol } from "../../../protocols/key-change/index.ts";
 import { formatOf } from "../../../runtime/format/support.ts";
 import type { AccountContext } from "../context.ts";
 import type { Locks } from "../operations/lock.ts";
@@ -31,7 +31,7 @@ export interface KeyContext extends AccountContext {
 export function keyContext(context: AccountContext, locks: Locks): KeyContext {
   const packages = new Packages(context);
   const plans = new SessionLog(context, {
-    protocol: keyChange.name,
+    protocol: keyChangeProtocol.name,
     params: keyPlan,
     leader: "proposer",
   });

@@ -2,14 +2,14 @@
 import { ProtocolError } from "../../../dsl/index.ts";
 import { present } from "../../../dsl/present.ts";
 import type { KeyChangeDevice, KeyPlan } from "../../../protocols/key-change/context.ts";
-import { keyChange } from "../../../protocols/key-change/generated/key-change.protocol.ts";
+import { keyChangeProtocol } from "../../../protocols/key-change/index.ts";
 import { isHeld } from "../../../runtime/account/locks.ts";
 import { requirePace } from "../../../runtime/session/beginning.ts";
 import { declineIfImpersonated, onlineMembers, respondTo } from "../context.ts";
 import type { KeyChangeOptions } from "../options.ts";
 import type { DueWork } from "../reconcile.ts";
 import { idsOf, requireSharing } from "../sharing.ts";
-import { isOutdated } from "./consent.ts";
+import { isOutdated } from "../../../protocols/key-change/checks.ts";
 import { ROUND_TRIP, WEEK, generatesKey, isUpgraded } from "./context.ts";
 import type { KeyContext, Plan } from "./context.ts";
 import {
@@ -57,7 +57,7 @@ export class Proposer {
           plan.params.operation === "replace" &&
           this.#blockers(plan, hasConsented(context, plan)).length === 0,
       );
-    respondTo(context, keyChange, async (invitation) => {
+    respondTo(context, keyChangeProtocol, async (invitation) => {
       const { id, participants } = invitation.session;
       if (declineIfImpersonated(context, invitation, participants.proposer)) return;
       if (idsOf(interrupted).includes(id)) agent.decline(invitation, "a restart interrupted it");
@@ -89,7 +89,7 @@ export class Proposer {
       const drafted = await draft();
       if (drafted === undefined) return;
       const params = this.#plan(drafted, options);
-      await agent.start(keyChange, {
+      await agent.start(keyChangeProtocol, {
         params,
         participants: { proposer: device.id },
         expires: params.deadline + 2 * WEEK,
@@ -107,12 +107,12 @@ export class Proposer {
         "only a device of the account can change its keys or members",
         "Call this on one of the account's devices",
       );
-    requirePace(keyChange, pace);
+    requirePace(keyChangeProtocol, pace);
     const deadline = time.epoch() + Math.max(WEEK, 2 * ROUND_TRIP * pace);
     const plan = { ...draft, asked: [], height, deadline, pace, automatic };
     this.#requireCurrent(plan);
     const quorums = quorumsOf(this.#context, plan);
-    const receivers = draft.keys.flatMap(({ members }) => members);
+    const receivers = new Set(draft.keys.flatMap(({ members }) => members));
     const available = idsOf(devices).filter(
       (id) => id === device.id || (listed?.includes(id) ?? true),
     );
@@ -127,7 +127,7 @@ export class Proposer {
     const needsLeaver =
       blockers(quorums, (id) => staying.includes(id) && online.includes(id)).length > 0;
     const asked = idsOf(devices)
-      .filter((id) => (needsLeaver ? available : staying).includes(id) || receivers.includes(id))
+      .filter((id) => (needsLeaver ? available : staying).includes(id) || receivers.has(id))
       .filter((id) => quorums.some((quorum) => quorum.devices.includes(id)));
     return { ...plan, asked };
   }

@@ -7,7 +7,7 @@ import { equalBytes } from "../../../runtime/crypto/hash.ts";
 import { membersOf } from "../../../runtime/event/session.ts";
 import { show } from "../../../runtime/event/show.ts";
 import { onlineMembers } from "../context.ts";
-import { isOutdated } from "../key-change/consent.ts";
+import { isOutdated } from "../../../protocols/key-change/checks.ts";
 import { ROUND_TRIP, WEEK, generatesKey, isUpgraded, standBy } from "../key-change/context.ts";
 import type { KeyContext, Plan } from "../key-change/context.ts";
 import type { Draft, Execution, Proposer } from "../key-change/proposer.ts";

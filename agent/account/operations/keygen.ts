@@ -9,7 +9,7 @@ import { show } from "../../../runtime/event/show.ts";
 import type { SignedEvent } from "../../../runtime/index.ts";
 import { askWhileWanted } from "../asking.ts";
 import { respondTo } from "../context.ts";
-import { isOutdated } from "../key-change/consent.ts";
+import { isOutdated } from "../../../protocols/key-change/checks.ts";
 import type { Consent } from "../key-change/consent.ts";
 import type { KeyContext } from "../key-change/context.ts";
 import { keysWithout, nextSharing, plannedKey } from "../key-change/drafts.ts";

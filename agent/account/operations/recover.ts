@@ -325,12 +325,10 @@ export class Recoveries {
     const { ledger } = this.#context;
     const { sponsor, guardian, seeker } = participants;
     const guardians = guardiansOf(ledger);
-    const old = [...guardians, ...idsOf(ledger.state.constitution.voters)];
+    const old = new Set([...guardians, ...idsOf(ledger.state.constitution.voters)]);
     if (![sponsor, ...guardian].every((id) => guardians.includes(id)))
       return "it names a guardian that the account does not have";
     const added = [...seeker, ...params.add.map(({ device }) => device)];
-    return added.some((id) => old.includes(id))
-      ? "it names a new device that is not new"
-      : undefined;
+    return added.some((id) => old.has(id)) ? "it names a new device that is not new" : undefined;
   }
 }

@@ -53,10 +53,12 @@ export class RecoveryLog {
   /** The guardians that have dealt their share, which each does only after its cooldown has passed without a veto. */
   dealersOf(attempt: Attempt): readonly string[] {
     const { ledger } = this.#context;
-    const dealt = this.#resharingsOf(attempt).flatMap((child) =>
-      authorsOf(ledger, child, "dealer", "DistributeSubShare"),
+    const dealt = new Set(
+      this.#resharingsOf(attempt).flatMap((child) =>
+        authorsOf(ledger, child, "dealer", "DistributeSubShare"),
+      ),
     );
-    return membersOf(attempt.participants, "guardian").filter((id) => dealt.includes(id));
+    return membersOf(attempt.participants, "guardian").filter((id) => dealt.has(id));
   }
 
   /** The commit point: enough guardians have dealt, and the sponsor has seen that the new devices have their shares. */
@@ -145,7 +147,7 @@ export class RecoveryLog {
     }));
     const admitted = changedByHand(
       { state: { roster }, ends },
-      { add: add.map(({ votingKey: _, ...card }) => card) },
+      { add: add.map(({ id, kind, signingKey }) => ({ id, kind, signingKey })) },
     );
     return changedByHand(
       { state: { roster: admitted }, ends },

@@ -137,10 +137,10 @@ export class RecoveryOutcomes {
 
   #endorsedBase(attempt: Attempt): Constitution | undefined {
     const { ledger, recoveries } = this.#context;
-    const witnesses = [attempt.leader, ...recoveries.dealersOf(attempt)];
+    const witnesses = new Set([attempt.leader, ...recoveries.dealersOf(attempt)]);
     return endorsements
       .read(ledger)
-      .filter(({ author, payload }) => payload.session === attempt.id && witnesses.includes(author))
+      .filter(({ author, payload }) => payload.session === attempt.id && witnesses.has(author))
       .flatMap(({ payload }) => ledger.state.past(payload.base) ?? [])
       .toSorted((a, b) => b.height - a.height)[0];
   }

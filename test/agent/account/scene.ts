@@ -1,5 +1,5 @@
 /** Helpers for tests of keys and recovery on whole devices. */
-import { expect, onTestFinished } from "vitest";
+import { assert, onTestFinished } from "vitest";
 import type { AccountDevice, KeyChange, Policy, Sharing } from "../../../agent/index.ts";
 import { World } from "../world/world.ts";
 
@@ -17,7 +17,7 @@ export class Scene extends World {
     guardians: readonly string[] = [],
   ): Promise<Scene> {
     const scene = new Scene();
-    onTestFinished(() => expect(scene.errors).toEqual([]));
+    onTestFinished(() => assert.deepEqual(scene.errors, []));
     await scene.account(devices, guardians);
     await scene.settle();
     return scene;

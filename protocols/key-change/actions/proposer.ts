@@ -1,5 +1,5 @@
 /** The proposer's steps. */
-import type { KeyChangeContext } from "./context.ts";
+import type { KeyChangeContext } from "../context.ts";
 
 export async function awaitConsent({ device, session, signal }: KeyChangeContext): Promise<true> {
   await device.awaitConsent(session, signal);

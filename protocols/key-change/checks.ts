@@ -1,0 +1,16 @@
+/** What the proposer and the consenting devices both check of a plan. */
+import type { GroupKey } from "../../runtime/account/constitution.ts";
+import { equalBytes } from "../../runtime/crypto/hash.ts";
+import type { KeyPlan, PlannedKey } from "./context.ts";
+
+/** Whether the key has changed so much since the plan was made that consent to it no longer applies. */
+export function isOutdated(
+  { operation }: KeyPlan,
+  { before, threshold }: PlannedKey,
+  named: GroupKey | undefined,
+): boolean {
+  if (before === undefined || named === undefined) return (before ?? named) !== undefined;
+  const wasRaised =
+    operation !== "entrust" && named.threshold > Math.max(before.threshold, threshold);
+  return wasRaised || !equalBytes(before.groupKey, named.groupKey);
+}
