@@ -8,6 +8,7 @@ import { openedStep, readRecord } from "../event/record.ts";
 import { readOrigin, rolesPlayedBy, withParsedParams } from "../event/session.ts";
 import type { Session } from "../event/session.ts";
 import type { Ledger } from "../ledger/ledger.ts";
+import { isStillAwaited } from "./awaited.ts";
 import { paramsFault } from "./beginning.ts";
 import type { PlainPart } from "./brought.ts";
 import { hasEnded } from "./secret.ts";
@@ -72,7 +73,7 @@ export class Invitations<Params, Who extends Participants, Device, Result> {
   #open(): readonly Invitation<Params, Who, Device, Result>[] {
     const { ledger, isPlaying } = this.#options;
     return ledger.state.sessions().flatMap((session) => {
-      if (isOver(session) || isPlaying(session.id)) return [];
+      if (this.#isClosed(session) || isPlaying(session.id)) return [];
       const invitation = this.#invitationTo(session);
       return invitation === undefined || this.#isOfOther(invitation) ? [] : invitation;
     });
@@ -127,12 +128,19 @@ export class Invitations<Params, Who extends Participants, Device, Result> {
       if (status === "Aborted" || status === "TimedOut" || !this.#invitationTo(session)) continue;
       this.#told.add(id);
       const brought = await broughtTo(session);
-      if (isPlaying(id) || (brought === undefined && isOver(session))) continue;
+      if (isPlaying(id) || (brought === undefined && this.#isClosed(session))) continue;
       const invitation = this.#invitationTo(session, brought?.isWhole === true ? brought : {});
       if (invitation === undefined || this.#isOfOther(invitation)) continue;
       return brought === undefined ? invitation : { ...invitation, resumed: true };
     }
     return undefined;
+  }
+
+  /** Whether it is too late to join. */
+  #isClosed(state: SessionState): boolean {
+    const invitation = state.status === "Completed" ? this.#invitationTo(state) : undefined;
+    if (invitation === undefined || invitation.outdated === true) return isOver(state);
+    return !isStillAwaited(this.#options, invitation.session, invitation.protocol.scripts);
   }
 
   /** Whether it comes by another version of the choreography, which this device has, too. */

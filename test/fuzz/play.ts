@@ -17,7 +17,7 @@ import { Reference, pinning, wordsOf } from "./reference.ts";
 
 type Scripts = Readonly<Record<string, Script>>;
 
-const players = { p: "alice", q: "bob", r: "carol", f: ["dave", "erin"] } as const;
+export const players = { p: "alice", q: "bob", r: "carol", f: ["dave", "erin"] } as const;
 
 /** The scripts of all roles, as the generator writes them. */
 export function scriptsOf(global: Global): Scripts {

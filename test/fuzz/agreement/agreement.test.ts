@@ -1,0 +1,45 @@
+/** Honest devices agree, whatever the schemas, values, restarts and versions. `SOAK=N` runs N programs, from `SEED`. */
+import { expect, it } from "vitest";
+import { checkGlobal } from "../../../dsl/check/check.ts";
+import { everyone } from "../../../dsl/role.ts";
+import { isBlurred } from "../blurred.ts";
+import { randomChoreography } from "../choreography.ts";
+import { smallest } from "../smaller.ts";
+import { compute, globalOf } from "../steps.ts";
+import type { Global } from "../steps.ts";
+import { runProgram } from "./run.ts";
+
+const programs = Number(process.env["SOAK"] ?? 40);
+const first = Number(process.env["SEED"] ?? 1);
+
+const isAccepted = (global: Global): boolean =>
+  checkGlobal(global).length === 0 && !isBlurred(global);
+
+/** Most programs end by computing their result from every agreed value. */
+function choreographyOf(seed: number): Global {
+  const global = randomChoreography(seed);
+  if (seed % 4 === 0) return global;
+  return globalOf(global.roles, [...global.steps, compute("A0", everyone)], { result: "A0" });
+}
+
+it("no two results differ, and no honest device is blamed", { timeout: 1e9 }, async () => {
+  const totals = { programs: 0, completed: 0, restarts: 0 };
+  const faults: string[] = [];
+  for (let seed = first; totals.programs < programs; seed += 1) {
+    const global = choreographyOf(seed);
+    if (!isAccepted(global)) continue;
+    const { fault, isCompleted, restarts } = await runProgram(global, seed);
+    totals.programs += 1;
+    totals.completed += Number(isCompleted);
+    totals.restarts += restarts;
+    if (fault === undefined) continue;
+    const fails = async (each: Global) =>
+      isAccepted(each) && (await runProgram(each, seed)).fault !== undefined;
+    const small = faults.length < 10 ? await smallest(global, fails) : global;
+    faults.push(`SEED=${seed} ${(await runProgram(small, seed)).fault} in ${small.session}`);
+  }
+  console.info(totals);
+  expect(faults).toEqual([]);
+  expect(totals.completed).toBeGreaterThan(programs / 2);
+  expect(totals.restarts).toBeGreaterThan(programs / 2);
+});
