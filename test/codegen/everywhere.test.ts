@@ -64,7 +64,7 @@ const wrong: readonly (readonly [string, string, string])[] = [
   [
     "(c) => deep({ ...c, a: 1 }); const deep = ({ self }) => self",
     "count.ts:1:67",
-    "'self' is another",
+    "'self' differs between devices",
   ],
   ["({ Votes }) => Votes", "count.ts:1:25", "'Votes' is not an Agreed value here"],
 ];
