@@ -26,10 +26,15 @@ export type { LinkOfferOptions, LinkOffers, OfferedLink } from "./account/operat
 export type { SignOptions } from "./account/operations/sign.ts";
 export type { TicketOptions } from "./account/operations/tickets.ts";
 export { BurnFolder } from "./disk/burn-folder.ts";
-export { Home, createAccount, hasAccount, joinAccount } from "./home/home.ts";
-export type { DeviceRecovery, JoiningFolder } from "./home/home.ts";
+export { Home } from "./home/home.ts";
+export { createAccount, hasAccount, joinAccount, needsPassphrase } from "./home/create.ts";
+export type { JoiningFolder } from "./home/create.ts";
 export type { HomeFolder } from "./home/folder.ts";
-export type { OpenHomeOptions } from "./home/parts.ts";
+export type { Handler, HandlerAnswer } from "./home/handlers.ts";
+export type { DeviceRecovery, InviteOptions } from "./home/invitations.ts";
+export type { LostOptions } from "./home/lost.ts";
+export type { OpenHomeOptions } from "./home/options.ts";
+export type { HomeChange, HomeStatus } from "./home/status.ts";
 export type { DeviceInvitation } from "./network/invitation.ts";
 export { DeviceNetwork } from "./network/network.ts";
 export type { DeviceNetworkOptions, Way } from "./network/network.ts";

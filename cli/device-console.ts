@@ -1,6 +1,6 @@
 /** What one types to a device that is on, and what it says. */
 import { createInterface } from "node:readline";
-import { Home } from "../agent/home/home.ts";
+import { Home } from "../agent/index.ts";
 import type { OwnLock } from "../agent/index.ts";
 import type { CommandHost } from "../codegen/command.ts";
 import { ProtocolError } from "../dsl/index.ts";

@@ -29,13 +29,13 @@ export const addDevice: AddCommand = (program, host) => {
   command("create <name>", "begin an account with this device, and stay on")
     .option("--relay <address>", "what `aura relay` says")
     .action(async (name: string, flags: DeviceFlags) => {
-      const { createAccount } = await import("../agent/home/home.ts");
+      const { createAccount } = await import("../agent/index.ts");
       await createAccount({ folder: folderOf(name, flags, host) }, name, flags.relay);
       await stayOn(name, flags, host);
     });
   command("join <name> <code>", "join the account that invites, and stay on").action(
     async (name: string, code: string, flags: DeviceFlags) => {
-      const { joinAccount } = await import("../agent/home/home.ts");
+      const { joinAccount } = await import("../agent/index.ts");
       const onFingerprint = (digits: string): void =>
         host.out(`Asking to be taken in. Type yes on the other devices, if they show ${digits}.`);
       await joinAccount({ folder: folderOf(name, flags, host), onFingerprint }, name, code, time);

@@ -134,6 +134,7 @@ export class Call {
   }
 
   #requireActive(): void {
+    if (this.#context.signal.reason instanceof ProtocolError) throw this.#context.signal.reason;
     if (this.#context.signal.aborted)
       throw this.error(
         "Aborted",

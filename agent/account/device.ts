@@ -1,4 +1,5 @@
 /** A device of an account. It assembles the operations in `operations/` and delegates to them. */
+import type { ProtocolError } from "../../dsl/errors.ts";
 import { KeptShares, NonceVault, countersigning } from "../../protocols/index.ts";
 import type {
   Asking,
@@ -295,6 +296,15 @@ export class AccountDevice {
   /** Invalidates all tickets by bumping the session epoch, as a recovery does. A quorum of devices must be online. */
   revokeTickets(options?: CallOptions): Promise<void> {
     return this.#tickets.revoke(options);
+  }
+
+  /**
+   * Stops like `close`, for a restored device that must not write yet. Calls reject with the reason, except `decrypt`.
+   *
+   * @internal
+   */
+  suspend(reason: ProtocolError): void {
+    this.#closing.abort(reason);
   }
 
   /** Takes no more part: what it was at goes on when the device is on again. */

@@ -43,3 +43,10 @@ export function keptDevice(
     where: { device: id },
   });
 }
+
+/** Renames a stored device that belongs to no account yet. */
+export function renameDevice(store: KeyStore, id: string): void {
+  const stored = store.has("device") ? store.load("device") : undefined;
+  if (fits(storedDevice, stored) && stored.id !== id)
+    store.save("device", { id, signing: stored.signing });
+}

@@ -13,7 +13,14 @@ import { TEMPORARY, createWhole, writeWhole } from "../../runtime/store/files.ts
 import type { Files } from "../../runtime/store/files.ts";
 import { nodeFiles } from "../../runtime/store/node-files.ts";
 import { stored } from "./storage.ts";
-import { SEALED, vaultKey } from "./vault-key.ts";
+import {
+  SEALED,
+  commitKeyChange,
+  finishKeyChange,
+  isKeyChangeCommitted,
+  newVaultKey,
+  vaultKey,
+} from "./vault-key.ts";
 import type { Protected } from "./vault-key.ts";
 import { refuseNewerKeyStore } from "./key-store-format.ts";
 
@@ -21,12 +28,12 @@ export interface KeyStoreOptions extends Protected {
   /** Folder of the files; made where it is not there. */
   readonly folder: string;
   /**
-   * Without one, the key itself is kept in `vault.key` in the folder. A store is protected in one way for good:
-   * it is refused to whoever comes with the other, or with another passphrase.
+   * Without one, the key itself is kept in `vault.key` in the folder. `setPassphrase` adds, changes or removes it.
    */
   readonly passphrase?: string;
 }
 
+const NAME = /^[A-Za-z0-9][A-Za-z0-9_-]{0,99}$/;
 const limits = Object.freeze({ maxBytes: 1 << 20, maxDepth: 16 });
 
 /** All of its methods throw a ProtocolError `Storage` where the disk fails, or the key is not the right one. */
@@ -34,6 +41,8 @@ export class KeyStore {
   readonly #options: KeyStoreOptions;
   readonly #files: Files;
   #key: Uint8Array | undefined;
+  /** Whether a change of key may be unfinished: at first, and after `setPassphrase`. */
+  #isChangingKey = true;
   #isFormatChecked = false;
 
   /**
@@ -84,10 +93,8 @@ export class KeyStore {
         todo: "Restore it from a backup, or use another folder to start afresh",
       });
     }
-    const [bytes, key] = [
-      this.#do(`${path} cannot be read`, () => this.#files.read(path)),
-      this.#vaultKey(),
-    ];
+    const key = this.#vaultKey();
+    const bytes = this.#do(`${path} cannot be read`, () => this.#files.read(path));
     try {
       return decode(openAtRest(bytes, key, aadOf(name)), limits);
     } catch (error) {
@@ -101,6 +108,47 @@ export class KeyStore {
   erase(name: string): void {
     const file = fileOf(name);
     this.#remove(name, (each) => each === file || isLeftOf(file, each));
+  }
+
+  /**
+   * Encrypts every secret under a new key, so that the old passphrase or key file opens nothing that is stored from now
+   * on. No other process may use the folder meanwhile.
+   *
+   * @param passphrase `null` keeps the new key in `vault.key`
+   */
+  setPassphrase(passphrase: string | null): void {
+    if (passphrase !== null && (typeof passphrase !== "string" || passphrase === ""))
+      throw new ProtocolError({
+        code: "InvalidInput",
+        what: "the new passphrase is empty",
+        todo: "Pass a passphrase, or null to remove it",
+      });
+    const [files, { folder, random }] = [this.#files, this.#options];
+    const before = this.#vaultKey();
+    const { key, record } = newVaultKey(passphrase ?? undefined, random);
+    const reseal = (file: string): [string, Uint8Array] => {
+      const aad = aadOf(file.slice(0, -SEALED.length));
+      return [
+        file,
+        sealAtRest(openAtRest(files.read(`${folder}/${file}`), before, aad), key, aad, random),
+      ];
+    };
+    this.#do(`the passphrase of ${folder} was not changed`, () => {
+      // Files such as macOS's `._device.sealed` are not the store's.
+      const own = files
+        .list(folder)
+        .filter((file) => file.endsWith(SEALED) && NAME.test(file.slice(0, -SEALED.length)));
+      try {
+        commitKeyChange(files, folder, record, new Map(own.map(reseal)));
+      } catch (error) {
+        if (!isKeyChangeCommitted(files, folder)) throw error;
+      }
+    });
+    [this.#key, this.#isChangingKey] = [key, true];
+    this.#do(
+      `${folder} has the new passphrase, but its files could not all be replaced yet`,
+      () => undefined,
+    );
   }
 
   #remove(name: string, isGoing: (file: string) => boolean): void {
@@ -154,6 +202,8 @@ export class KeyStore {
       this.#files.makeFolder(this.#options.folder);
       if (!this.#isFormatChecked) refuseNewerKeyStore(this.#files, this.#options.folder);
       this.#isFormatChecked = true;
+      if (this.#isChangingKey) finishKeyChange(this.#files, this.#options.folder);
+      this.#isChangingKey = false;
       return use();
     });
   }
@@ -161,7 +211,7 @@ export class KeyStore {
 
 /** @throws TypeError for a name that would be another folder's */
 function fileOf(name: string): string {
-  if (!/^[A-Za-z0-9][A-Za-z0-9_-]{0,99}$/.test(name)) {
+  if (!NAME.test(name)) {
     throw new TypeError("a secret's name is of letters, digits and hyphens");
   }
   return `${name}${SEALED}`;

@@ -1,6 +1,6 @@
 /**
  * The key of a key store, and how it is protected: one file says both. The first process that needs
- * it makes it, and nobody replaces it, so that what is under it stays readable.
+ * it makes it, and only a change of passphrase replaces it.
  */
 import * as v from "valibot";
 import { ProtocolError } from "../../dsl/errors.ts";
@@ -8,7 +8,7 @@ import type { RandomBytes } from "../../dsl/action.ts";
 import { toHex } from "../../runtime/crypto/hash.ts";
 import { openAtRest, passphraseKey, sealAtRest } from "../../runtime/crypto/vault.ts";
 import { encode, readCbor } from "../../runtime/event/cbor.ts";
-import { createWhole } from "../../runtime/store/files.ts";
+import { TEMPORARY, createWhole, writeWhole } from "../../runtime/store/files.ts";
 import type { Files } from "../../runtime/store/files.ts";
 import { format0Key } from "./format0-key.ts";
 
@@ -19,6 +19,9 @@ export interface Protected {
 }
 
 const FILE = "vault.key";
+/** While this file exists, a change of key is committed and its files are being renamed. */
+const NEXT_FILE = "vault.key.next";
+const STAGED = `.next${TEMPORARY}`;
 /** Ends the names of what is under the key. */
 export const SEALED = ".sealed";
 
@@ -49,11 +52,14 @@ export function vaultKey(files: Files, options: Protected): Uint8Array {
     const old = format0Key(files, folder, passphrase);
     if (old !== undefined) return old;
     if (isUsed) throw refused(options, "is missing", "Put it back: nothing opens without it");
-    const by = passphrase === undefined ? "machine" : "passphrase";
-    const value = random(by === "machine" ? 32 : 16);
-    const check = sealAtRest(new Uint8Array(), keyOf({ by, value }, passphrase), purpose, random);
     // Where another process was faster, its key is the one.
-    createWhole(files, folder, FILE, encode({ by, value, check }), `.${toHex(random(8))}`);
+    createWhole(
+      files,
+      folder,
+      FILE,
+      newVaultKey(passphrase, random).record,
+      `.${toHex(random(8))}`,
+    );
     files.syncFolder(`${folder}/..`);
   }
   const reading = readCbor(files.read(`${folder}/${FILE}`), limits);
@@ -63,10 +69,69 @@ export function vaultKey(files: Files, options: Protected): Uint8Array {
   return checkedKey(reading.value, options);
 }
 
+/** A fresh key, and the contents of its key file. */
+export function newVaultKey(
+  passphrase: string | undefined,
+  random: RandomBytes,
+): { readonly key: Uint8Array; readonly record: Uint8Array } {
+  const by = passphrase === undefined ? "machine" : "passphrase";
+  const value = random(by === "machine" ? 32 : 16);
+  const key = keyOf({ by, value }, passphrase);
+  return {
+    key,
+    record: encode({ by, value, check: sealAtRest(new Uint8Array(), key, purpose, random) }),
+  };
+}
+
+/**
+ * Stages files that are encrypted under a new key, then writes its key file, which is the commit point. After a crash
+ * the store opens whole under either the old key or the new one.
+ */
+export function commitKeyChange(
+  files: Files,
+  folder: string,
+  record: Uint8Array,
+  sealed: ReadonlyMap<string, Uint8Array>,
+): void {
+  for (const name of files.list(folder))
+    if (name.endsWith(TEMPORARY)) files.remove(`${folder}/${name}`);
+  for (const [name, contents] of sealed) {
+    files.create(`${folder}/${name}${STAGED}`, contents);
+    files.sync(`${folder}/${name}${STAGED}`);
+  }
+  files.syncFolder(folder);
+  writeWhole(files, folder, NEXT_FILE, record);
+}
+
+export function isKeyChangeCommitted(files: Files, folder: string): boolean {
+  return files.list(folder).includes(NEXT_FILE);
+}
+
+export function finishKeyChange(files: Files, folder: string): void {
+  if (!isKeyChangeCommitted(files, folder)) return;
+  files.syncFolder(folder);
+  const move = (from: string, to: string): void => {
+    // Copied first, so that the file survives even where a rename is not atomic.
+    writeWhole(files, folder, to, files.read(`${folder}/${from}`));
+    files.remove(`${folder}/${from}`);
+    files.syncFolder(folder);
+  };
+  for (const name of files.list(folder))
+    if (name.endsWith(`${SEALED}${STAGED}`)) move(name, name.slice(0, -STAGED.length));
+  move(NEXT_FILE, FILE);
+}
+
+export function isPassphraseProtected(files: Files, folder: string): boolean {
+  const name = [NEXT_FILE, FILE].find((each) => files.list(folder).includes(each));
+  const reading =
+    name === undefined ? undefined : readCbor(files.read(`${folder}/${name}`), limits);
+  return reading?.ok === true && v.is(shape, reading.value) && reading.value.by === "passphrase";
+}
+
 function checkedKey(record: Record, options: Protected): Uint8Array {
   const { passphrase } = options;
   if (record.by === "machine" && passphrase !== undefined) {
-    const todo = "Open it without one, or keep new secrets in another folder";
+    const todo = "Open it without one, then call setPassphrase";
     throw refused(options, "holds a key, and a passphrase was given", todo);
   }
   if (record.by === "passphrase" && passphrase === undefined) {

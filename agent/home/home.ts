@@ -1,307 +1,268 @@
-/**
- * A device of an account, in its folder or in a browser's tab: its keys, its ledger, what it has voted and signed, and
- * how it reaches the others. The first device creates the account, the others join it; after that, each is opened. What
- * speaks with relays is large, and is loaded where there is one.
- */
-import { ProtocolError } from "../../dsl/errors.ts";
-import { recoveringRoster } from "../../protocols/index.ts";
-import type { Asking } from "../../protocols/index.ts";
-import {
-  accountRoster,
-  changedByHand,
-  keyFingerprint,
-  makeMember,
-  publicSide,
-} from "../../runtime/index.ts";
+/** The object that an application uses: one device of an account, with its folder and its connections. */
+import type { GivenParams, Protocol } from "../../dsl/protocol.ts";
+import type { Participants } from "../../dsl/role.ts";
+import type { CountedValues, DerivedKey, DkdRequest, Link } from "../../protocols/index.ts";
 import type {
   AccountRoster,
   Constitution,
-  Device,
   Member,
-  TimeSource,
-  VotingKey,
+  PresenceTicket,
+  SessionRun,
+  Starting,
 } from "../../runtime/index.ts";
-import { DEVICE_ID } from "../../runtime/event/envelope.ts";
-import { oneByOne } from "../../runtime/event/one-by-one.ts";
-import type { Disk } from "../../runtime/store/files.ts";
+import type { ApprovalOptions, CallOptions } from "../account/calls.ts";
 import type { AccountDevice } from "../account/device.ts";
-import { keptDevice } from "../disk/kept-device.ts";
-import { keepsAccount, requireEmpty, saveAccount, storeOf } from "./folder.ts";
-import type { Belonging, HomeFolder } from "./folder.ts";
-import { switchOff, switchOn } from "./parts.ts";
-import type { HomeParts, OpenHomeOptions } from "./parts.ts";
-import { platformOf, relayAccess } from "./platform.ts";
-import { invite, join } from "../network/invitation.ts";
-import type { DeviceInvitation, Inviting } from "../network/invitation.ts";
+import type { CountOptions } from "../account/operations/count.ts";
+import type { DeriveOptions } from "../account/operations/derive.ts";
+import type { EncryptionOptions } from "../account/operations/encrypt.ts";
+import type { LinkOfferOptions, LinkOffers, OfferedLink } from "../account/operations/link.ts";
+import type { SignOptions } from "../account/operations/sign.ts";
+import type { TicketOptions } from "../account/operations/tickets.ts";
+import type {
+  KeyChangeOptions,
+  NewKey,
+  NewStatement,
+  OwnLock,
+  OwnLockOptions,
+  RemovalOptions,
+  Sharing,
+  SignedStatement,
+  SlowSharing,
+} from "../account/options.ts";
+import type { DeviceInvitation } from "../network/invitation.ts";
 import type { DeviceNetwork } from "../network/network.ts";
-import { ROOM_KEY_BYTES, requireAddress } from "../network/place.ts";
+import { requireAdoptable, watchForks } from "./forks.ts";
+import { Handlers } from "./handlers.ts";
+import type { Handler } from "./handlers.ts";
+import { DeviceInvitations } from "./invitations.ts";
+import type { DeviceRecovery, InviteOptions } from "./invitations.ts";
+import { OpenDevice } from "./lifecycle.ts";
+import { Losses } from "./lost.ts";
+import type { LostOptions } from "./lost.ts";
+import { defaultTime } from "./options.ts";
+import type { OpenHomeOptions } from "./options.ts";
+import { statusOf, subscribe } from "./status.ts";
+import type { HomeChange, HomeStatus } from "./status.ts";
 
-/**
- * Begins an account, of this device alone.
- *
- * @param relay address of a relay, by which other devices can join; without one, the account stays on this device
- * @throws ProtocolError `InvalidState` where the folder has an account, `InvalidInput` for what is no such address
- */
-export async function createAccount(home: HomeFolder, id: string, relay?: string): Promise<void> {
-  if (relay !== undefined) requireAddress(relay, home);
-  await begin(home, id, async (device) => {
-    const roster = accountRoster([await makeMember(device, 0)]);
-    if (relay === undefined) return { roster };
-    return { roster, place: { url: relay, roomKey: device.random(ROOM_KEY_BYTES), left: 0 } };
-  });
-}
-
-export interface JoiningFolder extends HomeFolder {
-  /** Shows the new device's `keyFingerprint`: its holder compares it on the device that invites. */
-  readonly onFingerprint?: (digits: string) => void;
-}
-
-/**
- * Joins the account that a code is of: see `Home.invite`.
- *
- * @throws ProtocolError `InvalidInput` for a code that is none, `NotAdmitted` where the account does not take the device
- *   in, `InvalidState` where the folder has an account
- */
-export async function joinAccount(
-  home: JoiningFolder,
-  id: string,
-  code: string,
-  time: TimeSource,
-): Promise<void> {
-  await begin(home, id, async (device, { afterWriting }) => {
-    home.onFingerprint?.(keyFingerprint(publicSide(device)));
-    return join(code, device, time, relayAccess(home, { afterWriting }));
-  });
-}
-
-/** Whether there is a device to open: if not, create an account or join one. Ask before it is opened. */
-export async function hasAccount(home: HomeFolder): Promise<boolean> {
-  const disk = await platformOf(home).openDisk(home.folder, () => undefined);
-  try {
-    return keepsAccount(storeOf(home, disk.files));
-  } finally {
-    await disk.close();
-  }
-}
-
-/** Has the home keep a new device, and the account that it belongs to. */
-async function begin(
-  home: HomeFolder,
-  id: string,
-  belong: (device: Device, disk: Disk) => Promise<Belonging>,
-): Promise<void> {
-  requireName(id);
-  // What cannot be written, the disk says when it settles.
-  const disk = await platformOf(home).openDisk(home.folder, () => undefined);
-  try {
-    const store = storeOf(home, disk.files);
-    requireEmpty(store, home);
-    const device = keptDevice(store, id, platformOf(home).random);
-    // A device that forgets its keys is none that the account should have.
-    await disk.settle();
-    saveAccount(store, id, await belong(device, disk));
-  } finally {
-    await disk.close();
-  }
-}
-
-/** A device that is on. */
+/** Keep it open for as long as the application runs: the other devices may need its help at any time. */
 export class Home {
-  readonly #options: OpenHomeOptions;
-  #parts: HomeParts | undefined;
-  /** It is switched on and off, and moves, one after the other. */
-  readonly #inTurn = oneByOne();
-  readonly #invitations = new Set<DeviceInvitation>();
-  #isClosed = false;
+  readonly #open: OpenDevice;
+  readonly #handlers: Handlers;
+  readonly #invitations: DeviceInvitations;
+  readonly #losses: Losses;
+  #closing: Promise<void> | undefined;
 
-  private constructor(options: OpenHomeOptions) {
-    this.#options = options;
+  private constructor(open: OpenDevice) {
+    this.#open = open;
+    this.#handlers = new Handlers(open);
+    this.#invitations = new DeviceInvitations(open);
+    this.#losses = new Losses(open);
+    watchForks(open);
   }
 
   /**
-   * Opens the device in the folder, and connects it with the others.
+   * Opens a folder that `createAccount` or `joinAccount` has set up, and connects to the other devices. A restored
+   * backup first catches up; if it cannot, it opens read-only and tells `onError` what it needs.
    *
-   * @throws ProtocolError `Storage` where there is none, it is damaged, or another process has it open
+   * @throws ProtocolError `Storage` if the folder has no device, is damaged, or is open in another process
    */
   static async open(options: OpenHomeOptions): Promise<Home> {
-    const home = new Home(options);
-    await home.#inTurn(() => home.#switchOn());
+    const open = await OpenDevice.open({ ...options, time: options.time ?? defaultTime() });
+    const home = new Home(open);
+    await open.ready().catch(options.onError);
     return home;
   }
 
   get id(): string {
-    return this.account.agent.device.id;
+    return this.#open.device.id;
   }
 
-  /** Another one after a recovery of the account, and after `adopt`; so is `network`. */
+  /** The lower-level API. It is replaced after a restored device has caught up, so do not keep a reference. */
   get account(): AccountDevice {
-    return this.#on.account;
+    return this.#open.account;
   }
 
   get network(): DeviceNetwork {
-    return this.#on.network;
+    return this.#open.network;
   }
 
   get constitution(): Constitution {
     return this.account.constitution;
   }
 
-  /**
-   * Waits for one new device, which is to call `joinAccount` with the code. `policy.change` is asked about it here, too.
-   *
-   * @param kind a guardian is a friend's device: it has no vote, and no share of a key until `entrust` gives it one
-   * @throws ProtocolError `InvalidState` where the account was created without a relay
-   */
-  invite(kind: Member["kind"] = "device"): Promise<DeviceInvitation> {
-    return this.#invite(async ({ id, signingKey, votingKey }, asking) => {
-      const card = { id, signingKey };
-      const member = kind === "guardian" ? { ...card, kind } : { ...card, kind, votingKey };
-      await this.#approve(member, asking);
-      return this.account.change({ add: [member] });
-    });
+  /** Members, keys with their thresholds, recoverability and pending work, as far as this device knows. */
+  status(): Promise<HomeStatus> {
+    return statusOf(this.#open, this.#losses);
+  }
+
+  /** Calls the listener after each change. Returns how to unsubscribe. */
+  subscribe(listener: (change: HomeChange) => void): () => void {
+    return subscribe(this.#open, this.#losses, listener);
+  }
+
+  /** Starts a session, as `DeviceAgent.start` does. After a restart, the protocol's handler resumes it. */
+  start<Params, Who extends Participants, Inputs, Result, Input = unknown>(
+    protocol: Protocol<Params, Who, Inputs, Result, Input>,
+    starting: NoInfer<Starting<GivenParams<Params, Input>, Who, Inputs, Result>>,
+  ): SessionRun<Result> {
+    this.#open.requireOpen();
+    this.#open.requireWritable();
+    return this.account.agent.start(protocol, starting);
   }
 
   /**
-   * On a guardian's device: waits for the new device of whoever has lost theirs, which is to call `joinAccount` with the
-   * code, asks `policy.change` about it, and then the other guardians to give it the account.
-   *
-   * @param lost ids of the devices; all that have a vote, where absent
-   * @throws ProtocolError `InvalidState` where nobody has entrusted this device with a share
+   * Calls the handler for each session of the protocol that waits for this device, including those that a restart
+   * interrupted. Returns how to remove the handler.
    */
-  async recover(lost?: readonly string[]): Promise<DeviceRecovery> {
-    await this.account.requireRecovering();
-    const remove = lost ?? this.constitution.voters.map(({ id }) => id);
-    const add: Record<string, VotingKey> = {};
-    const invitation = await this.#invite(async (member, asking) => {
-      await this.#approve(member, asking);
-      const { ledger } = this.account.agent;
-      add[member.id] = member.votingKey;
-      await this.#reopenWith(recoveringRoster(ledger, [member]));
-    });
-    const recover = async (): Promise<void> => {
-      await invitation.joined;
-      await this.account.recover({ add, remove, threshold: 1 });
-      // Until this device has moved to where the account goes on.
-      await this.#inTurn(() => Promise.resolve());
-      await this.account.recovered();
-    };
-    const recovered = recover();
-    recovered.catch(() => undefined);
-    return { ...invitation, recovered };
+  handle<Params, Who extends Participants, Inputs, Result>(
+    protocol: Protocol<Params, Who, Inputs, Result>,
+    handler: NoInfer<Handler<Params, Who, Inputs, Result>>,
+  ): () => void {
+    return this.#handlers.add(protocol, handler);
   }
 
   /**
-   * Goes on with the account as its holder has changed it without a vote (`changedByHand`), where so many devices are lost
-   * that the others are no quorum. Each of these, and each guardian, adopts the same roster: their holders compare its `codeOf` before.
+   * Makes a single-use code for `joinAccount`. `policy.change` is asked about the joining device, here too.
    *
-   * @throws ProtocolError `InvalidInput` for a roster of another account, one without this device, or one with a device that has left
+   * @param kind a guardian has no vote, and no share until `entrust` gives it one
+   * @throws ProtocolError `InvalidState` if the account has no relay
+   */
+  invite(kind: Member["kind"] = "device", options: InviteOptions = {}): Promise<DeviceInvitation> {
+    return this.#invitations.invite(kind, options);
+  }
+
+  /**
+   * Removes a member that cannot take part, and reshares its keys. Of three devices, the other survivor confirms it in
+   * `policy.change`. On a guardian, follows a removal that both survivors have signed without the usual delay.
+   *
+   * @throws ProtocolError `Aborted` if it is refused; `InvalidState` for one device of two, or if a key would be
+   * left with too few shares: both take a recovery
+   */
+  lost(id: string, options: LostOptions = {}): Promise<void> {
+    return this.#losses.remove(id, options);
+  }
+
+  /**
+   * On a guardian: makes a code for the owner's new device, and recovers the account for the device that joins with it.
+   *
+   * @param lost defaults to all devices with a vote
+   * @throws ProtocolError `InvalidState` if this device was not entrusted with a share
+   */
+  recover(lost?: readonly string[], options: InviteOptions = {}): Promise<DeviceRecovery> {
+    return this.#invitations.recover(lost, options);
+  }
+
+  /**
+   * The manual override: continues from a roster made with `changedByHand`. Every remaining device and guardian must
+   * adopt the same roster, after its user has compared `codeOf(roster)`.
+   *
+   * @throws ProtocolError `InvalidInput` for a roster of another account, without this device, or behind this device's
    */
   async adopt(roster: AccountRoster): Promise<void> {
-    this.#requireOpen();
-    const { members, former } = roster.constitution;
-    const isIn = members.some(({ id }) => id === this.id);
-    const isLater = this.constitution.former.every(({ id }) => former.some((one) => one.id === id));
-    if (isIn && isLater && roster.account === this.account.agent.ledger.account)
-      return this.#reopenWith(roster);
-    throw new ProtocolError({
-      code: "InvalidInput",
-      what: "this roster is of another account, leaves this device out, or takes back a departure",
-      todo: "Give the one that changedByHand has made on a device of this account",
-      where: { device: this.id },
-    });
+    this.#open.requireOpen();
+    requireAdoptable(this.#open, roster);
+    await this.#open.adopt(roster);
   }
 
-  async close(): Promise<void> {
-    this.#isClosed = true;
-    for (const { withdraw } of this.#invitations) await withdraw();
-    await this.#inTurn(() => switchOff(this.#on));
+  /** Generates a key that `threshold` of the members use together. `derive` uses `dkd`, and `sign` uses `sig`. */
+  async makeKey(keyset: string, sharing: NewKey): Promise<void> {
+    return (await this.#open.ready()).makeKey(keyset, sharing);
   }
 
-  /** Anybody who has seen an invitation's code can come with it. */
-  async #approve(member: Member, asking: Asking): Promise<void> {
-    const next = changedByHand(this.account.agent.ledger, { add: [member] }).constitution;
-    const proposal = { from: this.id, next, added: [member], removed: [], keys: [] };
-    if ((await this.#options.policy.change(proposal, asking)) && !asking.signal.aborted) return;
-    throw new ProtocolError({
-      code: "NotAdmitted",
-      what: `the holder of ${this.id} says no to ${member.id}`,
-      todo: "Where it showed another fingerprint, somebody else has the code: invite anew",
-      where: { device: this.id },
-    });
+  /** Replaces a key, as after a theft. `derive` returns different keys afterwards. */
+  async replaceKey(keyset: string, sharing: SlowSharing = {}): Promise<void> {
+    return (await this.#open.ready()).replaceKey(keyset, sharing);
   }
 
-  async #invite(admit: Inviting["admit"]): Promise<DeviceInvitation> {
-    this.#requireOpen();
-    const { place, afterWriting } = this.#on;
-    if (place === undefined) {
-      throw new ProtocolError({
-        code: "InvalidState",
-        what: "this account has no relay by which another device could join",
-        todo: "Create the account with the address of one",
-        where: { device: this.id },
-      });
-    }
-    const { time, onError } = this.#options;
-    const invitation = await invite({
-      device: this.account.agent.device,
-      time,
-      access: relayAccess(this.#options, { afterWriting }),
-      place,
-      roster: () => this.account.agent.ledger.state.roster,
-      admit,
-      onError,
-    });
-    this.#invitations.add(invitation);
-    if (this.#isClosed) await invitation.withdraw();
-    return invitation;
+  /** Refreshes a key's shares, and changes its members or threshold. The key stays the same. */
+  async reshare(keyset: string, sharing: SlowSharing = {}): Promise<void> {
+    return (await this.#open.ready()).reshare(keyset, sharing);
   }
 
-  #requireOpen(): void {
-    if (!this.#isClosed) return;
-    throw new ProtocolError({
-      code: "InvalidState",
-      what: "this device is closed",
-      todo: "Open it again with Home.open",
-      where: { device: this.id },
-    });
+  /** Removes a device or a guardian by a quorum's vote, and reshares its keys. See also `lost`. */
+  async removeDevice(id: string, options?: RemovalOptions): Promise<void> {
+    return (await this.#open.ready()).removeDevice(id, options);
   }
 
-  get #on(): HomeParts {
-    if (this.#parts !== undefined) return this.#parts;
-    throw new TypeError("the device is not on yet");
+  /** Gives guardians shares of keys, so that `threshold` of them can recover the account. */
+  async entrust(
+    keysets: string | readonly string[],
+    guardians: Sharing & KeyChangeOptions,
+  ): Promise<void> {
+    return (await this.#open.ready()).entrust(keysets, guardians);
   }
 
-  async #switchOn(roster?: AccountRoster): Promise<void> {
-    const { onError } = this.#options;
-    const move = (next: AccountRoster): void => void this.#reopenWith(next).catch(onError);
-    this.#parts = await switchOn(this.#options, move, roster);
+  /** Derives an application key from the `dkd` key. Every device that helps learns it. */
+  async derive(request: DkdRequest, options?: DeriveOptions): Promise<DerivedKey> {
+    return (await this.#open.ready()).derive(request, options);
   }
 
-  /** Goes on where the account does. */
-  #reopenWith(roster: AccountRoster): Promise<void> {
-    return this.#inTurn(async () => {
-      if (this.#isClosed) return;
-      try {
-        await switchOff(this.#on);
-        await this.#switchOn(roster);
-      } catch (error) {
-        this.#isClosed = true;
-        throw error;
-      }
-    });
+  /** Signs a statement with the `sig` key. `verifyStatement` checks the result. */
+  async sign(statement: NewStatement, options?: SignOptions): Promise<SignedStatement> {
+    return (await this.#open.ready()).sign(statement, options);
   }
-}
 
-export interface DeviceRecovery extends DeviceInvitation {
-  /** Fails where the guardians, or a device of the account, did not want it. */
-  readonly recovered: Promise<void>;
-}
+  /** Encrypts for all present, future and recovered devices. Works offline. */
+  async encrypt(plaintext: Uint8Array, options?: EncryptionOptions): Promise<Uint8Array> {
+    return (await this.#open.ready()).encrypt(plaintext, options);
+  }
 
-function requireName(id: string): void {
-  if (DEVICE_ID.test(id)) return;
-  throw new ProtocolError({
-    code: "InvalidInput",
-    what: `no device can be named ${JSON.stringify(id)}`,
-    todo: "Use up to 32 lower-case letters, digits and hyphens, and no hyphen first: adas-phone",
-  });
+  /** Decrypts the output of `encrypt`. Works offline, even before a restored device has caught up. */
+  async decrypt(ciphertext: Uint8Array, options?: EncryptionOptions): Promise<Uint8Array> {
+    this.#open.requireOpen();
+    return this.account.decrypt(ciphertext, options);
+  }
+
+  /** Takes a named lock that one device holds at a time. */
+  async lock(operation: string, options?: OwnLockOptions): Promise<OwnLock> {
+    return (await this.#open.ready()).lock(operation, options);
+  }
+
+  /** Takes the next value of a named counter, or a range of values. */
+  async count(name: string, options?: CountOptions): Promise<CountedValues> {
+    return (await this.#open.ready()).count(name, options);
+  }
+
+  /** Makes a signed, single-use offer to link with another account. Needs the `link` and `sig` keys. */
+  async offerLink(options?: LinkOfferOptions): Promise<OfferedLink> {
+    return (await this.#open.ready()).offerLink(options);
+  }
+
+  /** Computes the secret shared with another account, from both accounts' offers. */
+  async link(offers: LinkOffers, options?: ApprovalOptions): Promise<Link> {
+    return (await this.#open.ready()).link(offers, options);
+  }
+
+  /** The latest link with each other account. */
+  async links(options?: CallOptions): Promise<readonly Link[]> {
+    return (await this.#open.ready()).links(options);
+  }
+
+  /** Issues a bearer token that shows this device's presence to any member. */
+  async issueTicket(options?: TicketOptions): Promise<Uint8Array> {
+    return (await this.#open.ready()).issueTicket(options);
+  }
+
+  /** Rejects with `NotAdmitted` unless the ticket is valid. */
+  async checkTicket(ticket: Uint8Array, options?: CallOptions): Promise<PresenceTicket> {
+    return (await this.#open.ready()).checkTicket(ticket, options);
+  }
+
+  /** Invalidates all tickets. */
+  async revokeTickets(options?: CallOptions): Promise<void> {
+    return (await this.#open.ready()).revokeTickets(options);
+  }
+
+  /** Sets or changes the passphrase, or removes it for `null`. Existing backups keep the one they had. */
+  async setPassphrase(passphrase: string | null): Promise<void> {
+    const { store, disk } = this.#open.storage;
+    this.#open.requireOpen();
+    store.setPassphrase(passphrase);
+    await disk.settle();
+  }
+
+  /** Withdraws this device's invitations and disconnects. Its sessions resume when it is opened again. */
+  close(): Promise<void> {
+    return (this.#closing ??= this.#invitations.close().finally(() => this.#open.close()));
+  }
 }

@@ -1,6 +1,7 @@
 /** A device's disk, randomness and relay connection. The simulator replaces them. */
 import type { RandomBytes } from "../../dsl/action.ts";
 import { systemEntropy } from "../../runtime/crypto/system-entropy.ts";
+import { nodeModule } from "../../runtime/node-module.ts";
 import { openDisk } from "../../runtime/store/disk.ts";
 import type { Disk } from "../../runtime/store/files.ts";
 import type { RelayAccess } from "../network/place.ts";
@@ -8,6 +9,8 @@ import type { RelayAccess } from "../network/place.ts";
 export interface Platform extends Pick<RelayAccess, "connect"> {
   readonly openDisk: typeof openDisk;
   readonly random: RandomBytes;
+  /** When a file's inode last changed. Empty in a browser. */
+  readonly changeTime: (path: string) => string;
 }
 
 /** The option that replaces the platform. The package does not export it. */
@@ -18,7 +21,11 @@ export interface PlatformOptions extends Pick<RelayAccess, "relayAdapter"> {
 }
 
 export function platformOf(options: PlatformOptions): Platform {
-  return options[PLATFORM] ?? { openDisk, random: systemEntropy };
+  return options[PLATFORM] ?? { openDisk, random: systemEntropy, changeTime };
+}
+
+function changeTime(path: string): string {
+  return String(nodeModule("node:fs")?.statSync(path, { bigint: true }).ctimeNs ?? "");
 }
 
 export function relayAccess(

@@ -17,10 +17,11 @@ import { bytes, fits, integer, optional, record, text } from "../../runtime/sche
 import type { Schema } from "../../runtime/schema.ts";
 import type { Channel } from "../../runtime/sync/channel.ts";
 import { Inbox } from "../../runtime/sync/inbox.ts";
-import { meetAtRelay } from "./relay.ts";
-import { ROOM_KEY_BYTES, relayPlace, roomFields } from "./place.ts";
-import type { RelayAccess, RelayPlace, RoomSecret } from "./place.ts";
-import type { AccountPlace } from "./relay.ts";
+import { markClosed, meetAtRelay } from "./relay.ts";
+import { invitationCode, readInvitationCode } from "./pasted.ts";
+import { ROOM_KEY_BYTES, roomFields } from "./place.ts";
+import type { RelayAccess, RoomSecret } from "./place.ts";
+import type { AccountPlace, RelayConnection } from "./relay.ts";
 import { Room } from "./room/room.ts";
 import { refuseNewerMessage } from "../../runtime/format/encoded.ts";
 
@@ -54,6 +55,13 @@ interface Answer {
 const INFO = "aura/invitation/v1";
 /** What has no answer is said again after so many epochs. */
 const AGAIN_AFTER = 5;
+/** Epochs that a joining device waits for the inviting one to appear. */
+const INVITER_WAIT = 120;
+const CLOSED = new Map([
+  ["used", "the invitation has already been used"],
+  ["withdrawn", "the invitation was withdrawn"],
+  ["expired", "the invitation has expired"],
+]);
 const MAX_ROSTER_BYTES = 1 << 18;
 const LIMITS = { maxBytes: 2 * MAX_ROSTER_BYTES, maxDepth: 4 };
 const welcome = record<Welcome>({ height: integer({ min: 1 }), key: bytes(SEALING_KEY_BYTES) });
@@ -80,12 +88,15 @@ export interface Inviting {
   readonly device: Device;
   readonly time: TimeSource;
   readonly access: RelayAccess;
-  /** Where the account meets now. */
-  readonly place: () => AccountPlace;
-  /** Where it stands. */
+  /** The account's own connection. */
+  readonly relay: RelayConnection;
+  readonly expires: number;
   readonly roster: () => AccountRoster;
   /** Has the account take the device in. */
-  readonly admit: (member: Required<DeviceMember>, asking: Asking) => Promise<unknown>;
+  readonly admit: (
+    member: Required<DeviceMember>,
+    pending: Asking & { readonly expires: number },
+  ) => Promise<unknown>;
   /** Hears why a device that came was not taken in; the code holds for the next try. */
   readonly onError: (error: unknown) => void;
 }
@@ -94,46 +105,98 @@ export interface Inviting {
 export interface DeviceInvitation {
   /** Secret: whoever has it can ask to be taken in. */
   readonly code: string;
-  /** Id of the device that has come. */
+  /** The epoch from which the code no longer works. */
+  readonly expires: number;
+  /** Id of the device that joined. Rejects if the invitation is withdrawn or expires first. */
   readonly joined: Promise<string>;
-  /** The code is worth nothing from now on. */
+  /** Invalidates the code, and cancels a join that still awaits approval. */
   readonly withdraw: () => Promise<void>;
 }
 
 /** Waits for a new device until one has come. */
 export async function invite(inviting: Inviting): Promise<DeviceInvitation> {
-  const { device, time, access, place, onError } = inviting;
+  const { device, time, access, relay, expires, onError } = inviting;
   const { random } = device;
   const opening = random(32);
   const key = await sealingKeyOf(opening);
-  const meeting = { url: place().url, roomKey: nameOf(key) };
-  const { promise: joined, resolve } = withResolver<string>();
-  let isUsed = false;
-  const take = async (card: Card, asking: Asking): Promise<void> => {
-    const isBack = isMember(card, inviting.roster());
-    if (isUsed && !isBack) throw late();
-    isUsed = true;
-    if (isBack) return;
-    await inviting.admit({ ...card, kind: "device" }, asking).catch((error: unknown) => {
-      isUsed = false;
-      throw error;
-    });
+  const meeting = { url: relay.place().url, roomKey: nameOf(key) };
+  const { promise: joined, resolve, reject } = withResolver<string>();
+  joined.catch(() => undefined);
+  const closing = new AbortController();
+  /** The admission in progress, or the one that succeeded. */
+  let admission: Promise<unknown> | undefined;
+  let admitted: string | undefined;
+  const take = async (card: Card, gone: Asking): Promise<void> => {
+    closing.signal.throwIfAborted();
+    if (!isMember(card, inviting.roster())) {
+      if (admission !== undefined) throw late();
+      requireFreeName(card, inviting.roster());
+      const signal = AbortSignal.any([gone.signal, closing.signal]);
+      admission = inviting.admit({ ...card, kind: "device" }, { signal, expires });
+      try {
+        await admission;
+      } catch (error) {
+        admission = undefined;
+        closing.signal.throwIfAborted();
+        throw error;
+      }
+    }
+    admission ??= Promise.resolve();
+    admitted = card.id;
   };
   const found = (channel: Channel): void => {
     receive(channel, { ...inviting, key, opening, take }).then(resolve, (error: unknown) => {
-      onError(error);
+      if (!closing.signal.aborted) onError(error);
       channel.close();
     });
   };
   const leave = await meetAtRelay(meeting, { time, random, found, ...access, onError });
-  const withdraw = async (): Promise<void> => {
+  const close = async (reason: "withdrawn" | "expired"): Promise<void> => {
+    cancelTimer();
+    closing.abort(closed(reason));
+    // Lets a waiting device be told the outcome.
+    await Promise.allSettled([admission]);
+    if (admitted === undefined) reject(closing.signal.reason);
+    markClosed(
+      relay.client,
+      new Room(meeting.roomKey, random),
+      admitted === undefined ? reason : "used",
+    );
     await leave();
     opening.fill(0);
   };
-  return { code: codeOf(meeting), joined, withdraw };
+  let ended: Promise<void> | undefined;
+  const cancelTimer = time.at(expires, () => void (ended ??= close("expired")).catch(onError));
+  return {
+    code: invitationCode(meeting),
+    expires,
+    joined,
+    withdraw: () => (ended ??= close("withdrawn")),
+  };
 }
 
-interface Receiving extends Pick<Inviting, "device" | "place" | "roster" | "time"> {
+/** Only `what` reaches the joining device, so it includes the remedy. */
+function requireFreeName(
+  { id, signingKey }: Card,
+  { constitution: { members, former } }: AccountRoster,
+): void {
+  const hasKey = (one: { readonly signingKey: Uint8Array }): boolean =>
+    equalBytes(one.signingKey, signingKey);
+  const own = members.find(hasKey)?.id;
+  const fail = (what: string): never => {
+    throw new ProtocolError({ code: "NotAdmitted", what, todo: "The code is still valid" });
+  };
+  if (former.some(hasKey))
+    fail("its keys belong to a removed device; use an empty folder and a new name");
+  if (own !== undefined && own !== id)
+    fail(`it was already admitted as ${own}; join under that name`);
+  if (former.some((one) => one.id === id))
+    fail(`the name ${id} belonged to a removed member; choose another name`);
+  if (own === undefined && members.some((one) => one.id === id))
+    fail(`the name ${id} is taken; choose another name`);
+}
+
+interface Receiving extends Pick<Inviting, "device" | "relay" | "roster" | "time"> {
   readonly key: Uint8Array;
   /** The secret of the key. */
   readonly opening: Uint8Array;
@@ -141,7 +204,7 @@ interface Receiving extends Pick<Inviting, "device" | "place" | "roster" | "time
 }
 
 async function receive(channel: Channel, receiving: Receiving): Promise<string> {
-  const { device, place, roster, time, key, opening, take } = receiving;
+  const { device, relay, roster, time, key, opening, take } = receiving;
   const inbox = Inbox.of(channel);
   const hello = encode({ height: roster().constitution.height + 1, key });
   const sealed = { info: INFO, aad: key, sealed: await answerTo(hello, { channel, inbox, time }) };
@@ -159,10 +222,12 @@ async function receive(channel: Channel, receiving: Receiving): Promise<string> 
   try {
     await take(card, gone);
   } catch (error) {
-    say({ refusal: error instanceof ProtocolError ? error.what : "it could not" });
+    say({
+      refusal: error instanceof ProtocolError ? error.what : "the inviting device had an error",
+    });
     throw error;
   }
-  const { url: _, ...room } = place();
+  const { url: _, ...room } = relay.place();
   say({ joined: { roster: encodeRoster(roster()), ...room } });
   return card.id;
 }
@@ -171,8 +236,8 @@ async function receive(channel: Channel, receiving: Receiving): Promise<string> 
 function isMember({ id, signingKey, votingKey }: Card, { constitution }: AccountRoster): boolean {
   const same = constitution.members.find((member) => member.id === id);
   if (same === undefined || !equalBytes(same.signingKey, signingKey)) return false;
-  const vote = same.kind === "device" ? same.votingKey : undefined;
-  return vote === undefined || equalBytes(vote.root, votingKey.root);
+  if (same.kind === "guardian") return true;
+  return same.votingKey !== undefined && equalBytes(same.votingKey.root, votingKey.root);
 }
 
 /** What a device needs to take part in its account. */
@@ -193,8 +258,9 @@ export async function join(
   device: Device,
   time: TimeSource,
   access: RelayAccess = {},
+  signal?: AbortSignal,
 ): Promise<Joined> {
-  const meeting = readCode(code);
+  const meeting = readInvitationCode(code);
   const { random } = device;
   const { promise: met, resolve, reject } = withResolver<Spoken>();
   const found = (channel: Channel): void => {
@@ -203,11 +269,34 @@ export async function join(
     // Others who have the code may wait there, as this device does.
     inbox.next().then(spoken, () => undefined);
   };
-  const leave = await meetAtRelay(meeting, { time, random, found, ...access, onError: reject });
+  const onClosed = (reason: string): void => reject(closed(reason));
+  met.catch(() => undefined);
+  const leave = await meetAtRelay(meeting, {
+    time,
+    random,
+    found,
+    ...access,
+    onClosed,
+    onError: reject,
+  });
+  const cancelTimer = time.at(time.epoch() + INVITER_WAIT, () => reject(unanswered()));
+  const cancel = (): void => {
+    reject(interrupted(signal));
+    met.then(
+      ({ channel }) => channel.close(),
+      () => undefined,
+    );
+  };
+  signal?.addEventListener("abort", cancel);
+  if (signal?.aborted === true) cancel();
   try {
     const { roster, ...secret } = await ask({ ...(await met), time }, meeting.roomKey, device);
     return { roster: readRoster(roster), place: { url: meeting.url, ...secret } };
+  } catch (error) {
+    throw error instanceof ProtocolError && error.code === "Aborted" ? interrupted(signal) : error;
   } finally {
+    cancelTimer();
+    signal?.removeEventListener("abort", cancel);
     await leave();
   }
 }
@@ -276,24 +365,26 @@ function read<Value>(encoded: Uint8Array | undefined, schema: Schema<Value>): Va
   throw refused("the two devices do not understand each other: one may need an update");
 }
 
-/** Of letters that can stand in an address. */
-function codeOf(meeting: RelayPlace): string {
-  const base64 = btoa(String.fromCharCode(...encode(meeting)));
-  return base64.replaceAll("+", "-").replaceAll("/", "_").replaceAll("=", "");
+function closed(reason: string): ProtocolError {
+  const what = CLOSED.get(reason) ?? "the invitation is no longer valid";
+  return new ProtocolError({ code: "NotAdmitted", what, todo: "Use a new invitation" });
 }
 
-function readCode(code: string): RelayPlace {
-  const base64 = code.trim().replaceAll("-", "+").replaceAll("_", "/");
-  if (/^[A-Za-z0-9+/]+$/.test(base64) && base64.length % 4 !== 1) {
-    const encoded = Uint8Array.from(atob(base64), (letter) => letter.charCodeAt(0));
-    const reading = readCbor(encoded, { maxBytes: 1024, maxDepth: 1 });
-    if (reading.ok && fits(relayPlace, reading.value)) return reading.value;
-    refuseNewerMessage("the invitation code", encoded);
-  }
-  throw new ProtocolError({
-    code: "InvalidInput",
-    what: "this is no invitation, or only a part of one",
-    todo: "Copy the whole code that the other device shows",
+function unanswered(): ProtocolError {
+  return new ProtocolError({
+    code: "Timeout",
+    what: "the inviting device did not answer: it is offline or has restarted, or the code is mistyped or no longer valid",
+    todo: "Make a new invitation, and keep that device online",
+  });
+}
+
+function interrupted(signal: AbortSignal | undefined): ProtocolError {
+  const what =
+    signal?.aborted === true ? "the join was cancelled" : "the inviting device disconnected";
+  return new ProtocolError({
+    code: "Aborted",
+    what,
+    todo: "Join again with the same folder and name",
   });
 }
 
@@ -301,16 +392,16 @@ function readCode(code: string): RelayPlace {
 function late(): ProtocolError {
   return new ProtocolError({
     code: "NotAdmitted",
-    what: "another device has come with this invitation",
-    todo: "Look which one has joined, and leave it out of the account where it is not yours",
+    what: "another device has already used this invitation",
+    todo: "Check which device has joined, and remove it if it is not yours",
   });
 }
 
 function refused(why: string): ProtocolError {
   return new ProtocolError({
     code: "NotAdmitted",
-    what: `the account does not take this device in: ${why}`,
-    todo: "Ask for a new invitation",
+    what: `the account did not admit this device: ${why}`,
+    todo: "Try again, with a new invitation if this one has ended",
   });
 }
 

@@ -21,6 +21,8 @@ export interface DeviceNetworkOptions {
   readonly time: TimeSource;
   /** Hears why a connection came to nothing: a stranger, for example. */
   readonly onRefusal?: (error: unknown) => void;
+  /** Called when `connected` has changed. */
+  readonly onChange?: () => void;
   /** Where others can reach this device directly; those that it is connected with are told. */
   readonly address?: string;
   /** Connects to such an address: `dialDevice`, on a device that can. */
@@ -74,7 +76,9 @@ export class DeviceNetwork {
   constructor(options: DeviceNetworkOptions) {
     this.#options = options;
     const { ledger } = options;
-    this.#unsubscribe = ledger.subscribe(() => this.#leaveFormer(), { session: ledger.account });
+    this.#unsubscribe = ledger.subscribe(() => this.disconnectFormer(), {
+      session: ledger.account,
+    });
   }
 
   /** Ids of the devices that this one is connected with. */
@@ -236,6 +240,7 @@ export class DeviceNetwork {
     else this.#lines.set(peer, lines);
     const before = this.#replicators.get(peer);
     if (before?.line === best) return;
+    if (before === undefined || best === undefined) this.#options.onChange?.();
     before?.close();
     this.#replicators.delete(peer);
     if (best === undefined) return;
@@ -248,7 +253,7 @@ export class DeviceNetwork {
   }
 
   /** Those who have left the account hear no more of it. */
-  #leaveFormer(): void {
+  disconnectFormer(): void {
     for (const [peer, lines] of this.#lines)
       if (this.#options.ledger.state.member(peer) === undefined)
         for (const { channel } of lines) channel.close();

@@ -54,10 +54,20 @@ export const relayPlace = record<RelayPlace>({
 export function requireAddress(url: string, { relayAdapter }: RelayAccess): void {
   const isWebSocket = URL.canParse(url) && /^wss?:$/.test(new URL(url).protocol);
   if (url.length <= MAX_URL_LENGTH && (isWebSocket || relayAdapter !== undefined)) return;
-  throw new ProtocolError({
+  if (url.length > MAX_URL_LENGTH)
+    throw invalidAddress(`it is longer than ${MAX_URL_LENGTH} characters`);
+  throw invalidAddress(
+    /^wss?:\/\/[^[/]*:[^/]*:/.test(url)
+      ? "an IPv6 address needs brackets, as in ws://[::1]:4711"
+      : undefined,
+  );
+}
+
+/** Never quotes the URL, which contains the relay's token. */
+export function invalidAddress(reason?: string): ProtocolError {
+  return new ProtocolError({
     code: "InvalidInput",
-    // Not which: it may hold the relay's token.
-    what: "what was given is no address of a relay",
-    todo: "Give the one that the relay says when it starts: it begins with ws: or wss:. Any other needs a relayAdapter",
+    what: reason === undefined ? "invalid relay URL" : `invalid relay URL: ${reason}`,
+    todo: "Use the ws:// or wss:// URL printed by `aura relay`, or pass `relayAdapter`",
   });
 }

@@ -117,7 +117,7 @@ function closed(url: string): ProtocolError {
   return new ProtocolError({
     code: "InvalidState",
     // Not the whole address: it ends in the relay's token.
-    what: `no relay at ${new URL(url).host} lets this device in`,
-    todo: "See that it is on, and that its address is whole, to its last letter",
+    what: `cannot connect to the relay at ${new URL(url).host}`,
+    todo: "Check that it is running, and that its URL is complete, including the token",
   });
 }

@@ -4,7 +4,7 @@
  * leave events for those that are not (`Mailbox`).
  */
 import { AccountRoom } from "./room/account-room.ts";
-import type { AccountRoomOptions } from "./room/account-room.ts";
+import type { AccountRoomOptions, ChannelState } from "./room/account-room.ts";
 import { Meeting } from "./room/meeting.ts";
 import type { MeetingOptions } from "./room/meeting.ts";
 import { requireAddress } from "./place.ts";
@@ -25,6 +25,10 @@ export interface RelayOptions
 export interface RelayConnection {
   /** Where its account meets now. */
   readonly place: () => AccountPlace;
+  readonly client: RelayClient;
+  readonly state: () => ChannelState;
+  /** Checks for a key rotation after the roster changed without an event. */
+  readonly refresh: () => void;
   readonly leave: () => Promise<void>;
 }
 
@@ -37,6 +41,9 @@ export async function connectRelay(
   const room = new AccountRoom({ ...options, relay, kept, keep: (next) => keep({ url, ...next }) });
   return {
     place: () => ({ url, ...room.kept }),
+    client: relay,
+    state: () => room.state,
+    refresh: () => room.refresh(),
     leave: () => {
       room.close();
       return relay.close();
@@ -51,14 +58,32 @@ export async function connectRelay(
  */
 export async function meetAtRelay(
   { url, roomKey }: RelayPlace,
-  options: Omit<MeetingOptions, "relay" | "room"> & Entering,
+  options: Omit<MeetingOptions, "relay" | "room"> &
+    Entering & { readonly onClosed?: (reason: string) => void },
 ): Promise<() => Promise<void>> {
   const relay = await enter(url, options);
-  const meeting = new Meeting({ ...options, relay, room: new Room(roomKey, options.random) });
+  const room = new Room(roomKey, options.random);
+  const meeting = new Meeting({ ...options, relay, room });
+  const { onClosed } = options;
+  if (onClosed !== undefined)
+    relay.log(room.document("closed")).read((messages) => {
+      for (const reason of messages.flatMap((sealed) => room.open(sealed) ?? []))
+        onClosed(new TextDecoder().decode(reason));
+    });
   return () => {
     meeting.close();
     return relay.close();
   };
+}
+
+/** Leaves a message for the `onClosed` of devices that come to the meeting later. */
+export function markClosed(relay: RelayClient, room: Room, reason: string): void {
+  const [log, sealed] = [
+    relay.log(room.document("closed")),
+    room.seal(new TextEncoder().encode(reason)),
+  ];
+  log.append(sealed);
+  log.flush(sealed);
 }
 
 type Entering = RelayAccess & Pick<RelayOptions, "onError">;

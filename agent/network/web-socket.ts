@@ -46,7 +46,10 @@ export async function listenForDevices(
   // Those that never become WebSockets count, too.
   http.maxConnections = MOST_CONNECTIONS;
   http.timeout = OPEN_WITHIN_MS;
-  const server = new WebSocket.Server({ server: http.listen(port, host), ...SOCKET_OPTIONS });
+  const server = new WebSocket.Server({
+    server: http.listen(port, bareHost(host)),
+    ...SOCKET_OPTIONS,
+  });
   server.on("connection", (socket) => found(channelOf(socket)));
   await new Promise<void>((resolve, reject) => {
     server.once("listening", resolve);
@@ -60,7 +63,7 @@ export async function listenForDevices(
     http.close().closeAllConnections();
   };
   const at = typeof address === "object" && address !== null ? address.port : port;
-  return { address: `ws://${host}:${at}`, close };
+  return { address: webSocketUrl(host, at), close };
 }
 
 /**
@@ -80,6 +83,17 @@ export async function dialDevice(url: string): Promise<Channel> {
     );
   });
   return channel;
+}
+
+/** A host as `listen` takes it: an IPv6 address has no brackets. */
+export function bareHost(host: string): string {
+  return host.trim().replace(/^\[(.*)\]$/, "$1");
+}
+
+/** A URL cannot carry an IPv6 zone, which has no meaning on another machine anyway. */
+export function webSocketUrl(host: string, port: number): string {
+  const bare = bareHost(host) || "localhost";
+  return `ws://${bare.includes(":") ? `[${bare.replace(/%.*/, "")}]` : bare}:${port}`;
 }
 
 function channelOf(socket: WebSocket): Channel {

@@ -16,7 +16,7 @@ import { MAX_FRAME_BYTES } from "../../runtime/sync/frames.ts";
 import { RelayDoor } from "./door.ts";
 import { RelayStorage } from "./storage.ts";
 import { wallClock } from "../../runtime/time/wall-clock.ts";
-import { unreachable } from "../network/web-socket.ts";
+import { bareHost, unreachable, webSocketUrl } from "../network/web-socket.ts";
 import { FORMAT_FILE, refuseNewerFolder } from "../../runtime/store/folder-format.ts";
 import { dropThrottleWarning } from "../network/automerge-warning.ts";
 
@@ -71,12 +71,12 @@ export async function startRelay(options: RelayServerOptions): Promise<RelayServ
       if (!http.listening) sockets.close();
       reject(unreachable(`cannot listen at ${host}:${port}`, cause));
     });
-    http.listen(port, host, resolve);
+    http.listen(port, bareHost(host), resolve);
   });
   const address = http.address();
   const at = typeof address === "object" && address !== null ? address.port : port;
   return {
-    url: `ws://${host}:${at}/${token}`,
+    url: `${webSocketUrl(host, at)}/${token}`,
     close: async () => {
       const closed = new Promise((resolve) => http.close(resolve));
       http.closeAllConnections();

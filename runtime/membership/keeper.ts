@@ -11,6 +11,8 @@ import { factEvent, voteEvent } from "../ledger/propose.ts";
 import type { TimeSource } from "../time/time-source.ts";
 import type { SignedEvent } from "../event/envelope.ts";
 import {
+  agreedAgain,
+  renewals,
   blockedBy,
   expiries,
   notAgreed,
@@ -267,12 +269,8 @@ export class AccountKeeper {
     this.#ask(open);
     const isWanted = ({ hash }: Constitution): boolean => this.#wanted.has(hash);
     const proposals = all.map(({ proposal }) => proposal);
-    // Consent to a withdrawn proposal does not carry over when the change is proposed again.
-    const isOpen = new Set(open);
-    const closed = new Set(
-      all.filter((each) => !isOpen.has(each)).map(({ proposal }) => proposal.next.hash),
-    );
-    const isWithdrawn = (hash: string): boolean => closed.has(hash) && !this.#wanted.has(hash);
+    const closed = this.#withdrawn(all, open);
+    const isWithdrawn = (hash: string): boolean => closed.has(hash);
     const move = sayingIn(ledger, device.id, proposals, isWanted, isWithdrawn);
     if (move === undefined) return;
     const now = time.epoch();
@@ -285,6 +283,30 @@ export class AccountKeeper {
     const vote = voteEvent(ledger, voter, "AdoptConstitution", payload, now);
     await this.#memory.keepVote(kept, on.height, vote.bytes);
     ledger.append(vote.bytes);
+  }
+
+  /**
+   * Hashes of the proposed constitutions that count as withdrawn. One that is proposed again needs a quorum's new
+   * agreement, since a device that agreed the first time may be offline now.
+   */
+  #withdrawn(all: readonly ProposalEvent[], open: readonly ProposalEvent[]): ReadonlySet<string> {
+    const { ledger, device } = this.#options;
+    const isOpen = new Set(open);
+    const closed = new Set(
+      all.filter((each) => !isOpen.has(each)).map(({ proposal }) => proposal.next.hash),
+    );
+    const repeated = open.filter(
+      ({ proposal: { next } }) => closed.has(next.hash) && this.#wanted.has(next.hash),
+    );
+    for (const { event, proposal } of repeated.slice(0, QUESTIONS)) {
+      const hasAgreed = renewals
+        .read(ledger)
+        .some(({ author, payload }) => author === device.id && payload.event === event);
+      if (!hasAgreed) renewals.write(this.#options, { event });
+      if (agreedAgain(ledger, event).length >= ledger.state.constitution.quorum)
+        closed.delete(proposal.next.hash);
+    }
+    return closed;
   }
 
   /** Withdraws the expiring proposals that this device made before it restarted. */

@@ -16,10 +16,11 @@ import { labelled } from "../crypto/hash.ts";
 import { signatures } from "../crypto/signature.ts";
 import { MAX_PATH, heightKey, isHeightKey } from "../crypto/voting-key.ts";
 import type { HeightKey, VotingSecret } from "../crypto/voting-key.ts";
-import { EVENT_HASH } from "../event/envelope.ts";
+import { EVENT_HASH, isSignedBy } from "../event/envelope.ts";
+import type { SignedEvent } from "../event/envelope.ts";
 import type { Ledger } from "../ledger/ledger.ts";
 import { noteType } from "../ledger/notes.ts";
-import { bytes, deviceId, list, record, text } from "../schema.ts";
+import { bytes, deviceId, fits, list, record, text } from "../schema.ts";
 import { withEarlier } from "./by-hand.ts";
 import { votedBy } from "./proceedings.ts";
 
@@ -31,28 +32,25 @@ interface LossSignature extends HeightKey {
 }
 
 const hash = text({ matches: EVENT_HASH });
+const reportSchema = record<{ readonly on: string; readonly lost: string }>({
+  on: hash,
+  lost: deviceId,
+});
+const signatureSchema = record<LossSignature>({
+  report: hash,
+  last: list(hash, { max: MAX_ENDS }),
+  key: bytes(32),
+  path: list(bytes(32), { max: MAX_PATH }),
+  signature: bytes(64),
+});
 const aboutReport = record<{ readonly report: string }>({ report: hash });
 
-export const lossReports = noteType(
-  "losses",
-  "LossReported",
-  record<{ readonly on: string; readonly lost: string }>({ on: hash, lost: deviceId }),
-);
+export const lossReports = noteType("losses", "LossReported", reportSchema);
 /** From the witness a refusal. From the reporter a promise never to sign, which releases the witness's signature. */
 export const lossCancellations = noteType("losses", "LossCancelled", aboutReport);
 /** Starts the delay of a member that has no vote. */
 export const lossNotices = noteType("losses", "LossNoticed", aboutReport);
-export const lossSignatures = noteType(
-  "losses",
-  "LossSigned",
-  record<LossSignature>({
-    report: hash,
-    last: list(hash, { max: MAX_ENDS }),
-    key: bytes(32),
-    path: list(bytes(32), { max: MAX_PATH }),
-    signature: bytes(64),
-  }),
-);
+export const lossSignatures = noteType("losses", "LossSigned", signatureSchema);
 
 export interface Loss {
   /** Hash of the report event. */
@@ -118,15 +116,63 @@ function signedBy(
   { report, lost }: Pick<Loss, "report" | "lost">,
 ): readonly Constitution[] {
   const { constitution: on } = ledger.state;
-  const voter = on.voters.find(({ id }) => id === signer);
   return lossSignatures.read(ledger).flatMap(({ author, payload }) => {
-    if (author !== voter?.id || payload.report !== report) return [];
+    if (author !== signer || payload.report !== report) return [];
     const next = amended(on, { remove: [lost] }, () => payload.last);
-    const isValid =
-      isHeightKey(voter.votingKey, on.height, payload) &&
-      signatures.verify(payload.key, message(report, next), payload.signature);
-    return isValid ? [next] : [];
+    return isValid(payload, author, on, next) ? [next] : [];
   });
+}
+
+function isValid(
+  signed: LossSignature,
+  signer: string,
+  on: Constitution,
+  next: Constitution,
+): boolean {
+  const voter = on.voters.find(({ id }) => id === signer);
+  return (
+    voter !== undefined &&
+    isHeightKey(voter.votingKey, on.height, signed) &&
+    signatures.verify(signed.key, message(signed.report, next), signed.signature)
+  );
+}
+
+/**
+ * For receipts: the events that prove that two survivors of three have adopted `next`. Empty if they do not.
+ *
+ * @param votedFor the devices with a valid vote for `next`. With two of them, the report of the third's loss is the proof
+ */
+export function lossProof(
+  events: readonly SignedEvent[],
+  on: Constitution,
+  next: Constitution,
+  votedFor: readonly string[],
+): readonly SignedEvent[] {
+  const notes = events.filter(
+    (event) =>
+      event.session === lossReports.session &&
+      on.voters.some(({ id, signingKey }) => id === event.author && isSignedBy(event, signingKey)),
+  );
+  for (const report of on.voters.length === 3 ? notes : []) {
+    if (!fits(reportSchema, report.payload) || report.payload.on !== on.hash) continue;
+    const { lost } = report.payload;
+    const survivors = on.voters.map(({ id }) => id).filter((id) => id !== lost);
+    if (survivors.length !== 2 || report.author === lost) continue;
+    if (survivors.every((id) => votedFor.includes(id))) return [report];
+    const signed = survivors.flatMap(
+      (id) =>
+        notes.find(
+          ({ author, payload }) =>
+            author === id &&
+            fits(signatureSchema, payload) &&
+            payload.report === report.hash &&
+            isValid(payload, id, on, next) &&
+            amended(on, { remove: [lost] }, () => payload.last).hash === next.hash,
+        ) ?? [],
+    );
+    if (signed.length === 2) return [report, ...signed];
+  }
+  return [];
 }
 
 function common(

@@ -20,6 +20,8 @@ export interface Proposal {
   readonly added: readonly Member[];
   readonly removed: readonly FormerMember[];
   readonly keys: readonly GroupKey[];
+  /** Set when two devices of three remove this one without a quorum. Approve only if it really is lost. */
+  readonly lost?: string;
 }
 
 const type = "ProposeConstitution";

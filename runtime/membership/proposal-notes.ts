@@ -2,6 +2,7 @@
  * Refusal, withdrawal and expiry of proposals. Each refers to one `ProposeConstitution` event, so the same change can be
  * proposed again. They only make a device abstain, which is always safe, so devices that ignore them cause no split.
  */
+import { formatOf } from "../format/support.ts";
 import type { Ledger } from "../ledger/ledger.ts";
 import { noteType } from "../ledger/notes.ts";
 import { factsIn } from "../ledger/propose.ts";
@@ -10,6 +11,8 @@ import type { ProposalEvent } from "./proceedings.ts";
 
 const about = record<{ readonly event: string }>({ event: text() });
 export const refusals = noteType("proposals", "ProposalRefused", about);
+/** Agreement to a change that was withdrawn and then proposed again. */
+export const renewals = noteType("proposals", "ProposalAgreedAgain", about);
 export const withdrawals = noteType("proposals", "ProposalWithdrawn", about);
 export const expiries = noteType(
   "proposals",
@@ -39,6 +42,14 @@ export function blockedBy(ledger: Ledger, event: string): readonly string[] {
   const notes = refusals.read(ledger).filter(({ payload }) => payload.event === event);
   const ids = voters.map(({ id }) => id).filter((id) => notes.some(({ author }) => author === id));
   return voters.length - ids.length < quorum ? ids : [];
+}
+
+/** The voters who have agreed to a repeated proposal. For a format 1 device, the first agreement stands. */
+export function agreedAgain(ledger: Ledger, event: string): readonly string[] {
+  const notes = renewals.read(ledger).filter(({ payload }) => payload.event === event);
+  return ledger.state.constitution.voters
+    .map(({ id }) => id)
+    .filter((id) => formatOf(ledger, id) < 2 || notes.some(({ author }) => author === id));
 }
 
 /** The voters who have not agreed to the constitution with this hash. */

@@ -10,6 +10,7 @@ import { toHex } from "../crypto/hash.ts";
 import type { SignedEvent } from "../event/envelope.ts";
 import { objectionTo, voteFault } from "../ledger/admission.ts";
 import type { Ledger } from "../ledger/ledger.ts";
+import { lossProof, lossReports } from "../membership/loss.ts";
 
 /** The account's constitutions up to one, and the votes for each that there were votes for. */
 export interface History {
@@ -41,12 +42,19 @@ export function historyOf(ledger: Ledger, devices: readonly string[]): History {
   const last = all[recoveryAt(all, end + 1, endorsed).length > 0 ? end + 1 : end] ?? constitution;
   const before = all.slice(0, all.indexOf(last));
   const votes = ledger.events({ session: account, type: "AdoptConstitution" });
+  const losses = ledger.events({ session: lossReports.session });
   const needed = [...before, last].flatMap((one, at, chain) => {
     const previous = chain[at - 1];
     if (previous === undefined) return [];
     const own = votes.filter((vote) => isVoteFor(vote, previous, one));
-    const firsts = new Map(own.map((vote) => [vote.author, vote])).values();
-    return [...[...firsts].slice(0, previous.quorum), ...recoveryAt(chain, at, endorsed)];
+    const firsts = new Map(own.map((vote) => [vote.author, vote]));
+    const loss =
+      firsts.size < previous.quorum ? lossProof(losses, previous, one, [...firsts.keys()]) : [];
+    return [
+      ...[...firsts.values()].slice(0, previous.quorum),
+      ...loss,
+      ...recoveryAt(chain, at, endorsed),
+    ];
   });
   return { roster: { account, constitution: last, earlier: before }, votes: needed };
 }
@@ -69,6 +77,17 @@ export function changesOf({ roster, votes }: History): readonly AccountChange[] 
       previous === undefined ? [] : votes.filter((vote) => isVoteFor(vote, previous, one));
     for (const vote of own) left.delete(vote);
     const votedBy = [...new Set(own.map(({ author }) => author))].toSorted();
+    const loss = previous === undefined ? [] : lossProof(votes, previous, one, votedBy);
+    if (loss.length > 0) {
+      for (const event of loss) left.delete(event);
+      const survivors = new Set([...votedBy, ...loss.map(({ author }) => author)]);
+      changes.push({
+        height,
+        says: `${saysOf(one, previous)} after a device was lost`,
+        votedBy: [...survivors].toSorted(),
+      });
+      continue;
+    }
     if (previous !== undefined && votedBy.length > 0 && votedBy.length < previous.quorum)
       return `${votedBy.join(" and ")} cannot authorize membership change ${height} without a quorum`;
     const endorsed = [at, at + 1].flatMap((index) => recoveryAt(chain, index, votes));

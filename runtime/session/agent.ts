@@ -208,6 +208,7 @@ export class DeviceAgent {
     return new Invitations(protocol, {
       ledger,
       device: device.id,
+      off: this.#options.off,
       isPlaying: (session) => this.#playing.has(session),
       isServedElsewhere: (digest) => this.#versions.isServedElsewhere(digest, versions),
       broughtTo: (session) => drive(broughtTo(device, session)),

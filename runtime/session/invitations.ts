@@ -1,4 +1,5 @@
 /** Sessions that others have opened, and that this device can take part in: the ledger says what each is. */
+import { ProtocolError } from "../../dsl/errors.ts";
 import { present } from "../../dsl/present.ts";
 import type { Protocol } from "../../dsl/protocol.ts";
 import type { Participants } from "../../dsl/role.ts";
@@ -39,6 +40,8 @@ export interface InvitationsOptions<Params, Who extends Participants, Device, Re
   readonly ledger: Ledger;
   /** Id of the device that is invited. */
   readonly device: string;
+  /** If it fires with a ProtocolError, the agent is being replaced: loops end, and `next` rejects. */
+  readonly off?: AbortSignal | undefined;
   /** Whether it takes part in the session now. */
   readonly isPlaying: (session: string) => boolean;
   /** Whether another listener of the agent serves this version. */
@@ -82,7 +85,7 @@ export class Invitations<Params, Who extends Participants, Device, Result> {
   /** The next that is open, or else the first that comes: each once. */
   async next(): Promise<Invitation<Params, Who, Device, Result>> {
     for await (const invitation of this) return invitation;
-    throw new TypeError("invitations have no end");
+    throw this.#options.off?.reason;
   }
 
   /** Those that are open now, and then each that comes: each once, whoever reads them here. */
@@ -96,13 +99,15 @@ export class Invitations<Params, Who extends Participants, Device, Result> {
   ): AsyncGenerator<Invitation<Params, Who, Device, Result>, void> {
     let wake = (): void => undefined;
     const end = (): void => wake();
-    signal?.addEventListener("abort", end);
+    const { off } = this.#options;
+    const stopped = AbortSignal.any([signal, off].filter((each) => each !== undefined));
+    for (const each of [signal, stopped]) each?.addEventListener("abort", end);
     const stop = this.#options.ledger.subscribe(({ step }) => {
       if (step === openedStep) wake();
     });
     try {
       for (;;) {
-        if (signal?.aborted === true) return;
+        if (signal?.aborted === true || off?.reason instanceof ProtocolError) return;
         const coming = new Promise<void>((resolve) => (wake = resolve));
         const invitation = await this.#first();
         if (invitation === undefined) {
@@ -115,7 +120,7 @@ export class Invitations<Params, Who extends Participants, Device, Result> {
       }
     } finally {
       stop();
-      signal?.removeEventListener("abort", end);
+      for (const each of [signal, stopped]) each?.removeEventListener("abort", end);
     }
   }
 

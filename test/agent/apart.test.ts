@@ -1,6 +1,6 @@
 /** Devices of which no two are ever on at the same time. Only the relay is always there, with their letters. */
-import { Repo } from "@automerge/automerge-repo";
 import { expect, it } from "vitest";
+import { MemoryRelay } from "./world/relay.ts";
 import { AccountDevice } from "../../agent/index.ts";
 import { Mailbox } from "../../agent/network/room/mailbox.ts";
 import { Room } from "../../agent/network/room/room.ts";
@@ -24,7 +24,7 @@ import { found } from "../runtime/stage.ts";
 const HOUR = 3600;
 const names = ["alice", "bob", "carol"];
 const time = virtualClock();
-const relay = new Repo();
+const relay = new MemoryRelay().connect(() => true);
 const room = new Room(new Uint8Array(32).fill(5), seededEntropy("room"));
 const devices = names.map((name) => {
   const random = seededEntropy("apart", name);
@@ -58,7 +58,7 @@ function switchOn(device: Device): On {
     return device.erasable.save(name, secret);
   };
   const erase = (name: string) => (isOn ? device.erasable.erase(name) : undefined);
-  const mailbox = new Mailbox({ repo: relay, room, ledger, device: device.id, time });
+  const mailbox = new Mailbox({ relay, room, ledger, device: device.id, time });
   const account = new AccountDevice({
     device: { ...device, erasable: { ...device.erasable, save, erase } },
     ledger,

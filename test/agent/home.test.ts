@@ -4,8 +4,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, it, vi } from "vitest";
 import { readAccount, storeOf } from "../../agent/home/folder.ts";
-import { switchOff } from "../../agent/home/parts.ts";
-import { Home, createAccount, hasAccount, joinAccount } from "../../agent/home/home.ts";
+import { closeAll } from "../../agent/home/parts.ts";
+import { Home, createAccount, hasAccount, joinAccount } from "../../agent/index.ts";
 import { startRelay } from "../../agent/relay/server.ts";
 import type { RelayServer } from "../../agent/relay/server.ts";
 import { accepted } from "../../dsl/index.ts";
@@ -73,7 +73,7 @@ it("two of three go on without a device that is lost, on their holder's word", a
   const foreign = { ...roster, account: "0".repeat(64) };
   await expect(phone.adopt(foreign)).rejects.toThrow(/of another account/);
   for (const home of [laptop, phone]) await home.adopt(roster);
-  await expect(phone.adopt(old)).rejects.toThrow(/takes back a departure/);
+  await expect(phone.adopt(old)).rejects.toThrow(/undoes a removal/);
   // They leave the room that the lost device knows.
   const leftBy = (id: string) =>
     readAccount(storeOf({ folder: `${root}/${id}` }, nodeFiles), id).place?.left;
@@ -94,6 +94,6 @@ it("a name that no device can have is refused, and the folder stays empty", asyn
 it("a part that fails to close keeps no other open", async () => {
   const last = vi.fn<() => void>();
   const closers = [() => Promise.reject(new Error("the disk is full")), last];
-  await expect(switchOff({ closers })).rejects.toThrow(/the disk is full/);
+  await expect(closeAll(closers)).rejects.toThrow(/the disk is full/);
   expect(last).toHaveBeenCalledOnce();
 });

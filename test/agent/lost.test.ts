@@ -3,7 +3,7 @@ import { mkdtempSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, expect, it, vi } from "vitest";
-import { Home, createAccount, joinAccount } from "../../agent/home/home.ts";
+import { Home, createAccount, joinAccount } from "../../agent/index.ts";
 import type { RecoveryPolicy } from "../../agent/index.ts";
 import { startRelay } from "../../agent/relay/server.ts";
 import { accepted } from "../../dsl/index.ts";

@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { Browser, Page } from "playwright-core";
 import { afterAll, beforeAll, expect } from "vitest";
-import { Home, createAccount, joinAccount } from "../../agent/home/home.ts";
+import { Home, createAccount, joinAccount } from "../../agent/index.ts";
 import { startRelay } from "../../agent/relay/server.ts";
 import type { RelayServer } from "../../agent/relay/server.ts";
 import { accepted } from "../../dsl/index.ts";

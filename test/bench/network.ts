@@ -6,7 +6,7 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { Home, createAccount, joinAccount } from "../../agent/home/home.ts";
+import { Home, createAccount, joinAccount } from "../../agent/index.ts";
 import { startRelay } from "../../agent/relay/server.ts";
 import { accepted } from "../../dsl/index.ts";
 import { wallClock } from "../../runtime/index.ts";

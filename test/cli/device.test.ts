@@ -132,9 +132,7 @@ it("who leaves something out is told what to type", async () => {
 
 it("a relay's address that is none is refused, and nothing is made of it", async () => {
   const folder = join(cwd, "tablet");
-  await expect(createAccount({ folder }, "tablet", "--yes")).rejects.toThrow(
-    /no address of a relay/,
-  );
+  await expect(createAccount({ folder }, "tablet", "--yes")).rejects.toThrow(/invalid relay URL/);
   await createAccount({ folder }, "tablet");
   await expect(createAccount({ folder }, "tablet")).rejects.toThrow(/has a device .* already/);
 });

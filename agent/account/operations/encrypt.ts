@@ -59,7 +59,10 @@ export class Encryption {
   }
 
   async decrypt(ciphertext: Uint8Array, options: EncryptionOptions = {}): Promise<Uint8Array> {
-    const call = new Call(this.#context, "decryption", options);
+    // A suspended device can still use the keys that it has.
+    const isSuspended = this.#context.signal.reason instanceof ProtocolError;
+    const signal = isSuspended ? new AbortController().signal : this.#context.signal;
+    const call = new Call({ ...this.#context, signal }, "decryption", options);
     const todo = "Pass the unchanged bytes that encrypt returned, with the same context";
     if (!hasHeader(ciphertext))
       throw call.error("InvalidInput", "failed: the input is not a ciphertext", todo);

@@ -25,7 +25,12 @@ export interface AccountRoomOptions {
   readonly keep: (room: RoomSecret) => void;
   readonly found: (channel: Channel) => void;
   readonly onError: (error: unknown) => void;
+  /** A device that is catching up after a restore asks for the channel key and does not rotate it. */
+  readonly isRestoring?: () => boolean;
 }
+
+/** `locked-out`: the channel has a new key that this device cannot open. `empty`: the relay has sent nothing yet. */
+export type ChannelState = "disconnected" | "locked-out" | "empty" | "loaded";
 
 /**
  * After a departure, the first device that is on waits so long, in epochs, and each after it a little longer. The letters
@@ -48,16 +53,22 @@ export class AccountRoom {
   constructor(options: AccountRoomOptions) {
     this.#options = options;
     this.#kept = options.kept;
-    this.#board = new Board(options, options.kept, () => this.#look());
+    this.#board = new Board(options, options.kept, () => this.refresh());
     this.#leave = this.#enter();
     const { ledger } = options;
-    this.#unsubscribe = ledger.subscribe(() => this.#look(), { session: ledger.account });
-    this.#look();
+    this.#unsubscribe = ledger.subscribe(() => this.refresh(), { session: ledger.account });
+    this.refresh();
   }
 
   /** Where the account meets now. */
   get kept(): RoomSecret {
     return this.#kept;
+  }
+
+  get state(): ChannelState {
+    if (!this.#options.relay.isConnected()) return "disconnected";
+    if (this.#board.hasMovedFrom(this.#kept)) return "locked-out";
+    return this.#mailbox?.isLoaded === true ? "loaded" : "empty";
   }
 
   close(): void {
@@ -81,7 +92,7 @@ export class AccountRoom {
     };
   }
 
-  #look(): void {
+  refresh(): void {
     this.#inTurn(() => this.#follow()).catch(this.#options.onError);
   }
 
@@ -90,6 +101,7 @@ export class AccountRoom {
     if (this.#isClosed) return;
     const next = await this.#board.direction(this.#kept);
     if (next !== undefined) this.#move(next);
+    else if (this.#options.isRestoring?.() === true) await this.#board.requestKey(this.#kept);
     else if (!this.#board.isSettled(this.#kept)) this.#wait();
   }
 
@@ -101,7 +113,7 @@ export class AccountRoom {
     this.#leave();
     this.#kept = next;
     this.#leave = this.#enter();
-    this.#look();
+    this.refresh();
   }
 
   /** Writes a notice later, where there is none by then. */
@@ -122,6 +134,7 @@ export class AccountRoom {
   }
 
   async #write(): Promise<void> {
-    if (!this.#isClosed && !this.#board.isSettled(this.#kept)) await this.#board.write(this.#kept);
+    if (this.#isClosed || this.#options.isRestoring?.() === true) return;
+    if (!this.#board.isSettled(this.#kept)) await this.#board.write(this.#kept);
   }
 }

@@ -3,13 +3,16 @@
  * was off. Those who have left can read and write there, too: so beside the notices are the votes that say who they are.
  */
 import { labelled } from "../../../runtime/crypto/hash.ts";
+import { sealingKeyOf } from "../../../runtime/crypto/hpke.ts";
 import type { Device } from "../../../runtime/event/device.ts";
 import { eventHash } from "../../../runtime/event/envelope.ts";
 import type { SignedEvent } from "../../../runtime/event/envelope.ts";
 import { getOrMake } from "../../../runtime/event/get-or-make.ts";
 import type { MemoryLedger } from "../../../runtime/ledger/memory.ts";
-import { offeredBy } from "../../../runtime/session/offers.ts";
+import { nameOfKey, offeredBy } from "../../../runtime/session/offers.ts";
 import type { RelayClient, RelayLog } from "../relay-client.ts";
+import { makeKeyRequest, readKeyRequest, requesters } from "./key-request.ts";
+import type { KeyRequest } from "./key-request.ts";
 import { commitmentTo, isSignedWith, makeNotice, openNotice, readNotice } from "./notice.ts";
 import type { NoticeReader, RoomNotice } from "./notice.ts";
 import { ROOM_KEY_BYTES } from "../place.ts";
@@ -28,6 +31,10 @@ export class Board {
   readonly #room: Room;
   readonly #log: RelayLog;
   readonly #notices: RoomNotice[] = [];
+  readonly #requests: KeyRequest[] = [];
+  #requested:
+    | { readonly left: number; readonly name: string; readonly secret: Uint8Array }
+    | undefined;
   readonly #isSigned = new Map<RoomNotice, boolean>();
   /** Hashes of the events that are here. */
   readonly #posted = new Set<string>();
@@ -45,8 +52,10 @@ export class Board {
       const events: Uint8Array[] = [];
       for (const opened of letters.flatMap((sealed) => this.#room.open(sealed) ?? [])) {
         const notice = readNotice(opened);
-        if (notice === undefined) events.push(opened);
-        else this.#notices.push(notice);
+        const request = readKeyRequest(opened);
+        if (notice !== undefined) this.#notices.push(notice);
+        else if (request !== undefined) this.#requests.push(request);
+        else events.push(opened);
       }
       for (const event of events) this.#posted.add(eventHash(event));
       if (events.length > 0) this.#unstored.push(events);
@@ -60,8 +69,26 @@ export class Board {
       this.#reader.ledger.receive(this.#unstored[0], []);
     const said = this.#holding(from);
     if (said === undefined || isOf(said, from)) return undefined;
-    const roomKey = await openNotice(said, this.#reader);
+    const roomKey = await openNotice(said, this.#reader, this.#requested);
     return roomKey && { roomKey, left: said.left, boardKey: this.#key };
+  }
+
+  /** Whether the account, of which this device is still a member, uses another channel key. */
+  hasMovedFrom(room: RoomSecret): boolean {
+    const { ledger, device } = this.#reader;
+    const said = this.#holding(room);
+    return said !== undefined && !isOf(said, room) && ledger.state.member(device.id) !== undefined;
+  }
+
+  /** Asks the other devices for the current channel key, if this is not it. */
+  async requestKey(room: RoomSecret): Promise<void> {
+    const { ledger, device } = this.#reader;
+    const left = ledger.state.constitution.former.length;
+    if (!this.hasMovedFrom(room) || this.#requested?.left === left) return;
+    const secret = device.random(32);
+    const key = await sealingKeyOf(secret);
+    this.#requested = { left, secret, name: nameOfKey(key) };
+    this.#log.append(this.#room.seal(makeKeyRequest(this.#reader, this.#requests.length, key)));
   }
 
   /** Whether nobody who has left knows the room, and the board leads all to it who have posted their key. */
@@ -71,9 +98,15 @@ export class Board {
     if (former.length === 0) return true;
     const said = this.#holding(room);
     if (said?.left !== former.length || !isOf(said, room)) return false;
-    return members
-      .filter(({ id }) => this.#lastOffer(id).some(({ hash }) => this.#posted.has(hash)))
-      .every(({ id }) => said.boxes.some(({ key }) => key === offeredBy(ledger, id)[0]?.name));
+    const isAnswered = requesters(this.#reader, this.#requests).every(({ name }) =>
+      said.boxes.some(({ key }) => key === name),
+    );
+    return (
+      isAnswered &&
+      members
+        .filter(({ id }) => this.#lastOffer(id).some(({ hash }) => this.#posted.has(hash)))
+        .every(({ id }) => said.boxes.some(({ key }) => key === offeredBy(ledger, id)[0]?.name))
+    );
   }
 
   /**
@@ -87,7 +120,12 @@ export class Board {
     const { voters, former } = ledger.state.constitution;
     if (!voters.some(({ id }) => id === device.id)) return;
     const roomKey = room.left === former.length ? room.roomKey : device.random(ROOM_KEY_BYTES);
-    const notice = await makeNotice(this.#reader, this.#notices.length, roomKey);
+    const notice = await makeNotice(
+      this.#reader,
+      this.#notices.length,
+      roomKey,
+      requesters(this.#reader, this.#requests),
+    );
     this.#log.append(this.#room.seal(notice));
   }
 

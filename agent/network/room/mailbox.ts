@@ -58,6 +58,8 @@ export class Mailbox {
   /** Sends the last letter again. */
   #sendLast: () => void = () => undefined;
   #cancelTimer: () => void = () => undefined;
+  /** Whether the last log has delivered a message. */
+  isLoaded = false;
   #isAwake = false;
   #isClosed = false;
 
@@ -116,6 +118,7 @@ export class Mailbox {
     document.read((letters) => {
       if (this.#isClosed) return;
       count += letters.length;
+      if (this.#documents.at(-1) === document) this.isLoaded = count > 1;
       for (const each of letters) this.#read(each);
       if (count > FULL && this.#documents.at(-1) === document) this.#begin();
     });

@@ -31,6 +31,8 @@ const EVERY = 5;
 const GONE_AFTER = 6;
 /** Nobody who has got hold of the room's secret is to fill this device's memory. */
 const MOST = 128;
+/** Channels to one peer between two announcements. Crossing open and close messages would otherwise echo for ever. */
+const MOST_ATTEMPTS = 2;
 const NAME_BYTES = 16;
 
 /** What is said: that the sender is there, to all or to one; a message to one; or that there come no more. */
@@ -66,6 +68,7 @@ export class Meeting {
   readonly #own: Uint8Array;
   readonly #topic: RelayTopic;
   readonly #others = new Map<string, Other>();
+  readonly #attempts = new Map<string, number>();
   #cancelTimer: () => void = () => undefined;
 
   constructor(options: MeetingOptions) {
@@ -90,6 +93,7 @@ export class Meeting {
   /** Now, and again from time to time. */
   #sayHello(): void {
     const { time } = this.#options;
+    this.#attempts.clear();
     for (const other of this.#others.values())
       if ((other.unheard += 1) > GONE_AFTER) other.inbox.close();
     this.#say({});
@@ -117,13 +121,16 @@ export class Meeting {
   };
 
   #meet(to: Uint8Array): Other | undefined {
-    if (this.#others.size >= MOST) return undefined;
+    const attempts = this.#attempts.get(toHex(to)) ?? 0;
+    if (this.#others.size >= MOST || attempts >= MOST_ATTEMPTS) return undefined;
+    this.#attempts.set(toHex(to), attempts + 1);
     const inbox = new Inbox();
     const close = (): void => {
-      this.#say({ to, isOver: true });
+      // Once this channel is closed, the message would close the next one.
+      if (this.#others.get(toHex(to)) === other) this.#say({ to, isOver: true });
       inbox.close();
     };
-    const other = { inbox, close, unheard: 0 };
+    const other: Other = { inbox, close, unheard: 0 };
     this.#others.set(toHex(to), other);
     // So that it knows of this device before it hears more.
     this.#say({ to });

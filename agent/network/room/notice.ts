@@ -59,24 +59,35 @@ export interface NoticeReader {
   readonly room: string;
 }
 
+/** A device id, with a sealing key and that key's name. */
+export interface Recipient {
+  readonly to: string;
+  readonly key: Uint8Array;
+  readonly name: string;
+}
+
 /** A notice of a room's secret, to all members of the account that can be sealed to. */
 export async function makeNotice(
   { device, ledger, room }: NoticeReader,
   serial: number,
   plaintext: Uint8Array,
+  requesters: readonly Recipient[] = [],
 ): Promise<Uint8Array> {
   const { random, id: from } = device;
   const { members, former } = ledger.state.constitution;
   const about = { from, left: former.length, serial, commitment: commitmentTo(plaintext) };
   const boxes: Box[] = [];
-  for (const { id: to } of members) {
-    const [latest] = offeredBy(ledger, to);
-    if (latest === undefined) continue;
+  const offers = members.flatMap(({ id: to }) =>
+    offeredBy(ledger, to)
+      .slice(0, 1)
+      .map((offer) => ({ ...offer, to })),
+  );
+  for (const { to, key, name } of [...offers, ...requesters]) {
     const aad = aadOf(room, about, to);
-    const letter = { recipient: latest.key, info: INFO, aad, plaintext, entropy: random(64) };
+    const letter = { recipient: key, info: INFO, aad, plaintext, entropy: random(64) };
     // Whoever offers a malformed key is told nothing, and holds nobody up.
     const sealed = (await seal(letter).catch(refusal)) ?? new Uint8Array();
-    boxes.push({ to, key: latest.name, sealed });
+    boxes.push({ to, key: name, sealed });
   }
   const said = { ...about, boxes };
   const signature = signatures.sign(device.signing.secretKey, spoken(ledger, room, said));
@@ -100,9 +111,13 @@ export function isSignedWith(
 export async function openNotice(
   said: RoomNotice,
   { device, room }: NoticeReader,
+  requested?: { readonly name: string; readonly secret: Uint8Array },
 ): Promise<Uint8Array | undefined> {
-  const box = said.boxes.find(({ to }) => to === device.id);
-  const secret = box && (await device.erasable.load(secretOfKey(box.key)));
+  const answer = said.boxes.find(({ to, key }) => to === device.id && key === requested?.name);
+  const box = answer ?? said.boxes.find(({ to }) => to === device.id);
+  const secret = answer
+    ? requested?.secret
+    : box && (await device.erasable.load(secretOfKey(box.key)));
   if (box === undefined || secret === undefined) return undefined;
   const aad = aadOf(room, said, device.id);
   const opened = await open(secret, { info: INFO, aad, sealed: box.sealed }).catch(refusal);

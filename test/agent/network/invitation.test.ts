@@ -9,6 +9,7 @@ import { documentId } from "../../../agent/network/automerge-client.ts";
 import { Home, KeyStore, createAccount, joinAccount, keptDevice } from "../../../agent/index.ts";
 import type { Policy } from "../../../agent/index.ts";
 import { join } from "../../../agent/network/invitation.ts";
+import { invitationCode } from "../../../agent/network/pasted.ts";
 import { meetAtRelay } from "../../../agent/network/relay.ts";
 import type { RelayPlace } from "../../../agent/network/place.ts";
 import { startRelay } from "../../../agent/relay/server.ts";
@@ -108,9 +109,9 @@ it("whoever finds the code does not get in: the holder compares the new device's
   );
   const { code } = await alone.invite();
   await expect(joinAccount({ folder: `${root}/finder` }, "second", code, time)).rejects.toThrow(
-    /says no/,
+    /refused second/,
   );
-  expect(String(errors.splice(0))).toMatch(/says no/);
+  expect(String(errors.splice(0))).toMatch(/refused second/);
   const onFingerprint = (digits: string): void => void (shown = digits);
   await joinAccount({ folder: `${root}/second`, onFingerprint }, "second", code, time);
   expect(alone.constitution.members.map(keyFingerprint)).toContain(shown);
@@ -127,7 +128,7 @@ it("a device that went off before it knew that it was taken in comes again, and 
   expect(await joined).toBe("tablet");
   // That has used the code up.
   await expect(join(code, keptDevice(storeOf("eve"), "eve"), time)).rejects.toThrow(
-    /another device has come/,
+    /another device has already used/,
   );
   errors.splice(0);
   await withdraw();
@@ -141,7 +142,7 @@ it("the second device with a code is refused, and both holders hear of it", asyn
   const { code, joined, withdraw } = await laptop.invite();
   await join(code, keptDevice(storeOf("watch"), "watch"), time);
   expect(await joined).toBe("watch");
-  const refusal = /another device has come with this invitation/;
+  const refusal = /another device has already used this invitation/;
   await expect(join(code, keptDevice(storeOf("eve"), "eve"), time)).rejects.toThrow(refusal);
   await vi.waitFor(() => expect(String(errors.splice(0))).toMatch(refusal));
   await withdraw();
@@ -159,8 +160,10 @@ it("nobody comes back in the place of a device whose keys it does not have", asy
 });
 
 it("whoever answers in the place of the device that invites is found out", async () => {
-  const { code, withdraw } = await laptop.invite();
-  await withdraw();
+  const real = await laptop.invite();
+  await real.withdraw();
+  // A code whose inviter is offline.
+  const code = invitationCode({ ...placeOf(real.code), roomKey: random(32) });
   const key = await sealingKeyOf(random(32));
   const found = (channel: Channel): void => channel.send(encode({ height: 1, key }));
   closers.push(await meetAtRelay(placeOf(code), { time, random, found, onError }));
@@ -184,7 +187,7 @@ it("a device with another token is told so, and so is one that it invites", asyn
   const { url } = placeOf((await laptop.invite()).code);
   await createAccount({ folder: `${root}/desktop` }, "desktop", `${url}0`);
   const desktop = await open("desktop");
-  const closed = /no relay at 127.0.0.1:\d+ lets this device in.*its address is whole/;
+  const closed = /cannot connect to the relay at 127.0.0.1:\d+.*including the token/;
   await vi.waitFor(() => expect(String(errors.splice(0))).toMatch(closed), 10_000);
   const { code } = await desktop.invite();
   const joining = joinAccount({ folder: `${root}/watch` }, "watch", code, time);

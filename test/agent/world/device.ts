@@ -60,6 +60,7 @@ export class SimulatedDevice {
     const settle = async (): Promise<void> => undefined;
     const platform: Platform = {
       random: this.#random,
+      changeTime: () => String(this.disk.generation),
       openDisk: async () => ({ files, afterWriting: atOnce, settle, close: settle }),
       connect: () => relay.connect(() => isAlive() && this.isOnline),
     };

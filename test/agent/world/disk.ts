@@ -4,10 +4,15 @@ import { getOrMake } from "../../../runtime/event/get-or-make.ts";
 import { PowerLoss, SimulatedDisk } from "../../../runtime/simulator/world/disk.ts";
 import type { Files } from "../../../runtime/store/files.ts";
 
-/** Folder → path → contents. */
-export type Backup = ReadonlyMap<string, ReadonlyMap<string, Uint8Array>>;
+export interface Backup {
+  /** Folder → path → contents. */
+  readonly folders: ReadonlyMap<string, ReadonlyMap<string, Uint8Array>>;
+  readonly generation: number;
+}
 
 export class DeviceDisk {
+  /** Stands for the change time of all files. */
+  generation = 0;
   readonly #folders = new Map<string, SimulatedDisk>();
   readonly #draw: () => number;
 
@@ -49,12 +54,14 @@ export class DeviceDisk {
   }
 
   backup(): Backup {
-    return new Map([...this.#folders].map(([path, folder]) => [path, folder.snapshot()]));
+    const folders = new Map([...this.#folders].map(([path, folder]) => [path, folder.snapshot()]));
+    return { folders, generation: this.generation };
   }
 
-  restore(backup: Backup): void {
+  restore(backup: Backup, isImage: boolean): void {
+    this.generation = backup.generation + (isImage ? 0 : 1);
     this.#folders.clear();
-    for (const [path, files] of backup) this.#folder(path).restore(files);
+    for (const [path, files] of backup.folders) this.#folder(path).restore(files);
   }
 
   #folder(path: string): SimulatedDisk {

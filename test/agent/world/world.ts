@@ -123,10 +123,13 @@ export class World {
     return this.device(name).disk.backup();
   }
 
-  /** Stops the machine and replaces its folder. Under a new name, the copy runs beside the original. */
-  restore(name: string, backup: Backup): void {
+  /**
+   * Stops the machine and replaces its folder. Under a new name, the copy runs beside the original.
+   * A disk image keeps the files' change times, so the device cannot tell that it was restored.
+   */
+  restore(name: string, backup: Backup, { isImage = false } = {}): void {
     this.crash(name);
-    this.device(name).disk.restore(backup);
+    this.device(name).disk.restore(backup, isImage);
   }
 
   /** Resolves after so many epochs, without driving the world: for a user who answers late. */
@@ -165,7 +168,7 @@ export class World {
       let rounds = 0;
       do {
         await drainMicrotasks();
-        if ((rounds += 1) > 20_000) throw new Error("livelock: the devices never wait for time");
+        if ((rounds += 1) > 3000) throw new Error("livelock: the devices never wait for time");
       } while (relay.deliver() || clock.fire());
       if (condition()) return true;
       if (clock.now >= end) return false;

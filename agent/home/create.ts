@@ -1,0 +1,136 @@
+/** Sets up a device's folder, by creating an account or joining one. */
+import { ProtocolError } from "../../dsl/errors.ts";
+import { DEVICE_ID } from "../../runtime/event/envelope.ts";
+import { accountRoster, keyFingerprint, makeMember, publicSide } from "../../runtime/index.ts";
+import type { Device, TimeSource } from "../../runtime/index.ts";
+import type { Disk } from "../../runtime/store/files.ts";
+import { keptDevice, renameDevice } from "../disk/kept-device.ts";
+import type { KeyStore } from "../disk/key-store.ts";
+import { isPassphraseProtected } from "../disk/vault-key.ts";
+import { join } from "../network/invitation.ts";
+import { readAddress, readInvitationCode } from "../network/pasted.ts";
+import { ROOM_KEY_BYTES } from "../network/place.ts";
+import { keepsAccount, readAccount, requireEmpty, saveAccount, storeOf } from "./folder.ts";
+import type { HomeFolder } from "./folder.ts";
+import { defaultTime } from "./options.ts";
+import { platformOf, relayAccess } from "./platform.ts";
+import { stampFolder } from "./stamp.ts";
+
+/**
+ * Creates an account with this device as its only member.
+ *
+ * @param relay URL of the relay through which other devices join; without one, the account stays on this device
+ * @throws ProtocolError `InvalidState` if the folder has an account, `InvalidInput` for an invalid name or URL
+ */
+export async function createAccount(home: HomeFolder, id: string, relay?: string): Promise<void> {
+  const url = relay === undefined ? undefined : readAddress(relay, home);
+  requireName(id);
+  await withDisk(home, async (disk, store) => {
+    requireEmpty(store, home);
+    const device = await newDevice(home, id, disk, store);
+    const roster = accountRoster([await makeMember(device, 0)]);
+    const place =
+      url === undefined ? undefined : { url, roomKey: device.random(ROOM_KEY_BYTES), left: 0 };
+    saveAccount(store, id, { roster, place });
+    stampFolder(home, disk.files);
+  });
+}
+
+export interface JoiningFolder extends HomeFolder {
+  /** Receives this device's `keyFingerprint`, which the user compares on the inviting device. */
+  readonly onFingerprint?: (digits: string) => void;
+  /** Cancels the join. */
+  readonly signal?: AbortSignal;
+}
+
+/**
+ * Joins an account with a code from `Home.invite` or `Home.recover`. After a failed join or recovery, the same folder
+ * can try again.
+ *
+ * @throws ProtocolError `InvalidInput` for an invalid name or code; `NotAdmitted` if the account refuses the device, or
+ *   the code is used, withdrawn or expired; `Timeout` if the inviting device is offline; `InvalidState` if the folder
+ *   has an account
+ */
+export async function joinAccount(
+  home: JoiningFolder,
+  id: string,
+  code: string,
+  time: TimeSource = defaultTime(),
+): Promise<void> {
+  requireName(id);
+  readInvitationCode(code);
+  await withDisk(home, async (disk, store) => {
+    const recovering = unfinishedRecovery(home, id, store);
+    if (recovering === undefined) requireEmpty(store, home);
+    else disk.files.makeFolder(`${home.folder}/ledger`);
+    const unlock = recovering === undefined ? undefined : disk.files.lock(`${home.folder}/ledger`);
+    try {
+      const device = await newDevice(home, id, disk, store);
+      home.onFingerprint?.(keyFingerprint(publicSide(device)));
+      const joined = await join(code, device, time, relayAccess(home, disk), home.signal);
+      if (joined.roster.account !== recovering) requireEmpty(store, home);
+      saveAccount(store, id, joined);
+      stampFolder(home, disk.files);
+    } finally {
+      unlock?.();
+    }
+  });
+}
+
+/** Whether the folder has a device to open. Call it before `Home.open`. */
+export function hasAccount(home: HomeFolder): Promise<boolean> {
+  return withDisk(home, async (_, store) => keepsAccount(store));
+}
+
+/** Whether `Home.open` needs a passphrase for this folder. */
+export function needsPassphrase(home: HomeFolder): Promise<boolean> {
+  return withDisk(
+    home,
+    async ({ files }, store) =>
+      store.has("device") && isPassphraseProtected(files, `${home.folder}/keys`),
+  );
+}
+
+async function withDisk<T>(
+  home: HomeFolder,
+  use: (disk: Disk, store: KeyStore) => Promise<T>,
+): Promise<T> {
+  // A failed write is thrown by `settle` and `close`.
+  const disk = await platformOf(home).openDisk(home.folder, () => undefined);
+  try {
+    return await use(disk, storeOf(home, disk.files));
+  } finally {
+    await disk.close();
+  }
+}
+
+async function newDevice(
+  home: HomeFolder,
+  id: string,
+  disk: Disk,
+  store: KeyStore,
+): Promise<Device> {
+  // The keys of an earlier attempt stay: the account may have admitted them without this device knowing.
+  renameDevice(store, id);
+  const device = keptDevice(store, id, platformOf(home).random);
+  await disk.settle();
+  return device;
+}
+
+/** The id of the account that this device joined for a recovery that has not given it a vote. */
+function unfinishedRecovery(home: HomeFolder, id: string, store: KeyStore): string | undefined {
+  if (!keepsAccount(store)) return undefined;
+  const stored = readAccount(store, home.folder);
+  const member = stored.roster.constitution.members.find((one) => one.id === id);
+  const isMember = member?.kind === "guardian" || member?.votingKey !== undefined;
+  return stored.id === id && !isMember ? stored.roster.account : undefined;
+}
+
+function requireName(id: string): void {
+  if (typeof id === "string" && DEVICE_ID.test(id)) return;
+  throw new ProtocolError({
+    code: "InvalidInput",
+    what: `${JSON.stringify(id)} is not a valid device name`,
+    todo: "Use up to 32 lower-case letters, digits and hyphens, and no hyphen first: adas-phone",
+  });
+}

@@ -1,0 +1,120 @@
+/** Answers the invitations to an application's protocols. */
+import type { Awaitable } from "../../dsl/action.ts";
+import type { Protocol } from "../../dsl/protocol.ts";
+import type { Participants } from "../../dsl/role.ts";
+import type { Asking } from "../../protocols/index.ts";
+import type { DeviceAgent, Invitation, Joining, SessionRun } from "../../runtime/index.ts";
+import { requireProtocol } from "../../runtime/session/beginning.ts";
+import { askWhileWanted } from "../account/asking.ts";
+import type { OpenDevice } from "./lifecycle.ts";
+
+/** The options of `DeviceAgent.join`, or the reason for declining, which all members can read. */
+export type HandlerAnswer<Inputs, Result> =
+  | (Joining<Inputs, Result> & {
+      /** Receives the run. Without it, a failure of the session goes to `onError`. */
+      readonly onRun?: (run: SessionRun<Result>) => Awaitable<void>;
+      readonly decline?: undefined;
+    })
+  | { readonly decline: string };
+
+/** `asking.signal` fires when the answer is no longer needed. */
+export type Handler<Params, Who extends Participants, Inputs, Result> = (
+  invitation: Invitation<Params, Who, Inputs, Result>,
+  asking: Asking,
+) => Awaitable<HandlerAnswer<Inputs, Result>>;
+
+export class Handlers {
+  readonly #open: OpenDevice;
+  readonly #handled = new Set<string>();
+
+  constructor(open: OpenDevice) {
+    this.#open = open;
+  }
+
+  add<Params, Who extends Participants, Inputs, Result>(
+    protocol: Protocol<Params, Who, Inputs, Result>,
+    handler: Handler<Params, Who, Inputs, Result>,
+  ): () => void {
+    const open = this.#open;
+    open.requireOpen();
+    requireProtocol(protocol);
+    const name = `${protocol.name} ${protocol.digest}`;
+    if (this.#handled.has(name))
+      throw open.error(
+        "InvalidState",
+        `${protocol.name} already has a handler`,
+        "Remove it first, by calling the function that handle returned",
+      );
+    this.#handled.add(name);
+    let listening = new AbortController();
+    let current: DeviceAgent | undefined;
+    const listen = async (agent: DeviceAgent, signal: AbortSignal): Promise<void> => {
+      for await (const invitation of agent.invitations(protocol).until(signal))
+        this.#answer(agent, invitation, handler, signal).catch((error: unknown) => {
+          if (agent === this.#activeAgent()) open.options.onError(error);
+        });
+    };
+    const attach = (): void => {
+      if (current === this.#activeAgent()) return;
+      listening.abort();
+      [current, listening] = [this.#activeAgent(), new AbortController()];
+      if (current !== undefined) listen(current, listening.signal).catch(open.options.onError);
+    };
+    const unwatch = open.watch(attach);
+    attach();
+    return () => {
+      if (!listening.signal.aborted) this.#handled.delete(name);
+      unwatch();
+      listening.abort();
+    };
+  }
+
+  #activeAgent(): DeviceAgent | undefined {
+    const { isClosed, catchUp, account } = this.#open;
+    return isClosed || catchUp !== undefined ? undefined : account.agent;
+  }
+
+  async #answer<Params, Who extends Participants, Inputs, Result>(
+    agent: DeviceAgent,
+    invitation: Invitation<Params, Who, Inputs, Result>,
+    handler: Handler<Params, Who, Inputs, Result>,
+    signal: AbortSignal,
+  ): Promise<void> {
+    const { ledger } = agent;
+    const { session, from, outdated, resumed } = invitation;
+    const isLate = (): boolean =>
+      ["Aborted", "TimedOut"].includes(ledger.state.session(session.id)?.status ?? "");
+    let run: SessionRun<Result> | undefined;
+    try {
+      if (outdated === true) {
+        const what = `${from} runs version ${session.digest} of ${session.protocol}, which this device does not handle`;
+        throw this.#open.error(
+          "Outdated",
+          what,
+          "Upgrade the older device, or serve both versions with withVersions",
+        );
+      }
+      const answer = await askWhileWanted({ ledger, signal, isLate }, (asking) =>
+        handler(invitation, asking),
+      );
+      if (signal.aborted || isLate()) return;
+      if (typeof answer !== "object" || answer === null)
+        throw this.#open.error(
+          "InvalidInput",
+          `the handler of ${session.protocol} returned no object`,
+          "Return { inputs } or {} to join, or { decline: reason }",
+        );
+      if (answer.decline !== undefined) return agent.decline(invitation, answer.decline);
+      run = agent.join(invitation, answer);
+      await (answer.onRun === undefined ? run.result : answer.onRun(run));
+    } catch (error) {
+      // An interrupted session stays open, so that a corrected program can finish it.
+      if (run === undefined && resumed !== true && !signal.aborted)
+        agent.decline(
+          invitation,
+          outdated === true ? "it runs another version of the protocol" : "its handler failed",
+        );
+      throw error;
+    }
+  }
+}

@@ -1,0 +1,151 @@
+/** Invites devices and guardians, and the new device of a recovery. */
+import { recoveringRoster } from "../../protocols/index.ts";
+import type { Asking } from "../../protocols/index.ts";
+import { changedByHand } from "../../runtime/index.ts";
+import type { Member, VotingKey } from "../../runtime/index.ts";
+import { askWhileWanted } from "../account/asking.ts";
+import { invite } from "../network/invitation.ts";
+import type { DeviceInvitation, Inviting } from "../network/invitation.ts";
+import type { OpenDevice } from "./lifecycle.ts";
+import { DAY } from "./options.ts";
+import { relayAccess } from "./platform.ts";
+
+export interface InviteOptions {
+  /** Epochs until the code expires, and with it a join that still awaits approval. Defaults to 259,200: three days. */
+  readonly lifetime?: number;
+  /** Withdraws the invitation. For `recover`, it also cancels the recovery. */
+  readonly signal?: AbortSignal;
+}
+
+export interface DeviceRecovery extends DeviceInvitation {
+  /** Resolves when the new device can use the entrusted keys. Rejects if the guardians refuse or a device vetoes. */
+  readonly recovered: Promise<void>;
+}
+
+export class DeviceInvitations {
+  readonly #open: OpenDevice;
+  readonly #invitations = new Set<DeviceInvitation>();
+
+  constructor(open: OpenDevice) {
+    this.#open = open;
+  }
+
+  async invite(kind: Member["kind"], options: InviteOptions): Promise<DeviceInvitation> {
+    const open = this.#open;
+    if (kind !== "device" && kind !== "guardian")
+      throw open.error(
+        "InvalidInput",
+        "the kind of member is invalid",
+        'Pass "device" or "guardian", then the options',
+      );
+    if (open.ledger.state.member(open.device.id)?.kind !== "device")
+      throw open.error(
+        "InvalidState",
+        "a guardian or a removed device cannot invite",
+        "Invite from one of the account's devices; a guardian uses recover",
+      );
+    return this.#start(options, async ({ id, signingKey, votingKey }, pending) => {
+      const card = { id, signingKey };
+      const member = kind === "guardian" ? { ...card, kind } : { ...card, kind, votingKey };
+      await this.#approve(member, pending);
+      for (;;) {
+        const { keeper, constitution } = await open.ready();
+        try {
+          return await keeper.change({ add: [member] }, pending);
+        } catch (error) {
+          // If another change came first, this one is proposed on top of it.
+          if (pending.signal.aborted || open.ledger.state.constitution.hash === constitution.hash)
+            throw error;
+        }
+      }
+    });
+  }
+
+  async recover(
+    lost: readonly string[] | undefined,
+    options: InviteOptions,
+  ): Promise<DeviceRecovery> {
+    const open = this.#open;
+    const { ledger } = open;
+    await (await open.ready()).requireRecovering();
+    const add: Record<string, VotingKey> = {};
+    const invitation = await this.#start(options, async (member, pending) => {
+      await this.#approve(member, pending);
+      add[member.id] = member.votingKey;
+      if (ledger.state.member(member.id) === undefined)
+        await open.adopt(recoveringRoster(ledger, [member]));
+    });
+    const recover = async (): Promise<void> => {
+      await invitation.joined;
+      const { signal } = options;
+      const remove = lost ?? ledger.state.constitution.voters.map(({ id }) => id);
+      await open.account.recover({ add, remove, threshold: 1, signal });
+      await open.account.recovered({ signal });
+    };
+    const recovered = recover();
+    recovered.catch(() => undefined);
+    return { ...invitation, recovered };
+  }
+
+  async close(): Promise<void> {
+    await Promise.all([...this.#invitations].map(({ withdraw }) => withdraw()));
+  }
+
+  /** Anybody who has seen the code can use it, so the inviting user is asked too. */
+  async #approve(member: Member, { signal }: Asking): Promise<void> {
+    const { ledger, device, options } = this.#open;
+    const next = changedByHand(ledger, { add: [member] }).constitution;
+    const proposal = { from: device.id, next, added: [member], removed: [], keys: [] };
+    const wanted = { ledger, signal, isLate: (): boolean => signal.aborted };
+    const isApproved = await askWhileWanted(wanted, (asking) =>
+      options.policy.change(proposal, asking),
+    );
+    if (signal.aborted)
+      throw this.#open.error(
+        "Aborted",
+        `${member.id} disconnected before it was approved`,
+        "Let it join again",
+      );
+    if (isApproved) return;
+    throw this.#open.error(
+      "NotAdmitted",
+      `the user of ${device.id} refused ${member.id}`,
+      "If the fingerprints differed, somebody else has the code: withdraw it and invite again",
+    );
+  }
+
+  async #start(
+    { lifetime = 3 * DAY, signal }: InviteOptions,
+    admit: Inviting["admit"],
+  ): Promise<DeviceInvitation> {
+    const open = this.#open;
+    if (!Number.isSafeInteger(lifetime) || lifetime < 1)
+      throw open.error(
+        "InvalidInput",
+        `an invitation cannot last ${lifetime} epochs`,
+        "Pass a positive whole number as lifetime",
+      );
+    await open.ready();
+    const { device, ledger, time, relay, options, storage } = open;
+    if (relay === undefined)
+      throw open.error(
+        "InvalidState",
+        "this account has no relay through which another device could join",
+        "Create the account with a relay URL",
+      );
+    const invitation = await invite({
+      device,
+      time,
+      admit,
+      relay,
+      expires: time.epoch() + lifetime,
+      access: relayAccess(options, storage.disk),
+      roster: () => ledger.state.roster,
+      onError: options.onError,
+    });
+    this.#invitations.add(invitation);
+    signal?.addEventListener("abort", () => void invitation.withdraw().catch(options.onError));
+    if (open.isClosed || signal?.aborted === true) await invitation.withdraw();
+    return invitation;
+  }
+}

@@ -1,0 +1,232 @@
+/** An open device: it starts its parts, catches up after a restore, adopts rosters and closes. */
+import { ProtocolError } from "../../dsl/errors.ts";
+import type { AccountRoster, SignedEvent, TimeSource } from "../../runtime/index.ts";
+import { VotingMemory } from "../../runtime/membership/voting-memory.ts";
+import { offerNext } from "../../runtime/session/one-time-keys.ts";
+import { drive } from "../../runtime/session/task.ts";
+import { isOwnCopy } from "../../runtime/sync/secure-channel.ts";
+import { AccountDevice } from "../account/device.ts";
+import type { DeviceNetwork } from "../network/network.ts";
+import type { RelayConnection } from "../network/relay.ts";
+import { CatchUp } from "./catch-up.ts";
+import type { HomeOptions } from "./options.ts";
+import { closeAll, openNetwork, openRelay, openStorage } from "./parts.ts";
+import type { Closers, Storage } from "./parts.ts";
+import { isCopy, stampFolder, voidStamp } from "./stamp.ts";
+
+/** Epochs that a call waits for a restored device to catch up. */
+const CATCH_UP_WAIT = 20;
+
+export class OpenDevice {
+  readonly options: HomeOptions;
+  readonly storage: Storage;
+  readonly network: DeviceNetwork;
+  readonly device: Storage["device"];
+  readonly ledger: Storage["ledger"];
+  readonly time: TimeSource;
+  /** Suspended while the device catches up, and replaced afterwards. */
+  account: AccountDevice;
+  relay: RelayConnection | undefined;
+  catchUp: CatchUp | undefined;
+  isClosed = false;
+  readonly #closers: Closers;
+  readonly #listeners = new Set<() => void>();
+  #isNotifying = false;
+
+  private constructor(
+    options: HomeOptions,
+    storage: Storage,
+    network: DeviceNetwork,
+    closers: Closers,
+  ) {
+    this.options = options;
+    this.storage = storage;
+    this.network = network;
+    this.device = storage.device;
+    this.ledger = storage.ledger;
+    this.time = options.time;
+    this.#closers = closers;
+    this.ledger.guard = {
+      beforeAppend: () => this.requireWritable(),
+      onReceive: (event) => this.#received(event),
+    };
+    const { files } = storage.disk;
+    // Without a relay there is nothing to catch up with.
+    if (storage.saved().place !== undefined && (options.restored ?? isCopy(options, files)))
+      this.#startCatchUp();
+    else stampFolder(options, files);
+    this.account = this.#startAccount();
+    closers.unshift(this.ledger.subscribe(() => this.notify(), { session: this.ledger.account }));
+  }
+
+  static async open(options: HomeOptions): Promise<OpenDevice> {
+    const closers: Closers = [];
+    let open: OpenDevice | undefined;
+    const onChange = (): void => {
+      open?.account.reconcile();
+      open?.notify();
+    };
+    const onRefusal = (error: unknown): void => {
+      if (isOwnCopy(error)) open?.catchUp?.sawCopy();
+      options.onRefusal?.(error);
+    };
+    const isRestoring = (): boolean => open?.catchUp !== undefined;
+    try {
+      const storage = await openStorage(options, closers);
+      const network = await openNetwork({ ...options, onChange, onRefusal }, storage, closers);
+      open = new OpenDevice(options, storage, network, closers);
+      open.relay = await openRelay({ ...options, network, isRestoring }, storage, closers);
+      return open;
+    } catch (error) {
+      await (open?.close() ?? closeAll(closers));
+      throw error;
+    }
+  }
+
+  /** Calls back after account events, and when the roster, the connections or a field of this object changed. */
+  watch(listener: () => void): () => void {
+    this.#listeners.add(listener);
+    return () => void this.#listeners.delete(listener);
+  }
+
+  notify(): void {
+    if (this.#isNotifying) return;
+    this.#isNotifying = true;
+    queueMicrotask(() => {
+      this.#isNotifying = false;
+      for (const listener of this.#listeners) this.reporting(listener);
+    });
+  }
+
+  /** Runs work that has no caller to throw to. */
+  reporting(work: () => void): void {
+    try {
+      work();
+    } catch (error) {
+      this.options.onError(error);
+    }
+  }
+
+  /** Waits for the condition, the signal, the timeout or `close`. Returns whether the condition holds. */
+  async until(condition: () => boolean, epochs: number, signal?: AbortSignal): Promise<boolean> {
+    const isOver = (): boolean => condition() || this.isClosed || signal?.aborted === true;
+    if (isOver()) return condition();
+    await new Promise<void>((resolve) => {
+      const end = (): void => {
+        unwatch();
+        cancelTimer();
+        signal?.removeEventListener("abort", end);
+        resolve();
+      };
+      const unwatch = this.watch(() => isOver() && end());
+      const cancelTimer = this.time.at(this.time.epoch() + epochs, end);
+      signal?.addEventListener("abort", end);
+    });
+    return condition();
+  }
+
+  /** The account, once the device may write. */
+  async ready(): Promise<AccountDevice> {
+    await this.until(() => this.catchUp === undefined, CATCH_UP_WAIT);
+    this.requireOpen();
+    this.requireWritable();
+    return this.account;
+  }
+
+  requireOpen(): void {
+    if (this.isClosed)
+      throw this.error("InvalidState", "this device is closed", "Open it again with Home.open");
+  }
+
+  requireWritable(): void {
+    if (this.catchUp !== undefined) throw this.catchUp.error();
+  }
+
+  error(
+    code: ProtocolError["code"],
+    what: string,
+    todo: string,
+    missing: readonly string[] = [],
+  ): ProtocolError {
+    return new ProtocolError({ code, what, todo, missing, where: { device: this.device.id } });
+  }
+
+  /** Continues from a roster that no quorum has voted for. Sessions, locks and connections carry on. */
+  async adopt(roster: AccountRoster): Promise<void> {
+    if (this.isClosed) return;
+    this.storage.save({ roster });
+    this.ledger.adopt(roster);
+    this.network.disconnectFormer();
+    this.relay?.refresh();
+    this.account.reconcile();
+    this.notify();
+    await this.#announce();
+    await this.storage.disk.settle();
+  }
+
+  close(): Promise<void> {
+    this.isClosed = true;
+    this.catchUp?.close();
+    this.account.close();
+    this.notify();
+    return closeAll(this.#closers);
+  }
+
+  /** Offers a fresh sealing key. The event wakes everything that follows the account, and stops an older copy. */
+  async #announce(): Promise<void> {
+    if (this.catchUp !== undefined || this.ledger.state.member(this.device.id) === undefined)
+      return;
+    await drive(offerNext(this));
+  }
+
+  #startAccount(): AccountDevice {
+    const { options, device, ledger, storage } = this;
+    const onError = (error: unknown): void => {
+      if (this.catchUp === undefined && !this.isClosed) options.onError(error);
+    };
+    const account = new AccountDevice({
+      ...options,
+      device,
+      ledger,
+      onError,
+      marks: storage.marks,
+      connected: () => this.network.connected,
+      onRoster: (roster) => void this.adopt(roster).catch(onError),
+    });
+    if (this.catchUp !== undefined) account.suspend(this.catchUp.error());
+    return account;
+  }
+
+  /** An own event that comes from a peer proves that this folder is not the device's latest state. */
+  #received(event: SignedEvent): void {
+    if (this.catchUp !== undefined) this.catchUp.received(event);
+    else if (event.author === this.device.id && !this.isClosed)
+      this.account.suspend(this.#startCatchUp().error());
+  }
+
+  #startCatchUp(): CatchUp {
+    this.catchUp = new CatchUp({
+      device: this.device.id,
+      time: this.time,
+      channel: () => this.relay?.state() ?? "empty",
+      onChange: () => this.notify(),
+      onDone: () => void this.#resume().catch(this.options.onError),
+    });
+    this.reporting(() => voidStamp(this.options, this.storage.disk.files));
+    this.notify();
+    return this.catchUp;
+  }
+
+  async #resume(): Promise<void> {
+    await new VotingMemory(this.device.erasable).abandon(this.ledger.ends(this.device.id));
+    if (this.isClosed) return;
+    stampFolder(this.options, this.storage.disk.files);
+    this.catchUp?.close();
+    this.catchUp = undefined;
+    this.account.close();
+    this.account = this.#startAccount();
+    this.relay?.refresh();
+    this.notify();
+    await this.#announce();
+  }
+}

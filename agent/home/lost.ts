@@ -1,0 +1,277 @@
+/** A device's part in removing a lost one. `runtime/membership/loss.ts` has the rules. */
+import { amended } from "../../runtime/account/constitution.ts";
+import type { Constitution } from "../../runtime/account/constitution.ts";
+import { FORMAT_SESSION, requireFormat, supportsFormat } from "../../runtime/format/support.ts";
+import {
+  lossCancellations,
+  lossNotices,
+  lossReports,
+  lossSignatures,
+  lossesIn,
+  signLoss,
+} from "../../runtime/membership/loss.ts";
+import type { Loss } from "../../runtime/membership/loss.ts";
+import { proposalOf } from "../../runtime/membership/proceedings.ts";
+import { PEER_WAIT } from "../account/calls.ts";
+import type { CallOptions } from "../account/calls.ts";
+import type { OpenDevice } from "./lifecycle.ts";
+import { DAY } from "./options.ts";
+
+/** A reported loss that this device has not adopted. */
+export interface LossStatus {
+  readonly lost: string;
+  readonly survivors: readonly string[];
+  /** Whether both survivors have signed. */
+  readonly confirmed: boolean;
+  /** On a guardian: the epoch at which it follows the survivors. */
+  readonly followsAt?: number;
+}
+
+export interface LostOptions extends CallOptions {
+  /** Removes the device even if a key has too few shares without it. */
+  readonly abandonKeys?: boolean;
+}
+
+const REPORT_LIFETIME = 14 * DAY;
+
+export class Losses {
+  readonly #open: OpenDevice;
+  /** The witness's questions and approvals, by report. */
+  readonly #questions = new Map<string, AbortController>();
+  readonly #approved = new Set<string>();
+  /** The calls of `lost` in progress. Each is the user's confirmation. */
+  readonly #calls = new Set<{ readonly id: string }>();
+  #hasWarned = false;
+  #cancelTimer = (): void => undefined;
+
+  constructor(open: OpenDevice) {
+    this.#open = open;
+    for (const session of [lossReports.session, FORMAT_SESSION])
+      open.ledger.subscribe(() => open.notify(), { session });
+    open.watch(() => this.#step());
+    open.notify();
+  }
+
+  status(): readonly LossStatus[] {
+    return this.#live().map((loss) => {
+      const followsAt = this.#followsAt(loss);
+      const status = {
+        lost: loss.lost,
+        survivors: [loss.reporter, loss.witness],
+        confirmed: loss.outcome !== undefined,
+      };
+      return followsAt === undefined ? status : { ...status, followsAt };
+    });
+  }
+
+  async remove(id: string, { signal, abandonKeys }: LostOptions): Promise<void> {
+    const open = this.#open;
+    const { state } = open.ledger;
+    await open.ready();
+    const known = [...state.constitution.members, ...state.constitution.former];
+    if (id === open.device.id || known.every((one) => one.id !== id)) {
+      const others = state.constitution.members
+        .map((one) => one.id)
+        .filter((one) => one !== open.device.id);
+      throw open.error(
+        "InvalidInput",
+        `${JSON.stringify(id)} is not another member of the account`,
+        `Name one of the other members: ${others.join(", ") || "there are none"}`,
+      );
+    }
+    if (abandonKeys !== true && state.member(open.device.id)?.kind === "device")
+      await this.#requireSpareShares(id);
+    const call = { id };
+    this.#calls.add(call);
+    try {
+      while (state.member(id) !== undefined) await this.#removeOnce(id, signal);
+    } finally {
+      this.#calls.delete(call);
+    }
+    if (state.member(open.device.id)?.kind === "device") await open.account.reshared({ signal });
+  }
+
+  async #requireSpareShares(id: string): Promise<void> {
+    const { keys } = await this.#open.account.status();
+    const stranded = keys.filter(
+      ({ members, threshold }) => members.includes(id) && members.length === threshold,
+    );
+    if (stranded.length === 0) return;
+    const what = `without ${id}, too few shares are left of ${stranded.map(({ keyset }) => keyset).join(", ")}`;
+    throw this.#open.error(
+      "InvalidState",
+      what,
+      `Have a guardian call recover(["${id}"]), or give these keys up with abandonKeys`,
+    );
+  }
+
+  /** Returns once the constitution has changed, which may be for another reason. */
+  async #removeOnce(id: string, signal: AbortSignal | undefined): Promise<void> {
+    const open = this.#open;
+    const account = await open.ready();
+    const { voters, quorum, hash } = account.constitution;
+    const survivors = voters.map((one) => one.id).filter((one) => one !== id);
+    const confirmed = this.#live().find(
+      ({ lost, outcome }) => lost === id && outcome !== undefined,
+    )?.outcome;
+    if (confirmed !== undefined) return open.adopt(confirmed);
+    if (!survivors.includes(open.device.id))
+      throw open.error(
+        "InvalidState",
+        "only a device with a vote can report a loss",
+        "Report it on one of the account's devices; a guardian uses recover",
+      );
+    if (survivors.length >= quorum)
+      return void (await account.keeper.change(
+        { remove: [id] },
+        { signal, expires: open.time.epoch() + REPORT_LIFETIME },
+      ));
+    if (survivors.length < 2)
+      throw open.error(
+        "InvalidState",
+        "one device of two cannot remove the other, since a thief could do the same",
+        `Have a guardian call recover(["${id}"]), or use changedByHand and Home.adopt`,
+      );
+    await open.until(() => supportsFormat(open.ledger, survivors, 2), PEER_WAIT, signal);
+    open.requireOpen();
+    requireFormat(open.ledger, survivors, 2, "removing a lost device");
+    if (account.constitution.hash === hash)
+      await this.#report(
+        id,
+        survivors.filter((one) => one !== open.device.id),
+        signal,
+      );
+  }
+
+  async #report(
+    id: string,
+    others: readonly string[],
+    signal: AbortSignal | undefined,
+  ): Promise<void> {
+    const open = this.#open;
+    const { ledger, device } = open;
+    const on = ledger.state.constitution.hash;
+    const reports = (): readonly Loss[] => this.#live().filter(({ lost }) => lost === id);
+    const report = reports()[0]?.report ?? lossReports.write(open, { on, lost: id }).hash;
+    open.notify();
+    const hasMoved = (): boolean => ledger.state.constitution.hash !== on;
+    await open.until(() => hasMoved() || reports().length === 0, REPORT_LIFETIME, signal);
+    if (hasMoved() || reports().some(({ outcome }) => outcome !== undefined)) return;
+    open.requireOpen();
+    const loss = lossesIn(ledger).find((each) => each.report === report);
+    for (const each of reports()) lossCancellations.write(open, { report: each.report });
+    const other = others.join(", ");
+    const todo = `Try again when the user of ${other} can confirm the loss`;
+    if (signal?.aborted === true)
+      throw open.error("Aborted", `removing ${id} was cancelled`, todo, others);
+    if (loss?.isRefused === true || (loss?.isWithdrawn === true && loss.reporter !== device.id))
+      throw open.error("Aborted", `${other} refused to confirm that ${id} is lost`, todo);
+    throw open.error("Timeout", `${other} has not confirmed that ${id} is lost`, todo, others);
+  }
+
+  #live(): readonly Loss[] {
+    return lossesIn(this.#open.ledger).filter(
+      (loss) => loss.outcome !== undefined || this.#isPending(loss),
+    );
+  }
+
+  #isPending({ isWithdrawn, isRefused, reportedAt }: Loss): boolean {
+    return !isWithdrawn && !isRefused && this.#open.time.epoch() < reportedAt + REPORT_LIFETIME;
+  }
+
+  /** Derives the next action from the ledger, so that it resumes after a restart. */
+  #step(): void {
+    const open = this.#open;
+    const losses = open.isClosed ? [] : lossesIn(open.ledger);
+    this.#cancelTimer();
+    for (const [report, question] of this.#questions)
+      if (!losses.some((loss) => loss.report === report && this.#isPending(loss))) question.abort();
+    const decided = losses.find(({ outcome }) => outcome !== undefined);
+    if (decided !== undefined) return this.#follow(decided);
+    if (open.catchUp !== undefined) return;
+    for (const loss of losses) {
+      const { report, reporter, witness, witnessed, isWithdrawn } = loss;
+      const isReporter = reporter === open.device.id;
+      if (!this.#isPending(loss)) {
+        if (isReporter && !isWithdrawn) lossCancellations.write(open, { report });
+      } else if (isReporter && witnessed !== undefined) this.#sign(loss, witnessed);
+      else if (witness === open.device.id && witnessed === undefined) this.#witness(loss);
+    }
+  }
+
+  #witness(loss: Loss): void {
+    const { ledger, device, options } = this.#open;
+    const { report, reporter, lost } = loss;
+    const hasReported = this.#live().some((own) => own.reporter === device.id && own.lost === lost);
+    // If both survivors report at once, the report of the lower id proceeds.
+    if (hasReported && device.id < reporter) return;
+    const on = ledger.state.constitution;
+    const next = amended(on, { remove: [lost] }, (id) => ledger.ends(id));
+    if (hasReported || this.#approved.has(report) || [...this.#calls].some(({ id }) => id === lost))
+      return this.#sign(loss, next);
+    if (this.#questions.has(report)) return;
+    const question = new AbortController();
+    this.#questions.set(report, question);
+    const ask = async (): Promise<void> => {
+      const isApproved = await options.policy.change(
+        { ...proposalOf(reporter, on, next), lost },
+        { signal: question.signal },
+      );
+      if (question.signal.aborted) return;
+      if (isApproved) this.#approved.add(report);
+      else lossCancellations.write(this.#open, { report });
+      this.#open.notify();
+    };
+    ask().catch(options.onError);
+  }
+
+  #sign(loss: Loss, next: Constitution): void {
+    const open = this.#open;
+    const { id } = open.device;
+    open.account.keeper
+      .attest((secret) => {
+        const losses = lossesIn(open.ledger);
+        const isPending = losses.some(
+          (each) => each.report === loss.report && this.#isPending(each),
+        );
+        const isBound = losses.some(
+          ({ outcome, witness, witnessed, isWithdrawn }) =>
+            outcome !== undefined || (witness === id && witnessed !== undefined && !isWithdrawn),
+        );
+        return isPending && !isBound
+          ? lossSignatures.sign(open, signLoss(loss, next, secret))
+          : undefined;
+      }, loss.reporter === id)
+      .catch(open.options.onError);
+  }
+
+  #follow(loss: Loss): void {
+    const open = this.#open;
+    const { device, time, options } = open;
+    const { report, reporter, witness, lost, outcome } = loss;
+    if (outcome === undefined) return;
+    if (lost === device.id) {
+      if (this.#hasWarned || outcome.constitution.members.some(({ id }) => id === lost)) return;
+      this.#hasWarned = true;
+      throw open.error(
+        "NotAdmitted",
+        `${reporter} and ${witness} have removed this device as lost`,
+        "Join again under a new name. If they were stolen, have a guardian start a recovery at once",
+      );
+    }
+    const due = [reporter, witness].includes(device.id) ? 0 : this.#followsAt(loss);
+    if (due === undefined) {
+      if (open.catchUp === undefined) lossNotices.write(open, { report });
+    } else if (due > time.epoch()) this.#cancelTimer = time.at(due, () => open.notify());
+    else open.adopt(outcome).catch(options.onError);
+  }
+
+  /** The delay gives the user of a wrongly removed device time to start a recovery with the guardians. */
+  #followsAt({ report }: Loss): number | undefined {
+    const { ledger, device, options } = this.#open;
+    const notice = lossNotices
+      .read(ledger)
+      .find(({ author, payload }) => author === device.id && payload.report === report);
+    return notice && notice.epoch + (options.policy.recovery?.cooldown ?? 2 * DAY);
+  }
+}

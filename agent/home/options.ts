@@ -1,0 +1,34 @@
+/** The options of `Home.open`. */
+import { wallClock } from "../../runtime/index.ts";
+import type { Observer, TimeSource } from "../../runtime/index.ts";
+import type { Policy } from "../account/options.ts";
+import type { HomeFolder } from "./folder.ts";
+
+export interface OpenHomeOptions extends HomeFolder {
+  /** Defaults to the wall clock with one-second epochs. All devices of an account must use the same epoch length. */
+  readonly time?: TimeSource;
+  readonly policy: Policy;
+  readonly observe?: Observer;
+  /** Receives errors that belong to no call: a full disk, a policy that throws, a fork. */
+  readonly onError: (error: unknown) => void;
+  /** As `DeviceNetworkOptions.onRefusal`. */
+  readonly onRefusal?: (error: unknown) => void;
+  /** Accepts direct connections from the other devices. Port 0 picks a free one. */
+  readonly listen?: { readonly host: string; readonly port: number };
+  /**
+   * Overrides the detection of a restored backup, which writes nothing until it has caught up. Pass `true` after
+   * restoring a disk image or a browser profile, and `false` for a copy that is known to be the latest state.
+   */
+  readonly restored?: boolean;
+}
+
+export interface HomeOptions extends OpenHomeOptions {
+  readonly time: TimeSource;
+}
+
+/** In default epochs. */
+export const DAY = 86_400;
+
+export function defaultTime(): TimeSource {
+  return wallClock({ epochMs: 1000 });
+}

@@ -1,0 +1,90 @@
+/** The state of a device for a user interface, and notifications when it changes. */
+import { present } from "../../dsl/present.ts";
+import { equalBytes } from "../../runtime/crypto/hash.ts";
+import { encode } from "../../runtime/event/cbor.ts";
+import { formatOf } from "../../runtime/format/support.ts";
+import type { GroupKey, Member } from "../../runtime/index.ts";
+import type { AccountStatus } from "../account/status.ts";
+import type { RestoreNeed } from "./catch-up.ts";
+import { forksIn } from "./forks.ts";
+import type { AccountFork } from "./forks.ts";
+import type { OpenDevice } from "./lifecycle.ts";
+import type { LossStatus, Losses } from "./lost.ts";
+
+export interface MemberStatus {
+  readonly id: string;
+  readonly kind: Member["kind"];
+  /** Whether it is this device or connected to it. */
+  readonly online: boolean;
+  /** The newest format that it has advertised. */
+  readonly format: number;
+}
+
+export interface HomeStatus extends AccountStatus {
+  readonly members: readonly MemberStatus[];
+  /** The number of devices that must approve a change. */
+  readonly quorum: number;
+  readonly relay: "connected" | "disconnected" | "none";
+  readonly losses: readonly LossStatus[];
+  readonly forks: readonly AccountFork[];
+  /** Present while the device is read-only after a restore: what it is waiting for. */
+  readonly restoring?: RestoreNeed;
+}
+
+/** Each change carries the new value. Later releases may add kinds. */
+export type HomeChange =
+  | { readonly kind: "members"; readonly members: readonly Member[] }
+  | { readonly kind: "keys"; readonly keys: readonly GroupKey[] }
+  | { readonly kind: "connections"; readonly connected: readonly string[] }
+  | { readonly kind: "losses"; readonly losses: readonly LossStatus[] }
+  | { readonly kind: "forks"; readonly forks: readonly AccountFork[] }
+  | { readonly kind: "restoring"; readonly restoring: RestoreNeed | undefined };
+
+export async function statusOf(open: OpenDevice, losses: Losses): Promise<HomeStatus> {
+  const status = await open.account.status();
+  const { ledger, device, network, relay, catchUp } = open;
+  const { members, quorum } = ledger.state.constitution;
+  const online = new Set([device.id, ...network.connected]);
+  return {
+    ...status,
+    members: members.map(({ id, kind }) => ({
+      id,
+      kind,
+      online: online.has(id),
+      format: formatOf(ledger, id),
+    })),
+    quorum,
+    relay: relay === undefined ? "none" : relay.client.isConnected() ? "connected" : "disconnected",
+    losses: losses.status(),
+    forks: forksIn(ledger),
+    ...present({ restoring: catchUp?.need }),
+  };
+}
+
+export function subscribe(
+  open: OpenDevice,
+  losses: Losses,
+  listener: (change: HomeChange) => void,
+): () => void {
+  const current = (): readonly HomeChange[] => [
+    { kind: "members", members: open.ledger.state.constitution.members },
+    { kind: "keys", keys: open.ledger.state.constitution.keys },
+    { kind: "connections", connected: open.network.connected.toSorted() },
+    { kind: "losses", losses: losses.status() },
+    { kind: "forks", forks: forksIn(open.ledger) },
+    { kind: "restoring", restoring: open.catchUp?.need },
+  ];
+  const seen = new Map(current().map((change) => [change.kind, encode(present(change))]));
+  const unwatch = open.watch(() => {
+    for (const change of open.isClosed ? [] : current()) {
+      const [before, now] = [seen.get(change.kind), encode(present(change))];
+      if (before === undefined || equalBytes(before, now)) continue;
+      seen.set(change.kind, now);
+      open.reporting(() => listener(change));
+    }
+  });
+  return () => {
+    seen.clear();
+    unwatch();
+  };
+}
