@@ -94,7 +94,8 @@ export class AccountDevice {
 
     this.#locks = new Locks(context);
     this.#locks.respond();
-    const rewrap = new Rewrap(context);
+    this.#context = keyContext(context, this.#locks);
+    const rewrap = new Rewrap(this.#context);
     rewrap.start();
     this.#encryption = new Encryption(context, rewrap, "application");
     this.#signing = new Signing(context, nonces, new Encryption(context, rewrap, "statement"));
@@ -110,7 +111,6 @@ export class AccountDevice {
     if (ledger.state.member(device.id) !== undefined) agent.offerSealingKey().catch(onError);
     keys.forgetPast(onError);
 
-    this.#context = keyContext(context, this.#locks);
     this.#keyChanges = new KeyChanges(this.#context);
     this.#recoveries = new Recoveries(this.#context, this.#keyChanges.resharings);
   }

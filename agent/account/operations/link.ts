@@ -130,6 +130,7 @@ export class Links {
       this.#coordinate(call, { ephemeral, offer, groupKey: offers.publicKey }, options),
     );
     writeRecord(this.#context, "StoredLink", {
+      serial: readRecords(this.#context, "StoredLink").length,
       ciphertext: await this.#encryption.encrypt(encode({ ...link })),
     });
     await device.erasable.erase(secretName(own));
@@ -140,7 +141,8 @@ export class Links {
   async all(options: CallOptions = {}): Promise<readonly Link[]> {
     new Call(this.#context, "reading links", options).requireVoter();
     const links = new Map<string, Link>();
-    for (const { ciphertext, isByVoter } of readRecords(this.#context, "StoredLink")) {
+    const stored = readRecords(this.#context, "StoredLink").toSorted((a, b) => a.serial - b.serial);
+    for (const { ciphertext, isByVoter } of stored) {
       const plaintext = await this.#encryption
         .decrypt(ciphertext, options)
         .catch((error: unknown) => {

@@ -2,7 +2,7 @@
 import { oneByOne } from "../../../runtime/event/one-by-one.ts";
 import { Call, voterIds } from "../calls.ts";
 import { onlineMembers } from "../context.ts";
-import type { AccountContext } from "../context.ts";
+import type { KeyContext } from "../key-change/context.ts";
 import type { DueWork } from "../reconcile.ts";
 import { DataKeys } from "../secrets/data-keys.ts";
 import type { DataKey } from "../secrets/data-keys.ts";
@@ -15,7 +15,7 @@ import { SECRETS_SESSION, readRecords, writeRecord } from "../secrets/records.ts
 const ROTATION_DELAY = 3;
 
 export class Rewrap {
-  readonly #context: AccountContext;
+  readonly #context: KeyContext;
   readonly #keys: DataKeys;
   readonly #escrow: EscrowSteps;
   readonly #inTurn = oneByOne();
@@ -24,7 +24,7 @@ export class Rewrap {
   /** Completed runs. Part of the subject, so that new work does not inherit the backoff of finished work. */
   #round = 1;
 
-  constructor(context: AccountContext) {
+  constructor(context: KeyContext) {
     this.#context = context;
     this.#keys = new DataKeys(context);
     this.#escrow = new EscrowSteps(context, this.#keys);
@@ -100,7 +100,7 @@ export class Rewrap {
     return (
       this.#unwraps(keys)[0] ??
       this.#wraps(keys)[0] ??
-      (await this.#escrow.deposits())[0] ??
+      this.#escrow.deposits(keys)[0] ??
       (await this.#escrow.withdrawals())[0]
     );
   }

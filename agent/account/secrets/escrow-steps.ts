@@ -6,8 +6,8 @@ import { memberNumber } from "../../../protocols/shared-key.ts";
 import { equalBytes, labelled, toHex } from "../../../runtime/crypto/hash.ts";
 import { isElement } from "../../../runtime/crypto/ristretto.ts";
 import { getOrMake } from "../../../runtime/event/get-or-make.ts";
-import type { AccountContext } from "../context.ts";
-import type { DataKeys } from "./data-keys.ts";
+import type { KeyContext } from "../key-change/context.ts";
+import type { DataKey, DataKeys } from "./data-keys.ts";
 import { decryptionShare, escrowOf, isWellFormed, openEscrow } from "./escrow.ts";
 import type { Escrow } from "./escrow.ts";
 import { recipientKeys, sealTo, unseal } from "./recipients.ts";
@@ -19,25 +19,29 @@ export type Step = () => Awaitable<unknown>;
 const FIELDS = ["groupKey", "ephemeral", "proof", "sealed"] as const;
 
 export class EscrowSteps {
-  readonly #context: AccountContext;
+  readonly #context: KeyContext;
   readonly #keys: DataKeys;
   readonly #expected = new Map<string, Escrow>();
   readonly #wellFormed = new Map<string, boolean>();
   /** The sets of decryption shares that have been combined. */
   readonly #tried = new Set<string>();
 
-  constructor(context: AccountContext, keys: DataKeys) {
+  constructor(context: KeyContext, keys: DataKeys) {
     this.#context = context;
     this.#keys = keys;
   }
 
-  /** A recovery restores every threshold key, so one of them is enough. */
-  async deposits(): Promise<readonly Step[]> {
-    const { members, keys } = this.#context.ledger.state.constitution;
-    const groupKey = (this.#context.keys.named("dkd") ?? keys[0])?.groupKey;
-    if (groupKey === undefined || members.every(({ kind }) => kind !== "guardian")) return [];
+  /** To every entrusted key, since any one of them may be the only key that a recovery restores. */
+  deposits(keys: readonly DataKey[]): readonly Step[] {
+    const { ledger, packages } = this.#context;
+    return ledger.state.constitution.keys
+      .filter(({ keyset }) => packages.ofGuardians(keyset) !== undefined)
+      .flatMap(({ groupKey }) => this.#depositsTo(groupKey, keys));
+  }
+
+  #depositsTo(groupKey: Uint8Array, keys: readonly DataKey[]): readonly Step[] {
     const published = readRecords(this.#context, "EscrowedDataKey");
-    return (await this.#keys.all()).flatMap(({ id, key }) => {
+    return keys.flatMap(({ id, key }) => {
       const escrow = getOrMake(this.#expected, id + toHex(groupKey), () =>
         escrowOf(id, key, groupKey),
       );

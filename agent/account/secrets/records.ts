@@ -1,19 +1,11 @@
-/**
- * The ledger records through which devices share secrets. They are in a reserved session that nobody opens, so they are
- * never compacted, and guardians and devices of earlier releases store and forward them.
- */
-import { labelled, toHex } from "../../../runtime/crypto/hash.ts";
+/** The ledger notes through which devices share secrets. */
 import { SEALING_KEY_BYTES } from "../../../runtime/crypto/hpke.ts";
-import { signEvent } from "../../../runtime/event/envelope.ts";
-import type { EventBody } from "../../../runtime/event/envelope.ts";
-import { present } from "../../../dsl/present.ts";
-import { requireAdmitted } from "../../../runtime/membership/cast-vote.ts";
-import { bytes, deviceId, fits, record, text } from "../../../runtime/schema.ts";
+import { noteType } from "../../../runtime/ledger/notes.ts";
+import type { NoteType } from "../../../runtime/ledger/notes.ts";
+import { bytes, deviceId, integer, record, text } from "../../../runtime/schema.ts";
 import type { Schema } from "../../../runtime/schema.ts";
 import { voterIds } from "../calls.ts";
 import type { AccountContext } from "../context.ts";
-
-export const SECRETS_SESSION: string = toHex(labelled("aura/secrets/v1"));
 
 export interface SecretRecords {
   /** The author's long-term HPKE public key. */
@@ -40,7 +32,7 @@ export interface SecretRecords {
     readonly sealed: Uint8Array;
   };
   /** A link with another account, encrypted under a data key. */
-  readonly StoredLink: { readonly ciphertext: Uint8Array };
+  readonly StoredLink: { readonly serial: number; readonly ciphertext: Uint8Array };
 }
 
 const id = text({ matches: /^[0-9a-f]{32}$/ });
@@ -58,8 +50,14 @@ const schemas: { readonly [Type in keyof SecretRecords]: Schema<SecretRecords[Ty
     sealed,
   }),
   DecryptionShare: record({ subject: text(), to: deviceId, sealed }),
-  StoredLink: record({ ciphertext: sealed }),
+  StoredLink: record({ serial: integer({ min: 0 }), ciphertext: sealed }),
 };
+
+function notes<Type extends keyof SecretRecords>(type: Type): NoteType<SecretRecords[Type]> {
+  return noteType<SecretRecords[Type]>("secrets", type, schemas[type]);
+}
+
+export const SECRETS_SESSION: string = notes("RecipientKey").session;
 
 interface Origin {
   readonly author: string;
@@ -68,7 +66,7 @@ interface Origin {
   readonly isByVoter: boolean;
 }
 
-/** The records by present and removed devices, in causal order. Guardians and devices without a vote have no say. */
+/** The records by present and removed devices. Guardians and devices without a vote have no say. */
 export function readRecords<Type extends keyof SecretRecords>(
   context: AccountContext,
   type: Type,
@@ -76,39 +74,23 @@ export function readRecords<Type extends keyof SecretRecords>(
   const { ledger } = context;
   const voters = voterIds(context);
   const authors = [...voters, ...ledger.state.constitution.former.map((member) => member.id)];
-  const schema: Schema<SecretRecords[Type]> = schemas[type];
-  return ledger
-    .events({ session: SECRETS_SESSION, type, authors, authorization: "device" })
-    .flatMap(({ author, hash, payload }) =>
-      fits(schema, payload)
-        ? [{ ...payload, author, hash, isByVoter: voters.includes(author) }]
-        : [],
-    );
+  return notes(type)
+    .read(ledger)
+    .filter(
+      ({ author, authorization }) => authors.includes(author) && authorization.kind === "device",
+    )
+    .map(({ author, hash, payload }) => ({
+      ...payload,
+      author,
+      hash,
+      isByVoter: voters.includes(author),
+    }));
 }
 
 export function writeRecord<Type extends keyof SecretRecords>(
-  { ledger, device, time }: AccountContext,
+  context: AccountContext,
   type: Type,
   payload: SecretRecords[Type],
 ): void {
-  const nonce = ledger.nextNonce(device.id, SECRETS_SESSION);
-  const body: EventBody = {
-    version: 1,
-    account: ledger.account,
-    session: SECRETS_SESSION,
-    step: type,
-    iteration: nonce,
-    author: device.id,
-    nonce,
-    ...present({ previous: ledger.ends(device.id)[0] }),
-    parents: ledger
-      .events({ session: SECRETS_SESSION, type })
-      .slice(-1)
-      .map(({ hash }) => hash),
-    epoch: time.epoch(),
-    type,
-    payload,
-    authorization: { kind: "device" },
-  };
-  requireAdmitted(ledger, signEvent(body, device.signing.secretKey, device.signing));
+  notes(type).write(context, payload);
 }
