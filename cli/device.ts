@@ -1,8 +1,14 @@
-/** The command `aura device`: one device of an account, in a folder, for as long as the command runs. */
+/** `aura device`: runs one device of an account from a folder. */
+import { existsSync } from "node:fs";
 import { resolve } from "node:path";
+import type { Command } from "commander";
+import type { HomeFolder } from "../agent/index.ts";
 import type { AddCommand, CommandHost } from "../codegen/command.ts";
-import { loggingTo, wallClock } from "../runtime/index.ts";
+import { present } from "../dsl/present.ts";
+import { wallClock } from "../runtime/time/wall-clock.ts";
 import type { Observer } from "../runtime/index.ts";
+import { Keyboard } from "./device/keyboard.ts";
+import { between } from "./flags.ts";
 import { untilInterrupted } from "./interrupt.ts";
 
 interface DeviceFlags {
@@ -10,62 +16,101 @@ interface DeviceFlags {
   readonly yes?: boolean;
   readonly relay?: string;
   readonly log?: boolean;
+  readonly passphrase?: boolean;
+  readonly restored?: boolean;
+  readonly cooldown?: number;
 }
+
+const PASSPHRASE = "ask for a passphrase to encrypt the keys (or set AURA_PASSPHRASE)";
 
 export const addDevice: AddCommand = (program, host) => {
   const device = program
     .command("device")
-    .description("be a device of an account, and do with the others what it takes several for");
-  const command = (usage: string, description: string) =>
+    .description("run an interactive device: manage members, derive keys, sign");
+  const command = (usage: string, description: string): Command =>
     device
       .command(usage)
       .description(description)
-      .option("--folder <path>", "what it keeps (default: .aura/<name>)")
-      .option("--yes", "agree to whatever the other devices ask")
       .option(
-        "--log",
-        "say what it does in its sessions: a JSON object a line, apart from the rest",
-      );
-  command("create <name>", "begin an account with this device, and stay on")
-    .option("--relay <address>", "what `aura relay` says")
-    .action(async (name: string, flags: DeviceFlags) => {
-      const { createAccount } = await import("../agent/index.ts");
-      await createAccount({ folder: folderOf(name, flags, host) }, name, flags.relay);
-      await stayOn(name, flags, host);
-    });
-  command("join <name> <code>", "join the account that invites, and stay on").action(
-    async (name: string, code: string, flags: DeviceFlags) => {
-      const { joinAccount } = await import("../agent/index.ts");
-      const onFingerprint = (digits: string): void =>
-        host.out(`Asking to be taken in. Type yes on the other devices, if they show ${digits}.`);
-      await joinAccount({ folder: folderOf(name, flags, host), onFingerprint }, name, code, time);
-      await stayOn(name, flags, host);
-    },
-  );
-  command("open <name>", "come back with this device, and stay on").action(
-    async (name: string, flags: DeviceFlags) => stayOn(name, flags, host),
-  );
+        "--folder <path>",
+        "where the device stores its keys and ledger (default: .aura/<name>)",
+      )
+      .option("--yes", "approve every request without asking")
+      .option(
+        "--cooldown <seconds>",
+        "how long a recovery can be vetoed (default: 60)",
+        between(1, 31_536_000),
+      )
+      .option("--log", "log protocol steps to stderr, as JSON lines");
+  command("create <name>", "create an account with this device, and run it")
+    .option("--relay <address>", "the URL printed by `aura relay`")
+    .option("--passphrase", PASSPHRASE)
+    .action((name: string, flags: DeviceFlags) =>
+      runDevice(name, flags, host, async (home) => {
+        const { createAccount } = await import("../agent/index.ts");
+        await createAccount(home, name, flags.relay);
+      }),
+    );
+  // The shell splits a code that was wrapped across lines.
+  command("join <name> <code...>", "join an account with an invitation code, and run the device")
+    .option("--passphrase", PASSPHRASE)
+    .action((name: string, code: readonly string[], flags: DeviceFlags) =>
+      runDevice(name, flags, host, async (home) => {
+        const { joinAccount } = await import("../agent/index.ts");
+        const onFingerprint = (digits: string): void =>
+          host.out(`Asking to join. Type yes on the other devices, if they show ${digits}.`);
+        const cancel = new AbortController();
+        void untilInterrupted().then(() => cancel.abort());
+        return joinAccount({ ...home, onFingerprint, signal: cancel.signal }, name, code.join(" "));
+      }),
+    );
+  command(
+    "open <name>",
+    "run an existing device; asks for its passphrase unless AURA_PASSPHRASE is set",
+  )
+    .option("--restored", "catch up before writing, as after restoring a disk image")
+    .option("--no-restored", "treat a copied folder as the device's latest state")
+    .action((name: string, flags: DeviceFlags) => runDevice(name, flags, host));
 };
 
-const time = wallClock({ epochMs: 1000 });
-
-function folderOf(name: string, { folder }: DeviceFlags, host: CommandHost): string {
-  return resolve(host.cwd, folder ?? `.aura/${name}`);
-}
-
-async function stayOn(name: string, flags: DeviceFlags, host: CommandHost): Promise<void> {
-  const { DeviceConsole } = await import("./device-console.ts");
-  const observe = flags.log === true ? { observe: await jsonLog(host) } : {};
-  const place = { folder: folderOf(name, flags, host), time };
-  const options = { ...place, ...observe, agrees: flags.yes === true };
-  const console = await DeviceConsole.open(options, host);
-  await Promise.race([console.run(process.stdin), untilInterrupted()]);
-  await console.close();
-  // As long as it could still hear something, the process would not end.
-  process.stdin.destroy();
+async function runDevice(
+  name: string,
+  flags: DeviceFlags,
+  host: CommandHost,
+  setUp?: (home: HomeFolder) => Promise<void>,
+): Promise<void> {
+  const { needsPassphrase } = await import("../agent/index.ts");
+  const { DeviceConsole } = await import("./device/console.ts");
+  const keyboard = new Keyboard(process.stdin, (line) => host.out(line));
+  try {
+    const folder = resolve(host.cwd, flags.folder ?? `.aura/${name}`);
+    let passphrase = process.env["AURA_PASSPHRASE"] || undefined;
+    if (existsSync(folder) && (await needsPassphrase({ folder })))
+      passphrase ??= await keyboard.secret("Passphrase:");
+    else if (setUp === undefined) passphrase = undefined;
+    else if (flags.passphrase === true) passphrase ??= await keyboard.newPassphrase();
+    const home = { folder, ...present({ passphrase }) };
+    await setUp?.(home);
+    const { restored, cooldown, yes: agrees = false } = flags;
+    const observe = flags.log === true ? await jsonLog(host) : undefined;
+    const options = {
+      ...home,
+      ...present({ observe, restored }),
+      time: wallClock({ epochMs: 1000 }),
+      agrees,
+      cooldown,
+    };
+    const console = await DeviceConsole.open(options, host);
+    await Promise.race([console.run(keyboard), untilInterrupted()]);
+    await console.close();
+  } finally {
+    // An open stdin would keep the process alive.
+    process.stdin.destroy();
+  }
 }
 
 async function jsonLog(host: CommandHost): Promise<Observer> {
+  const { loggingTo } = await import("../runtime/index.ts");
   const { pino } = await import("pino");
   const lines = { write: (line: string) => host.error(line.trimEnd()) };
   return loggingTo(pino({ base: null, level: "debug" }, lines));

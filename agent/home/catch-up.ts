@@ -9,8 +9,11 @@ import type { ChannelState } from "../network/room/account-room.ts";
 /** What a restored device is waiting for. */
 export type RestoreNeed = "relay" | "events" | "another-device" | "copy-closed";
 
-/** Epochs without older events arriving, once the relay has answered, and if it seems to have nothing. */
-const QUIET = 4;
+/**
+ * Epochs without older events arriving: once the relay has answered, and if it seems to have nothing. Both exceed the
+ * interval at which a running copy announces itself.
+ */
+const QUIET = 6;
 const QUIET_IF_EMPTY = 15;
 /** A running copy tries to connect at least this often. */
 const COPY_INTERVAL = 10;

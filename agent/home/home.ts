@@ -7,9 +7,11 @@ import type {
   Constitution,
   Member,
   PresenceTicket,
+  Receipt,
   SessionRun,
   Starting,
 } from "../../runtime/index.ts";
+import { makeReceipt } from "../../runtime/receipt/make.ts";
 import type { ApprovalOptions, CallOptions } from "../account/calls.ts";
 import type { AccountDevice } from "../account/device.ts";
 import type { CountOptions } from "../account/operations/count.ts";
@@ -251,6 +253,11 @@ export class Home {
   /** Invalidates all tickets. */
   async revokeTickets(options?: CallOptions): Promise<void> {
     return (await this.#open.ready()).revokeTickets(options);
+  }
+
+  /** The signed record of a session, which anyone can verify with `checkReceipt`. */
+  receipt(session: string): Receipt {
+    return makeReceipt(this.#open.ledger, session);
   }
 
   /** Sets or changes the passphrase, or removes it for `null`. Existing backups keep the one they had. */

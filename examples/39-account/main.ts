@@ -1,13 +1,14 @@
 /**
- * The life of an account, on real devices in this process: each has its own keys and its own replica of the ledger, and
- * they exchange nothing but signed events.
+ * The life of an account. Each device is a `Home` with its own folder, and they meet at a relay on this machine.
  *
  *     npm start
  *     npm start -- --verbose
  *     npm start -- --processes     three devices and a relay, each in a process of its own
  */
-import { mkdirSync, writeFileSync } from "node:fs";
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { startRelay } from "../../agent/relay/server.ts";
 import { ProtocolError } from "../../dsl/index.ts";
 import { wallClock } from "../../runtime/index.ts";
 import { timeline } from "../24-derive/timeline.ts";
@@ -28,7 +29,7 @@ try {
 }
 
 async function tellApart(): Promise<void> {
-  const [before, after] = await liveApart(console.log, wallClock({ epochMs: 500 }));
+  const [before, after] = await liveApart(console.log);
   console.log(
     before === after ? "\nIt is the same key." : "\nIt is another key: that is a mistake.",
   );
@@ -37,8 +38,15 @@ async function tellApart(): Promise<void> {
 
 async function tellLife(): Promise<void> {
   const derived = join(".aura", "derived.json");
+  const root = mkdtempSync(join(tmpdir(), "aura-demo-"));
+  const relay = await startRelay({ host: "127.0.0.1", port: 0, folder: join(root, "relay") });
   await live({
-    time: wallClock({ epochMs: 250 }),
+    relay: relay.url,
+    optionsOf: (id) => ({
+      folder: join(root, id),
+      listen: { host: "127.0.0.1", port: 0 },
+      onError: console.error,
+    }),
     observe: isVerbose ? timeline(clock, console.log) : () => undefined,
     print: (line) =>
       console.log(`${((clock.epoch() - start) / 1000).toFixed(1).padStart(5)} s  ${line}`),
@@ -46,6 +54,9 @@ async function tellLife(): Promise<void> {
       mkdirSync(".aura", { recursive: true });
       writeFileSync(derived, JSON.stringify(receipt));
     },
+  }).finally(async () => {
+    await relay.close();
+    rmSync(root, { recursive: true, force: true, maxRetries: 3 });
   });
   console.log(`\nSee how they derived it: npx aura explore protocols/dkd --run ${derived}`);
 }

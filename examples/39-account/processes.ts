@@ -2,20 +2,15 @@
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import type { TimeSource } from "../../runtime/index.ts";
 import { Program } from "./program.ts";
 import type { Print } from "./program.ts";
 
 /** The keys that were derived: before a device lost its power, and by that device when it was on again. */
-export async function liveApart(print: Print, time: TimeSource): Promise<readonly string[]> {
+export async function liveApart(print: Print): Promise<readonly string[]> {
   const folder = mkdtempSync(join(tmpdir(), "aura-apart-"));
   const programs: Program[] = [];
-  /** Without what is asked again and again. */
-  const show: Print = (line) => {
-    if (!/> devices$| (?:there|away|this one)$/.test(line)) print(line);
-  };
   const start = (name: string, ...args: readonly string[]): Program => {
-    const program = new Program(name, [...args, "--folder", join(folder, name)], show);
+    const program = new Program(name, [...args, "--folder", join(folder, name)], print);
     programs.push(program);
     return program;
   };
@@ -41,20 +36,10 @@ export async function liveApart(print: Print, time: TimeSource): Promise<readonl
     await phone?.kill();
     const again = device("phone", "open");
     await again.says(/is on/);
-    await untilThere(again, "laptop", time);
     again.type("derive mail ada@example.org");
     return [before, await again.says(/: ([0-9a-f]{64})$/)];
   } finally {
     for (const program of programs.toReversed()) await program.close();
     rmSync(folder, { recursive: true });
-  }
-}
-
-/** Asks, an epoch apart, until the other device is there. */
-async function untilThere(program: Program, other: string, time: TimeSource): Promise<void> {
-  const line = new RegExp(`${other} +(there|away)`);
-  for (let state = "away"; state === "away"; state = await program.says(line)) {
-    await new Promise<void>((resolve) => time.at(time.epoch() + 1, resolve));
-    program.type("devices");
   }
 }

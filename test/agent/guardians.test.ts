@@ -1,6 +1,6 @@
 /** Guardians on devices of their own: what they do for nobody, whatever a device asks. */
 import { afterAll, expect, it } from "vitest";
-import { Home } from "../../examples/39-account/home.ts";
+import { InMemoryDevice } from "./in-memory-device.ts";
 import {
   aboutKey,
   packageHash,
@@ -12,7 +12,9 @@ import { accountRoster, makeVotingKey, publicSide, wallClock } from "../../runti
 import { found } from "../runtime/stage.ts";
 
 const time = wallClock({ epochMs: 150 });
-const [phone, bea, cyd] = ["phone", "bea", "cyd"].map((id) => new Home(id, time, () => undefined));
+const [phone, bea, cyd] = ["phone", "bea", "cyd"].map(
+  (id) => new InMemoryDevice(id, time, () => undefined),
+);
 const homes = [phone, bea, cyd].map(found);
 afterAll(() => homes.forEach((home) => home.close()));
 
@@ -51,7 +53,7 @@ it("guardians take no device's account where whoever has the device says no", as
   const [owner, ...guardians] = homes;
   const [sponsor] = guardians;
   if (owner === undefined || sponsor === undefined) return;
-  const next = new Home("next", time, () => undefined);
+  const next = new InMemoryDevice("next", time, () => undefined);
   const roster = recoveringRoster(sponsor.ledger, [publicSide(next.device)]);
   const votingKey = await makeVotingKey(next.device, roster.constitution.height + 1);
   sponsor.open(roster, [...guardians.slice(1), owner]);
@@ -65,14 +67,14 @@ it("guardians take no device's account where whoever has the device says no", as
   expect(asked).toMatchObject([{ sponsor: "bea", add: ["next"], remove: ["phone"] }]);
   expect(await next.account.shares.latest("dkd")).toBeUndefined();
   // The guardians' devices are back where the account is.
-  const isBack = ({ ledger }: Home): boolean => ledger.state.member("next") === undefined;
+  const isBack = ({ ledger }: InMemoryDevice): boolean => ledger.state.member("next") === undefined;
   await expect.poll(() => guardians.every(isBack)).toBe(true);
   next.close();
 });
 
 it("a guardian's question is withdrawn when the recovery is given up", async () => {
   const [owner, sponsor, friend] = [found(phone), found(bea), found(cyd)];
-  const next = new Home("other", time, () => undefined);
+  const next = new InMemoryDevice("other", time, () => undefined);
   const asked = new Promise<AbortSignal>((resolve) => {
     friend.isWanted = (_, { signal }) => new Promise(() => resolve(signal));
   });
@@ -91,7 +93,7 @@ it("guardians are asked again about what came to nothing", async () => {
   const [owner, sponsor, friend] = homes;
   if (owner === undefined || sponsor === undefined || friend === undefined) return;
   owner.close();
-  const next = new Home("last", time, () => undefined);
+  const next = new InMemoryDevice("last", time, () => undefined);
   let calls = 0;
   const asked = new Promise<void>((resolve) => {
     friend.isWanted = () => {

@@ -1,60 +1,98 @@
-/** What people type to two devices that share an account, over a relay. */
-import { mkdtempSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
+/** The interactive device, in the simulator. */
 import { PassThrough } from "node:stream";
-import { afterAll, expect, it, vi } from "vitest";
-import { createAccount, joinAccount } from "../../agent/index.ts";
-import { startRelay } from "../../agent/relay/server.ts";
-import { DeviceConsole } from "../../cli/device-console.ts";
-import { Questions } from "../../cli/questions.ts";
-import { virtualClock, wallClock } from "../../runtime/index.ts";
+import { beforeEach, expect, it } from "vitest";
+import { createAccount, needsPassphrase } from "../../agent/index.ts";
+import { DeviceConsole } from "../../cli/device/console.ts";
+import { Keyboard } from "../../cli/device/keyboard.ts";
+import { Questions } from "../../cli/device/questions.ts";
+import { virtualClock } from "../../runtime/index.ts";
+import { World } from "../agent/world/world.ts";
 
-const cwd = mkdtempSync(join(tmpdir(), "aura-device-"));
-const time = wallClock({ epochMs: 1000 });
-const closers: (() => Promise<void>)[] = [];
-afterAll(async () => {
-  for (const close of closers.toReversed()) await close();
-});
+let world = new World();
+beforeEach(() => void (world = new World()));
+
+const create = (name: string, relay?: string): Promise<void> =>
+  createAccount(world.device(name).options(), name, relay);
+const lastWord = (line: string): string => line.split(" ").at(-1) ?? "";
 
 async function sitAt(name: string, agrees: boolean) {
   const said: string[] = [];
   const say = (line: string): void => void said.push(line);
-  const host = { cwd, out: say, error: say };
-  const console = await DeviceConsole.open({ folder: join(cwd, name), time, agrees }, host);
-  closers.push(() => console.close());
+  const console = await DeviceConsole.open(
+    { ...world.device(name).options(), agrees },
+    { cwd: "/", out: say, error: say },
+  );
   const keyboard = new PassThrough();
-  void console.run(keyboard);
-  const hears = (what: RegExp): Promise<string> =>
-    vi.waitFor(() => {
-      const line = said.find((each) => what.test(each));
-      expect(line, said.join("\n")).toBeDefined();
-      return line ?? "";
-    }, 30_000);
-  const type = (line: string): void => {
-    say(`> ${line}`);
-    keyboard.write(`${line}\n`);
+  void console.run(new Keyboard(keyboard, say));
+  const type = (line: string): void => void keyboard.write(`${line}\n`);
+  /** Waits for a line, and consumes it. */
+  const hears = async (what: RegExp): Promise<string> => {
+    const index = (): number => said.findIndex((line) => what.test(line));
+    await world
+      .until(() => index() >= 0, 600)
+      .catch(() => expect.fail(`no ${what} in:\n${said.join("\n")}`));
+    return said.splice(index(), 1).join();
   };
-  return { type, hears, said };
+  const answers = (line: string, what: RegExp): Promise<string> => (type(line), hears(what));
+  return { type, hears, answers, said };
 }
 
+it("encrypts, counts, links, issues tickets and sets a passphrase", async () => {
+  for (const name of ["ann", "ben"]) await create(name);
+  const [ann, ben] = [await sitAt("ann", false), await sitAt("ben", false)];
+  const ciphertext = lastWord(await ann.answers("encrypt two  spaces", /^Ciphertext/));
+  await ann.answers(`decrypt "${ciphertext}"`, /^Plaintext: two {2}spaces$/);
+  await ann.answers("count invoice 5", /^invoice: 1 to 5$/);
+  const ticket = lastWord(await ann.answers("ticket", /^Ticket/));
+  await ann.answers(`check-ticket ${ticket}`, /ticket of ann is valid/);
+  await ann.answers("revoke-tickets", /^All tickets/);
+  await ann.answers(`check-ticket ${ticket}`, /revoked/);
+  for (const user of [ann, ben])
+    for (const key of ["sig", "link"]) await user.answers(`share 1 ${key}`, /can use/);
+  await ann.answers("offer", /then: link/);
+  await ann.answers((await ben.answers("offer", /then: link/)).replace(/.*then: /, ""), /^Linked/);
+  await ann.answers("links", /^ +[0-9a-f]{64}$/);
+  await ann.answers("replace sig", /new sig key/);
+  await ann.answers("passphrase\nsesame\nsesam", /passphrases differ/);
+  await ann.answers("passphrase\nsesame\nsesame", /passphrase is set/);
+  expect(await needsPassphrase(world.device("ann").options())).toBe(true);
+  expect(ann.said.join()).not.toContain("sesam");
+});
+
+it("warns about a context that is not NFC, and derives from it as typed", async () => {
+  await create("ann");
+  const ann = await sitAt("ann", false);
+  await ann.answers("share 1", /can use/);
+  const composed = lastWord(await ann.answers("derive mail zo\u00EB", /^mail/));
+  expect(ann.said.join()).not.toContain("NFC");
+  expect(lastWord(await ann.answers("derive mail zoe\u0308", /^mail/))).not.toBe(composed);
+  await ann.hears(/context is not in Unicode NFC/);
+});
+
+it("removes a lost device, and shows the result in status", async () => {
+  await world.account(["laptop", "phone", "tablet"]);
+  await world.close("laptop", "phone", "tablet");
+  const [laptop, phone] = [await sitAt("laptop", false), await sitAt("phone", false)];
+  laptop.type("lost tablet");
+  await phone.hears(/laptop reports tablet as lost/);
+  phone.type("yes");
+  await laptop.hears(/^tablet has left/);
+  expect(await phone.answers("status", /^Relay/)).toBe(
+    "Relay: connected. Quorum: 2. Recoverable: no.",
+  );
+  await laptop.answers("invite", /device join/);
+  await laptop.answers("cancel", /invitation was withdrawn/);
+});
+
 it("a laptop invites a phone, and the two derive a key when both say yes", async () => {
-  const relay = await startRelay({ host: "127.0.0.1", port: 0, folder: join(cwd, "relay") });
-  closers.push(relay.close);
-  await createAccount({ folder: join(cwd, "laptop") }, "laptop", relay.url);
+  await create("laptop", "ws://relay.invalid");
   const laptop = await sitAt("laptop", true);
-  laptop.type("invite");
-  const line = await laptop.hears(/aura device join/);
-  await joinAccount({ folder: join(cwd, "phone") }, "phone", line.split(" ").at(-1) ?? "", time);
+  await world.run(world.join("phone", await laptop.answers("invite", /aura device join/)));
   const phone = await sitAt("phone", false);
   await laptop.hears(/^phone has joined the account/);
-  const asking = setInterval(() => laptop.type("devices"), 200);
-  await laptop.hears(/phone +there/);
-  clearInterval(asking);
+  await laptop.answers("devices", /phone +there/);
   laptop.type("share 2");
   await phone.hears(/laptop wants any 2 of laptop, phone to use the dkd key. Type yes or no/);
-  phone.type("yes");
-  await phone.hears(/laptop wants the account to have a new dkd key/);
   phone.type("yes");
   await laptop.hears(/Any 2 of laptop, phone can use the dkd key together/);
   laptop.type("watch");
@@ -65,7 +103,9 @@ it("a laptop invites a phone, and the two derive a key when both say yes", async
   laptop.type(`cancel ${unwanted}`);
   await phone.hears(/^That question is over/);
   laptop.type("derive mail ada@example.org");
-  await phone.hears(/laptop wants to derive the key of mail ada@example.org/);
+  await phone.hears(
+    /laptop wants to derive the key of mail ada@example.org. This device will learn the key, as will laptop/,
+  );
   // Soon after a question was withdrawn, the first one does not count.
   phone.type("yes");
   phone.type("y");
@@ -73,12 +113,12 @@ it("a laptop invites a phone, and the two derive a key when both say yes", async
 
   phone.type("lock backup");
   await phone.hears(/Only phone may backup/);
-  laptop.type("lock backup");
-  const looking = setInterval(() => laptop.type("sessions"), 200);
-  const [id = ""] = (await laptop.hears(/take-lock/)).trim().split(" ");
-  clearInterval(looking);
-  laptop.type(`cancel ${id}`);
-  await laptop.hears(/the holder of laptop has ended it/);
+  await laptop.answers("lock backup", /phone.*lock|lock.*phone/);
+  laptop.type("derive mail again");
+  await phone.hears(/mail again/);
+  laptop.said.length = 0;
+  const [id = ""] = (await laptop.answers("sessions", /dkd/)).trim().split(" ");
+  await laptop.answers(`cancel ${id}`, /cancelled by the user of laptop/);
 });
 
 it("of two questions, the second one comes when the first has its answer", async () => {
@@ -106,7 +146,7 @@ it("a yes to a question that was withdrawn just now is not taken for the next", 
 });
 
 it("who leaves something out is told what to type", async () => {
-  await createAccount({ folder: join(cwd, "desktop") }, "desktop");
+  await create("desktop");
   const desktop = await sitAt("desktop", false);
   desktop.type("share two");
   await desktop.hears(/^Type share <threshold> \[key\]$/);
@@ -121,18 +161,17 @@ it("who leaves something out is told what to type", async () => {
   desktop.type("entrust 1");
   await desktop.hears(/has 0 guardians. Type invite guardian/);
   desktop.type("recover");
-  await desktop.hears(/on a guardian's device: desktop is none/);
+  await desktop.hears(/on a guardian's device: desktop is not a guardian/);
   desktop.type("unlock backup");
   await desktop.hears(/no such lock/);
   desktop.type("sessions");
-  await desktop.hears(/nothing now/);
+  await desktop.hears(/No running sessions/);
   desktop.type("yes");
   await desktop.hears(/Nobody has asked/);
 });
 
 it("a relay's address that is none is refused, and nothing is made of it", async () => {
-  const folder = join(cwd, "tablet");
-  await expect(createAccount({ folder }, "tablet", "--yes")).rejects.toThrow(/invalid relay URL/);
-  await createAccount({ folder }, "tablet");
-  await expect(createAccount({ folder }, "tablet")).rejects.toThrow(/has a device .* already/);
+  await expect(create("tablet", "--yes")).rejects.toThrow(/invalid relay URL/);
+  await create("tablet");
+  await expect(create("tablet")).rejects.toThrow(/has a device .* already/);
 });

@@ -24,12 +24,12 @@ import type {
   TimeSource,
 } from "../../runtime/index.ts";
 
-export class Home {
+export class InMemoryDevice {
   readonly device: Device;
   readonly #time: TimeSource;
   readonly #observe: Observer;
   /** Each with what parts the two. */
-  readonly #connected = new Map<Home, () => void>();
+  readonly #connected = new Map<InMemoryDevice, () => void>();
   /** What its holder says to a recovery. */
   isWanted: RecoveryPolicy["isWanted"] = () => false;
   /** Fulfilled once a recovery has given this device the account. */
@@ -74,7 +74,7 @@ export class Home {
   }
 
   /** Begins where its holder puts it, with what it had, in touch with the others. */
-  open(roster: AccountRoster, others: readonly Home[]): void {
+  open(roster: AccountRoster, others: readonly InMemoryDevice[]): void {
     const before = this.#ledger;
     this.close();
     const ledger = new MemoryLedger(roster);
@@ -118,7 +118,7 @@ export class Home {
     this.#connected.clear();
   }
 
-  #connect(other: Home): void {
+  #connect(other: InMemoryDevice): void {
     const [near, far] = inProcessChannel();
     const ends = [
       replicate(this.ledger, near, other.id),

@@ -1,6 +1,6 @@
 /** What a device asks its holder: one question at a time, so that an answer is to the one on the screen. */
-import type { Asking } from "../protocols/index.ts";
-import type { TimeSource } from "../runtime/index.ts";
+import type { Asking } from "../../protocols/index.ts";
+import type { TimeSource } from "../../runtime/index.ts";
 
 interface Question {
   readonly text: string;

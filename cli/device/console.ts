@@ -1,0 +1,206 @@
+/** The interactive device: reads commands and answers, and prints results and questions. */
+import { Home } from "../../agent/index.ts";
+import type { OpenHomeOptions } from "../../agent/index.ts";
+import type { CommandHost } from "../../codegen/command.ts";
+import { ProtocolError } from "../../dsl/errors.ts";
+import type { Notice, Observer, TimeSource } from "../../runtime/index.ts";
+import type { CommandContext, Commands } from "./command.ts";
+import { lockCommands, ticketCommands } from "./coordination.ts";
+import type { Keyboard } from "./keyboard.ts";
+import { keyCommands, linkCommands, sharingCommands } from "./keys.ts";
+import { memberCommands } from "./members.ts";
+import { askedPolicy } from "./policy.ts";
+import type { Ask } from "./policy.ts";
+import { Questions } from "./questions.ts";
+import { lossLine, statusCommands } from "./status.ts";
+
+export interface ConsoleOptions extends Omit<OpenHomeOptions, "policy" | "onError"> {
+  readonly time: TimeSource;
+  /** Approves every request without asking. */
+  readonly agrees: boolean;
+  /** Epochs in which a recovery can be vetoed. */
+  readonly cooldown?: number | undefined;
+}
+
+const GROUPS = [
+  statusCommands,
+  memberCommands,
+  sharingCommands,
+  keyCommands,
+  lockCommands,
+  ticketCommands,
+  linkCommands,
+];
+
+export class DeviceConsole {
+  readonly #host: CommandHost;
+  readonly #context: CommandContext;
+  readonly #questions: Questions;
+  readonly #commands: Commands;
+  readonly #running = new Set<AbortController>();
+  #isWatching = false;
+
+  private constructor(host: CommandHost, home: Home, questions: Questions) {
+    const context: CommandContext = {
+      home,
+      print: (line) => host.out(escaped(line)),
+      warn: (line) => host.error(line),
+    };
+    this.#host = host;
+    this.#context = context;
+    this.#questions = questions;
+    this.#commands = {
+      ...Object.fromEntries(GROUPS.flatMap((group) => Object.entries(group(context)))),
+      sessions: {
+        usage: "",
+        summary: "list this device's running sessions",
+        run: () => this.#sessions(),
+      },
+      watch: {
+        usage: "",
+        summary: "start or stop printing each protocol step",
+        run: () => this.#watch(),
+      },
+      cancel: {
+        usage: "[session]",
+        summary: "abort a session, or all pending commands and invitations",
+        run: ({ words: [id] }) => this.#cancel(id),
+      },
+      help: { usage: "", summary: "show this list", run: () => this.#help() },
+    };
+    home.subscribe((change) => {
+      if (change.kind === "losses") for (const loss of change.losses) context.print(lossLine(loss));
+      if (change.kind === "restoring" && change.restoring === undefined)
+        context.print("This device has caught up.");
+    });
+  }
+
+  static async open(
+    { agrees, cooldown, ...options }: ConsoleOptions,
+    host: CommandHost,
+  ): Promise<DeviceConsole> {
+    const questions = new Questions((line) => host.out(escaped(line)), options.time);
+    const ask: Ask = async (...question) => agrees || questions.ask(...question);
+    let opened: DeviceConsole | undefined = undefined;
+    const policy = askedPolicy(
+      ask,
+      () => (opened === undefined ? "" : opened.#context.home.id),
+      cooldown,
+    );
+    const observe: Observer = (notice) => {
+      options.observe?.(notice);
+      if (opened !== undefined && opened.#isWatching)
+        host.out(sessionLine(notice.session, notice.protocol, notice));
+    };
+    const onError = (error: unknown): void => host.error(messageOf(error));
+    const home = await Home.open({ ...options, policy, observe, onError });
+    host.out(`${home.id} is on. Type help to see what it can do.`);
+    opened = new DeviceConsole(host, home, questions);
+    return opened;
+  }
+
+  /** Returns at `quit`. */
+  async run(keyboard: Keyboard): Promise<void> {
+    const report = (error: unknown): void => this.#host.error(messageOf(error));
+    for (let line = await keyboard.line(); line !== undefined; line = await keyboard.line()) {
+      const [name = "", ...words] = line.trim().split(/\s+/);
+      if (name === "quit") return;
+      if (/^(y|yes|n|no)$/.test(name)) this.#questions.answer(name.startsWith("y"));
+      else if (name === "passphrase") await this.#passphrase(keyboard, words).catch(report);
+      // Not awaited: the command may be waiting for an answer on the next line.
+      else if (name !== "")
+        this.#execute(name, words, line.trimStart().slice(name.length + 1)).catch(report);
+    }
+    // Without a terminal, the device keeps running.
+    await new Promise(() => undefined);
+  }
+
+  close(): Promise<void> {
+    return this.#context.home.close();
+  }
+
+  async #execute(name: string, words: readonly string[], text: string): Promise<void> {
+    const { print } = this.#context;
+    const command = Object.hasOwn(this.#commands, name) ? this.#commands[name] : undefined;
+    if (command === undefined) return print(`There is no command ${name}. Type help.`);
+    if (!fitsUsage(words, command.usage)) return print(`Type ${name} ${command.usage}`);
+    const cancel = new AbortController();
+    const running = command.run({ words, text, signal: cancel.signal });
+    if (running === undefined) return;
+    this.#running.add(cancel);
+    await running.finally(() => this.#running.delete(cancel));
+  }
+
+  async #passphrase(keyboard: Keyboard, words: readonly string[]): Promise<void> {
+    const { home, print } = this.#context;
+    const isRemoval = words.join(" ") === "remove";
+    if (words.length > 0 && !isRemoval)
+      return print("Type passphrase alone to be asked for it, or passphrase remove.");
+    await home.setPassphrase(isRemoval ? null : await keyboard.newPassphrase());
+    print(
+      isRemoval
+        ? "The passphrase is removed."
+        : "The passphrase is set. Existing backups are unchanged.",
+    );
+  }
+
+  #help(): void {
+    const row = (usage: string, summary: string): void =>
+      this.#host.out(`  ${usage.padEnd(32)}${summary}`);
+    for (const [name, { usage, summary }] of Object.entries(this.#commands))
+      row(`${name} ${usage}`, summary);
+    row("passphrase [remove]", "set, change or remove the passphrase of this device's keys");
+    row("yes, no", "answer the current question; no vetoes a recovery");
+    row("quit", "close the device");
+  }
+
+  #sessions(): void {
+    const { playing } = this.#context.home.account.agent;
+    if (playing.length === 0) this.#host.out("No running sessions.");
+    for (const { session, latest } of playing)
+      this.#host.out(sessionLine(session.id, session.protocol, latest()));
+  }
+
+  #watch(): void {
+    this.#isWatching = !this.#isWatching;
+    this.#host.out(this.#isWatching ? "Watching. Type watch again to stop." : "Not watching.");
+  }
+
+  #cancel(id: string | undefined): void {
+    const { home, print } = this.#context;
+    const reason = `cancelled by the user of ${home.id}`;
+    if (id === undefined) {
+      for (const command of this.#running) command.abort(reason);
+      return print(this.#running.size === 0 ? "No command is pending." : "Cancelled.");
+    }
+    const runs = home.account.agent.playing.filter(({ session }) => session.id.startsWith(id));
+    for (const run of runs) run.cancel(reason);
+    print(runs.length === 0 ? "There is no such session." : "Cancelled.");
+  }
+}
+
+function fitsUsage(words: readonly string[], usage: string): boolean {
+  return usage.split(" ").every((name, index) => {
+    const word = words[index];
+    if (word === undefined) return !name.startsWith("<");
+    return !/threshold|size/.test(name) || /^[1-9]\d*$/.test(word);
+  });
+}
+
+/** Other devices choose some of the text, which must not control the terminal. */
+function escaped(text: string): string {
+  return text.replaceAll(/[\p{Cc}\p{Cf}]/gu, (one) => `\\u{${one.codePointAt(0)?.toString(16)}}`);
+}
+
+function sessionLine(id: string, protocol: string, notice: Notice | undefined): string {
+  const start = `  ${id.slice(0, 8)}  ${protocol.padEnd(20)}`;
+  if (notice === undefined) return start;
+  if (notice.kind !== "waiting") return `${start}${notice.step}: ${notice.kind}`;
+  const { step, from, have, need } = notice;
+  return `${start}${step}: waits for ${from.join(", ")} (${have} of ${need})`;
+}
+
+function messageOf(error: unknown): string {
+  if (error instanceof ProtocolError) return escaped(error.message);
+  return error instanceof Error ? (error.stack ?? error.message) : String(error);
+}

@@ -1,0 +1,76 @@
+/** Commands for locks, counters and presence tickets. */
+import type { OwnLock } from "../../agent/index.ts";
+import { fromText, toText } from "./command.ts";
+import type { CommandContext, Commands } from "./command.ts";
+
+const LEASE_SECONDS = 600;
+
+export function lockCommands({ home, print }: CommandContext): Commands {
+  const locks = new Map<string, OwnLock>();
+  return {
+    lock: {
+      usage: "<operation> [majority]",
+      summary: "take a lock; with majority, two devices of three can grant it",
+      run: async ({ words: [operation = "", option], signal }) => {
+        const lock = await home.lock(operation, {
+          lease: LEASE_SECONDS,
+          majority: option === "majority",
+          signal,
+        });
+        locks.set(operation, lock);
+        lock.signal.addEventListener("abort", () => {
+          if (locks.get(operation) === lock && locks.delete(operation))
+            print(`The ${operation} lock has ended.`);
+        });
+        print(
+          `Only ${home.id} may ${operation}, until it says unlock ${operation}: for ${LEASE_SECONDS} seconds at most.`,
+        );
+      },
+    },
+    unlock: {
+      usage: "<operation>",
+      summary: "release a lock",
+      run: ({ words: [operation = ""] }) => {
+        locks.get(operation)?.release();
+        print(locks.delete(operation) ? "Another may do it now." : "This device has no such lock.");
+      },
+    },
+    count: {
+      usage: "<name> [size]",
+      summary: "take the next value of a counter, or a range of values",
+      run: async ({ words: [name = "", wanted], signal }) => {
+        const { first, size } = await home.count(
+          name,
+          wanted === undefined ? { signal } : { signal, size: Number(wanted) },
+        );
+        print(size === 1 ? `${name}: ${first}` : `${name}: ${first} to ${first + size - 1}`);
+      },
+    },
+  };
+}
+
+export function ticketCommands({ home, print }: CommandContext): Commands {
+  return {
+    ticket: {
+      usage: "",
+      summary: "issue a presence ticket for this device",
+      run: async () => print(`Ticket: ${toText(await home.issueTicket())}`),
+    },
+    "check-ticket": {
+      usage: "<ticket>",
+      summary: "verify a presence ticket",
+      run: async ({ text, signal }) => {
+        const { device, expires } = await home.checkTicket(fromText(text), { signal });
+        print(`The ticket of ${device} is valid until ${expires}.`);
+      },
+    },
+    "revoke-tickets": {
+      usage: "",
+      summary: "invalidate all presence tickets",
+      run: async ({ signal }) => {
+        await home.revokeTickets({ signal });
+        print("All tickets are revoked.");
+      },
+    },
+  };
+}

@@ -1,0 +1,140 @@
+/** Commands that manage and use the account's keys. */
+import { toHex, wallClock } from "../../runtime/index.ts";
+import { fromText, requireKey, toText } from "./command.ts";
+import type { CommandContext, Commands } from "./command.ts";
+
+const SIGNATURE_SECONDS = 86_400;
+
+export function sharingCommands({ home, print }: CommandContext): Commands {
+  const ids = (kind: string): readonly string[] =>
+    home.constitution.members.filter((member) => member.kind === kind).map(({ id }) => id);
+  const keysets = (): readonly string[] => home.constitution.keys.map(({ keyset }) => keyset);
+  return {
+    share: {
+      usage: "<threshold> [key]",
+      summary: "generate or reshare a key among all devices: dkd (default) derives, sig signs",
+      run: async ({ words: [threshold, keyset = "dkd"], signal }) => {
+        const sharing = { members: ids("device"), threshold: Number(threshold), signal };
+        await (keysets().includes(keyset)
+          ? home.reshare(keyset, sharing)
+          : home.makeKey(keyset, sharing));
+        print(
+          `Any ${threshold} of ${sharing.members.join(", ")} can use the ${keyset} key together.`,
+        );
+      },
+    },
+    replace: {
+      usage: "<key>",
+      summary: "replace a stolen key; keys derived from it cannot be derived again",
+      run: async ({ words: [keyset = ""], signal }) => {
+        requireKey(home, keyset);
+        await home.replaceKey(keyset, { signal });
+        print(`The account has a new ${keyset} key.`);
+      },
+    },
+    entrust: {
+      usage: "<threshold>",
+      summary: "let this many guardians recover the account and all its keys",
+      run: async ({ words, signal }) => {
+        const [members, threshold] = [ids("guardian"), Number(words[0])];
+        if (members.length < threshold)
+          return print(
+            `The account has ${members.length} guardians. Type invite guardian, and have a friend join.`,
+          );
+        if (keysets().length === 0) requireKey(home, "dkd");
+        await home.entrust(keysets(), { members, threshold, signal });
+        print(`Any ${threshold} of ${members.join(", ")} can recover the account.`);
+      },
+    },
+  };
+}
+
+export function keyCommands({ home, print, warn }: CommandContext): Commands {
+  return {
+    derive: {
+      usage: "<application> <context>",
+      summary: "derive an application key with the online devices, and show its public key",
+      run: async ({ words: [application = "", ...rest], signal }) => {
+        const context = rest.join(" ");
+        for (const [name, value] of Object.entries({ application, context }))
+          if (value !== value.normalize("NFC"))
+            warn(
+              `Warning: the ${name} is not in Unicode NFC. It is used as typed, so text that looks the same may give another key.`,
+            );
+        requireKey(home, "dkd");
+        const { publicKey } = await home.derive({ application, context }, { signal });
+        print(`${application} ${context}: ${toHex(publicKey)}`);
+      },
+    },
+    sign: {
+      usage: "<purpose> <text>",
+      summary: "sign a statement with the account's sig key",
+      run: async ({ words: [purpose = "", ...text], signal }) => {
+        requireKey(home, "sig");
+        const message = new TextEncoder().encode(text.join(" "));
+        const until = wallClock({ epochMs: 1000 }).epoch() + SIGNATURE_SECONDS;
+        const signed = await home.sign({ purpose, message, until }, { signal });
+        print(`${toHex(signed.signature)} by the account's key ${toHex(signed.publicKey)}`);
+        print(`It is of account ${signed.statement.account}, and good until ${until}.`);
+      },
+    },
+    encrypt: {
+      usage: "<text>",
+      summary: "encrypt text for all devices of the account",
+      run: async ({ text, signal }) =>
+        print(
+          `Ciphertext: ${toText(await home.encrypt(new TextEncoder().encode(text), { signal }))}`,
+        ),
+    },
+    decrypt: {
+      usage: "<ciphertext>",
+      summary: "decrypt the output of encrypt",
+      run: async ({ text, signal }) =>
+        print(
+          `Plaintext: ${new TextDecoder().decode(await home.decrypt(fromText(text), { signal }))}`,
+        ),
+    },
+  };
+}
+
+export function linkCommands({ home, print }: CommandContext): Commands {
+  let own: Uint8Array | undefined;
+  return {
+    offer: {
+      usage: "",
+      summary: "make an offer to link with another account; needs the link and sig keys",
+      run: async ({ signal }) => {
+        for (const keyset of ["link", "sig"]) requireKey(home, keyset);
+        const { offer, publicKey } = await home.offerLink({ signal });
+        own = offer;
+        print(
+          `On the other account, type offer and then: link ${toText(publicKey)} ${toText(offer)}`,
+        );
+      },
+    },
+    link: {
+      usage: "<key> <offer>",
+      summary: "compute a secret shared with the account that made the offer",
+      run: async ({ words: [key = "", ...offer], signal }) => {
+        if (own === undefined)
+          return print("Type offer first, and send its output to the other account.");
+        const link = await home.link(
+          { own, publicKey: fromText(key), offer: fromText(offer.join("")) },
+          { signal },
+        );
+        print(
+          `Linked with ${link.peer}. This side shows ${toHex(link.shown)}; the other must show ${toHex(link.expected)}.`,
+        );
+      },
+    },
+    links: {
+      usage: "",
+      summary: "list the linked accounts",
+      run: async ({ signal }) => {
+        const links = await home.links({ signal });
+        if (links.length === 0) print("No linked accounts.");
+        for (const { peer } of links) print(`  ${peer}`);
+      },
+    },
+  };
+}

@@ -1,0 +1,58 @@
+/** Commands for membership and recovery. */
+import type { DeviceInvitation } from "../../agent/index.ts";
+import type { CommandContext, Commands } from "./command.ts";
+
+export function memberCommands({ home, print }: CommandContext): Commands {
+  const show = ({ code }: DeviceInvitation): void => {
+    print(`On the new device: npx aura device join <its name> ${code}`);
+    print(
+      "The code works once, for three days, while this device runs. Type cancel to withdraw it.",
+    );
+  };
+  return {
+    invite: {
+      usage: "[guardian]",
+      summary: "invite a device, or a friend's device as a recovery guardian",
+      run: async ({ words: [kind = "device"], signal }) => {
+        // A typo must not give a friend a vote.
+        if (kind !== "device" && kind !== "guardian") return print("Type invite [guardian]");
+        const invitation = await home.invite(kind, { signal });
+        show(invitation);
+        print(`${await invitation.joined.finally(invitation.withdraw)} has joined the account.`);
+      },
+    },
+    remove: {
+      usage: "<device> [threshold]",
+      summary: "remove a member and reshare its keys, lowering a threshold only as far as given",
+      run: async ({ words: [id = "", threshold], signal }) => {
+        await home.removeDevice(
+          id,
+          threshold === undefined ? { signal } : { signal, threshold: Number(threshold) },
+        );
+        print(`${id} has left the account.`);
+      },
+    },
+    lost: {
+      usage: "<device> [abandonKeys]",
+      summary: "remove a lost device; the remaining ones confirm it",
+      run: async ({ words: [id = "", option], signal }) => {
+        await home.lost(id, { signal, abandonKeys: option === "abandonKeys" });
+        print(`${id} has left the account.`);
+      },
+    },
+    recover: {
+      usage: "[lost devices]",
+      summary: "on a guardian: recover the account to a new device (default: all are lost)",
+      run: async ({ words, signal }) => {
+        if (
+          !home.constitution.members.some(({ id, kind }) => id === home.id && kind === "guardian")
+        )
+          return print(`Type it on a guardian's device: ${home.id} is not a guardian.`);
+        const recovery = await home.recover(words.length === 0 ? undefined : words, { signal });
+        show(recovery);
+        await recovery.recovered.finally(recovery.withdraw);
+        print("The new device has the account.");
+      },
+    },
+  };
+}

@@ -1,0 +1,81 @@
+/** The questions that `aura device` asks its user. */
+import type { KeyChange, Policy } from "../../agent/index.ts";
+import { accepted, rejected } from "../../dsl/index.ts";
+import type { Asking } from "../../protocols/index.ts";
+import { keyFingerprint } from "../../runtime/index.ts";
+import type { Proposal } from "../../runtime/index.ts";
+import { toText } from "./command.ts";
+import { anyOf } from "./status.ts";
+
+export type Ask = (question: string, asking: Asking) => Promise<boolean>;
+
+/** In seconds. In an app, it is days: so long, a device that is not lost can object to a recovery. */
+const COOLDOWN = 60;
+
+/** @param own the device's id, once it is on: what was typed there is not asked again */
+export function askedPolicy(ask: Ask, own: () => string, cooldown: number = COOLDOWN): Policy {
+  const verdict = async (question: string, asking: Asking) =>
+    (await ask(question, asking)) ? accepted : rejected("Refused", "its user refused");
+  return {
+    change: (proposal, asking) => ask(aboutChange(proposal), asking),
+    derive: ({ coordinator, application, context, devices }, asking) =>
+      verdict(
+        `${coordinator} wants to derive the key of ${application} ${context}. This device will learn the key, as will ${devices.filter((id) => id !== own()).join(", ")}.`,
+        asking,
+      ),
+    keyChange: (change, asking) => ask(aboutKeys(change), asking),
+    link: ({ coordinator, peer, groupKey }, asking) =>
+      coordinator === own()
+        ? accepted
+        : verdict(
+            `${coordinator} wants to link with account ${peer}, whose key is ${toText(groupKey)}.`,
+            asking,
+          ),
+    recovery: {
+      cooldown,
+      isWanted: ({ sponsor, add, remove, code }, asking) =>
+        ask(
+          code === undefined
+            ? `${sponsor} gives the account to ${add.join(", ")}, and removes ${remove.join(", ")}. Is that right?`
+            : `${sponsor} gives the account to ${add.join(", ")}. Do the new device and all guardians show ${code}?`,
+          asking,
+        ),
+    },
+    sign: ({ coordinator, purpose, message }, asking) => {
+      const text = JSON.stringify(new TextDecoder().decode(message));
+      return verdict(`${coordinator} wants the account to sign ${purpose}: ${text}.`, asking);
+    },
+    reshare: ({ proposer, keyset, members, threshold, replaces }, asking) => {
+      if (proposer === own()) return accepted;
+      const who = `any ${threshold} of ${members.join(", ")}`;
+      const key = replaces
+        ? `another ${keyset} key: what was derived from the present one cannot be derived again`
+        : `the ${keyset} key`;
+      return verdict(`${proposer} wants ${who} to use ${key}.`, asking);
+    },
+  };
+}
+
+function aboutKeys({ operation, proposer, keys, remove }: KeyChange): string {
+  const changes = keys.map(({ keyset, before, after, guardians }) => {
+    const key =
+      operation === "replace"
+        ? `a new ${keyset} key, so that keys derived from the old one are lost`
+        : `the ${keyset} key`;
+    const now = before === undefined ? "" : ` (now ${anyOf(before)})`;
+    const entrusted = guardians === undefined ? "" : `, recoverable by ${anyOf(guardians)}`;
+    return `${anyOf(after)} to ${operation === "entrust" ? "be able to recover" : "use"} ${key}${now}${entrusted}`;
+  });
+  return `${proposer} wants ${[...remove.map((id) => `to remove ${id}`), ...changes].join("; and ")}.`;
+}
+
+function aboutChange({ from, added, removed, keys, lost }: Proposal): string {
+  if (lost !== undefined)
+    return `${from} reports ${lost} as lost, and wants to remove it for good. Is it really lost?`;
+  const changes = [
+    ...added.map((one) => `add ${one.id} as a ${one.kind}, which must show ${keyFingerprint(one)}`),
+    ...removed.map(({ id }) => `remove ${id}`),
+    ...keys.map(({ keyset }) => `have a new ${keyset} key`),
+  ];
+  return `${from} wants the account to ${changes.join(" and ")}.`;
+}
