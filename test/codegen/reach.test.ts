@@ -46,7 +46,9 @@ function compiled(out: string, files: Files = {}, protocol = choreography("p", c
 
 /** The same, with `value` in place of `$`. */
 function withValue(value: string, out: string, files: Files = {}) {
-  const filled = Object.entries(files).map(([path, text]) => [path, text.replace("$", value)]);
+  const filled = Object.entries(files).map(
+    ([path, text]) => [path, text.replace("$", value)] as const,
+  );
   return compiled(out.replace("$", value), Object.fromEntries(filled));
 }
 

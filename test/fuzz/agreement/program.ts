@@ -158,17 +158,21 @@ export class Program {
     switch (node.instruction) {
       case "WriteToLedger":
         return isSaid
-          ? { ...node, ...(once && { once }), payload: (context) => own(context).input }
+          ? { ...node, ...(once && { once }), payload: (context: Facts) => own(context).input }
           : node;
       case "Compute":
         if (node.given !== undefined)
-          return { ...node, action: (context) => shared(context) + Number(process.drifts) };
-        return { ...node, ...(once && { once }), action: async (context) => own(context).output };
+          return { ...node, action: (context: Facts) => shared(context) + Number(process.drifts) };
+        return {
+          ...node,
+          ...(once && { once }),
+          action: async (context: Facts) => own(context).output,
+        };
       case "Branch": {
         if (node.decide === undefined) return node;
         const names = Object.keys(node.branches);
         if (node.given === undefined) return { ...node, decide: () => pick(this.#chance, names) };
-        return { ...node, decide: (context) => names[shared(context) % names.length] ?? "" };
+        return { ...node, decide: (context: Facts) => names[shared(context) % names.length] ?? "" };
       }
       case "RunSubProtocol":
         return { ...node, script: this.#script(node.script, process, digest) };

@@ -1,0 +1,34 @@
+/** The application after an upgrade. `aura freeze choreography.ts --as v1` ran before the fee was raised. */
+import type { Home } from "../../agent/index.ts";
+import { withVersions } from "../../runtime/index.ts";
+import { payout as v1 } from "./frozen/payout.v1/index.ts";
+import { payout } from "./generated/payout.protocol.ts";
+import type { Services } from "./services.ts";
+
+/** Stores the bank's reference. After a crash it may receive the same one again. */
+export type Book = (invoice: string, reference: string) => void;
+
+/**
+ * Call on each device after `Home.open`. It answers new payouts and resumes interrupted ones.
+ *
+ * @returns a function that starts a payout from this device
+ */
+export function servePayouts(
+  home: Home,
+  inputs: Services,
+  book: Book,
+  protocol = withVersions(payout, v1),
+): (invoice: string, approver: string) => Promise<unknown> {
+  const booking = (invoice: string) => (receipt: { readonly reference: string }) =>
+    book(invoice, receipt.reference);
+  home.handle(protocol, ({ session }) => ({ inputs, save: booking(session.params.invoice) }));
+  return (invoice, approver) => {
+    const participants = { server: home.id, approver };
+    return home.start(protocol, {
+      participants,
+      params: { invoice },
+      inputs,
+      save: booking(invoice),
+    }).result;
+  };
+}

@@ -1,0 +1,1 @@
+export * from "./src/_generated/payout.protocol.ts";
