@@ -147,17 +147,17 @@ function compute(
   state: InterpreterState,
   { given, combines, unblinds, once }: Pick<Computing, "given" | "combines" | "unblinds" | "once">,
 ) {
-  const asked = { kind: "Compute", purpose, label, action, ...(once && { once }) } as const;
+  const kind = "Compute" as const;
   const { facts, turns } = state;
-  if (given === undefined) return { ...asked, facts, turns };
+  if (given === undefined) return { kind, purpose, label, action, facts, turns, ...(once && { once }) };
   const quorum = combines === undefined ? {} : { [combines]: quorumOf(combines, state) };
-  const common = { facts: { ...factsFor(given, state), ...quorum }, turns: commonTurns(state) };
-  const agreed = purpose === "value" || purpose === "branch" ? { isAgreed: true as const } : {};
   return {
-    ...asked,
-    ...common,
-    ...agreed,
-    ...(unblinds === true ? {} : { isCommon: true as const }),
+    kind, purpose, label, action,
+    facts: { ...factsFor(given, state), ...quorum },
+    turns: commonTurns(state),
+    ...(once && { once }),
+    ...((purpose === "value" || purpose === "branch") && { isAgreed: true as const }),
+    ...(unblinds !== true && { isCommon: true as const }),
   };
 }
 
@@ -205,7 +205,7 @@ function payloadFor(
 ): Instruction {
   const iteration = iterationOf(state.performed, "write", label);
   const writes = { event, iteration, isSealed: sealedTo !== undefined };
-  const asked = { ...compute("payload", label, payload, state, once ? { once } : {}), writes };
+  const asked = { writes, ...compute("payload", label, payload, state, once ? { once } : {}) };
   if (toEach === undefined) {
     return { ...asked, ...present({ open: openStepAt(state) }) };
   }

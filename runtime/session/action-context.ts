@@ -68,7 +68,7 @@ export function actionContext(
 export function commonContext({ session }: Pick<Acting, "session">, known: Call): Facts {
   return Object.freeze({
     ...knownValues(session, known),
-    idempotencyKey: uuidOf(session.id, known.call),
+    get idempotencyKey() { return uuidOf(session.id, known.call); },
   });
 }
 

@@ -431,7 +431,6 @@ export class ProtocolContext {
       case "GetCurrentEpoch":
         return { kind: "CurrentEpoch", epoch: this.options.time.epoch() };
       case "WaitEpochs":
-        yield* this.options.secret.journal.flush();
         yield* this.#waits.sleep(instruction);
         return { kind: "Acknowledged" };
       case "CheckForEvent": {

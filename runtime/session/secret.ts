@@ -36,7 +36,7 @@ import { FORMAT, refuseNewer } from "../format/version.ts";
 import { present } from "../../dsl/present.ts";
 import { mutableCopy } from "../value/plain.ts";
 import { restore } from "../value/snapshot.ts";
-import { Journal } from "./journal/journal.ts";
+import { Journal, isStored } from "./journal/journal.ts";
 
 interface Part {
   readonly device: Device;
@@ -161,7 +161,7 @@ export function* eraseSecret({ device, ledger, session, script }: Part): Task<vo
 }
 
 function* eraseRole({ erasable }: Device, name: string): Task<void> {
-  yield* new Journal(erasable, name).erase();
+  if (yield* isStored(erasable, name)) yield* new Journal(erasable, name).erase();
   yield* settled(erasable.erase(name));
 }
 

@@ -31,8 +31,7 @@ export function snapshotOf(value: unknown, withCollections = true): string | Une
   try {
     return JSON.stringify(treeOf(value));
   } catch (error) {
-    if (error instanceof Unencodable) return error;
-    throw error;
+    return error instanceof Unencodable ? error : new Unencodable(path, "not readable");
   }
 }
 

@@ -29,6 +29,9 @@ import type { Commitment } from "./commitment.ts";
 /** Epochs that a role waits for commitments. A peer that finishes later makes the comparison itself. */
 export const COMPARE_WITHIN = 10;
 
+/** A longer line is kept as its hash. */
+const MAX_LINE = 128;
+
 interface ResultCheckOptions extends Acting {
   readonly scripts: ScriptsByRole;
   readonly hasSealedParams: boolean;
@@ -47,7 +50,7 @@ interface Peer {
 
 export class ResultCheck {
   readonly #options: ResultCheckOptions;
-  /** A hash for each value that everyone computed. */
+  /** A line for each value that everyone computed. */
   readonly #computed: string[] = [];
   #hash: Uint8Array = new Uint8Array();
   #peers: readonly Peer[] = [];
@@ -59,7 +62,8 @@ export class ResultCheck {
   /** Everyone computes this value, or takes this branch. */
   note(call: string, value: unknown): void {
     if (isFormat1(this.#options.script)) return;
-    this.#computed.push(toHex(labelled("aura/session/agreed/v1", call, canonicalText(value))));
+    const line = `${call} = ${canonicalText(value)}`;
+ this.#computed.push(line.length <= MAX_LINE ? line : toHex(labelled("aura/session/agreed/v1", line)));
   }
 
   /** Starts the comparison. `undefined` if nothing was computed, so that the signed events already settle the result. */
@@ -68,7 +72,7 @@ export class ResultCheck {
     if (isFormat1(script)) return undefined;
     if (this.#computed.length === 0 && this.#isOnLedger(result, label)) return undefined;
     // Sorted, because parallel blocks finish in any order.
-    const computed = this.#computed.toSorted().join("");
+    const computed = this.#computed.toSorted().join("\n");
     this.#hash = labelled("aura/session/result/v1", session.id, computed, canonicalText(result));
     const commitment = yield* commitmentTo(this.#hash, this.#options);
     if (commitment.sealed !== undefined && Object.keys(commitment.sealed).length === 0)

@@ -78,8 +78,10 @@ export class Journal {
 
   /** Erases from the end, so that the pages that a crash leaves are found again. */
   *erase(): Task<void> {
+    let count = 0;
+    while (yield* isStored(this.#store, this.#pageName(count))) count += 1;
     // One page more than exist: an interrupted write may have left a temporary file.
-    for (let index = (yield* this.#pages()).length; index >= 0; index -= 1)
+    for (let index = count; index >= 0; index -= 1)
       yield* settled(this.#store.erase(this.#pageName(index)));
   }
 
@@ -109,6 +111,18 @@ export class Journal {
 
   #pageName(index: number): string {
     return `${this.#name}-journal-${index}`;
+  }
+}
+
+/** Whether a record that is about to be erased exists. A damaged one counts, and must not stop the erasure. */
+export function* isStored(store: ErasableSecrets, name: string): Task<boolean> {
+  try {
+    return (yield* settled(store.load(name))) !== undefined;
+  } catch (error) {
+    if (!(error instanceof ProtocolError) || error.code !== "Storage") throw error;
+    yield* settled(store.erase(name));
+    // Throws again if the store itself is failing.
+    return (yield* settled(store.load(name))) === undefined;
   }
 }
 

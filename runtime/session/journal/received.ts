@@ -60,8 +60,8 @@ export class Received {
     const isQuorum =
       wait.kind === "AwaitThreshold" && count < membersOf(session.participants, wanted.from).length;
     if (isQuorum || wait.onTimeout !== undefined)
-      this.#record(key, events, { epoch: time.epoch(), heads: [...ledger.heads(session.id)] });
-    else if (wanted.accept !== undefined) this.#record(key, events);
+      yield* this.#record(key, events, { epoch: time.epoch(), heads: [...ledger.heads(session.id)] });
+    else if (wanted.accept !== undefined) yield* this.#record(key, events);
     return events;
   }
 
@@ -84,7 +84,7 @@ export class Received {
     const collector = isPerformed ? collectors.of(asked) : collectors.ofLatest(asked, turn);
     yield* collector.judge();
     const events = (entry && (yield* sameEvents(collector, entry))) ?? collector.accepted();
-    this.#record(key, events);
+    yield* this.#record(key, events);
     return events;
   }
 
@@ -120,9 +120,11 @@ export class Received {
     return text === undefined ? undefined : v.parse(entryShape, JSON.parse(text));
   }
 
-  #record(key: string, events: Contributions, at?: Entry["at"]): void {
+  *#record(key: string, events: Contributions, at?: Entry["at"]): Task<void> {
     const entry: Entry = { hashes: events.map(({ hash }) => hash), at };
-    this.#options.secret.journal.record(key, JSON.stringify(entry));
+    const { journal } = this.#options.secret;
+ journal.record(key, JSON.stringify(entry));
+ yield* journal.flush();
   }
 }
 

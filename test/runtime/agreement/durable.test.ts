@@ -2,12 +2,14 @@
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { accepted, rejected } from "../../../dsl/action.ts";
+import { ProtocolError } from "../../../dsl/errors.ts";
+import type { ScriptNode } from "../../../dsl/projection/script.ts";
 import { MAX_KEPT_BYTES } from "../../../runtime/event/erasable.ts";
 import type { ErasableSecrets } from "../../../runtime/event/erasable.ts";
 import { Journal } from "../../../runtime/session/journal/journal.ts";
 import { drive } from "../../../runtime/session/task.ts";
 import { restore, snapshotOf } from "../../../runtime/value/snapshot.ts";
-import { Said, again, compute, gather, hear, loop, say, select, sleep } from "../scripts.ts";
+import { Said, again, compute, gather, hear, loop, say, scriptOf, select, sleep } from "../scripts.ts";
 import { crash, having, play } from "./play.ts";
 
 interface Text {
@@ -79,9 +81,9 @@ describe("an action that answers differently after a restart", () => {
   it("cannot take back an accept", async () => {
     const isFresh = (_: Text, { epoch }: { epoch: number }) =>
       epoch < 2 ? accepted : rejected("Stale", "too old");
-    const a = [hear("Plan", "b", isFresh), rest, say("Order", plan)];
+    const a = [hear("Plan", "b", isFresh), hear("Go", "b"), say("Order", plan)];
     const { results, blamed } = await play(
-      { a, b: [say("Plan", "plan 1"), hear("Order", "a")] },
+      { a, b: [say("Plan", "plan 1"), rest, say("Go", "x"), hear("Order", "a")] },
       { faults },
     );
     expect([results, blamed]).toEqual([{ a: first, b: first }, []]);
@@ -153,6 +155,15 @@ describe("a view stays as it was, though more has arrived", () => {
       { faults: [late, crash("a", 5, 6)] },
     );
     expect(results["x"]).toEqual({ text: "2" });
+  });
+
+  it("of a call that had failed", async () => {
+    const call = (role: string, step: ScriptNode): ScriptNode => ({ instruction: "RunSubProtocol", label: "Seen", script: scriptOf(role, step), roles: { a: "a", b: "b" }, params: () => ({}), onAbort: "absent" });
+    const a = [call("a", having(hear("Hi", "b"), { within: 1 })), say("Ping", "x"), rest, tell];
+    const b = [call("b", say("Hi", "x")), hear("Ping", "a"), told];
+    const late = { kind: "mute", devices: ["b"], at: 0, until: 2 } as const;
+    const { results } = await play({ a, b }, { faults: [late, crash("a", 5, 6)] });
+    expect(results["b"]).toEqual({ text: "undefined" });
   });
 
   it.each([
@@ -247,6 +258,15 @@ describe("the journal", () => {
     await expect(opened(new Map([["role-journal-0", Buffer.from(page)]]))).rejects.toMatchObject({
       code,
     });
+  });
+
+  it("is erased though a page is damaged", async () => {
+    const pages = new Map([0, 1].map((index) => [`role-journal-${index}`, new Uint8Array()]));
+    const load = (name: string): undefined => {
+      if (pages.has(name)) throw new ProtocolError({ code: "Storage", what: "damaged", todo: "erase it" });
+    };
+    await drive(new Journal({ ...storeOf(pages), load }, "role").erase());
+    expect(pages.size).toBe(0);
   });
 
   it("restores plain data exactly", () => {
