@@ -149,10 +149,14 @@ function compute(
 ) {
   const kind = "Compute" as const;
   const { facts, turns } = state;
-  if (given === undefined) return { kind, purpose, label, action, facts, turns, ...(once && { once }) };
+  if (given === undefined)
+    return { kind, purpose, label, action, facts, turns, ...(once && { once }) };
   const quorum = combines === undefined ? {} : { [combines]: quorumOf(combines, state) };
   return {
-    kind, purpose, label, action,
+    kind,
+    purpose,
+    label,
+    action,
     facts: { ...factsFor(given, state), ...quorum },
     turns: commonTurns(state),
     ...(once && { once }),

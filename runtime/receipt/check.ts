@@ -8,6 +8,7 @@ import { readRoster } from "../membership/by-hand.ts";
 import { doesNotHold, receiptOf } from "./receipt.ts";
 import type { Receipt } from "./receipt.ts";
 import { refuseNewer } from "../format/version.ts";
+import { inFormat1Wording } from "./format1-wording.ts";
 
 const hex = v.string();
 const shape = v.object({
@@ -28,13 +29,15 @@ export function checkReceipt(text: string): Receipt {
   const reading = v.safeParse(shape, given);
   if (!reading.success) throw doesNotHold("the file is not a receipt of a supported version");
   const { roster, votes, events } = reading.output.proof;
-  const made = receiptOf({
+  const proof = {
     roster: rosterIn(roster),
     votes: votes.map((one, at) => eventIn(one, `vote ${at + 1}`)),
     events: events.map((one, at) => eventIn(one, `event ${at + 1}`)),
-  });
+  };
+  const made = receiptOf(proof);
   const place = difference(made, given);
   if (place === undefined) return made;
+  if (difference(inFormat1Wording(made, proof.events), given) === undefined) return made;
   throw doesNotHold(`the field ${place.join(" ")} does not match the signed events`);
 }
 

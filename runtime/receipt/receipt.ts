@@ -208,6 +208,8 @@ function doubtsOnEvents(events: readonly ReceiptEvent[], participants: Participa
   ];
 }
 
+export const DIFFERENT_RESULTS = "devices committed to different results";
+
 /** Participants whose public commitments to the agreed values differ. */
 function doubtsOnResults(
   events: readonly SignedEvent[],
@@ -221,9 +223,7 @@ function doubtsOnResults(
       getOrMake(groups, toHex(payload.result), () => new Set()).add(author);
   }
   const sides = [...groups.values()].map((devices) => [...devices].toSorted().join(", "));
-  return sides.length < 2
-    ? []
-    : [`devices committed to different results: ${sides.toSorted().join(" against ")}`];
+  return sides.length < 2 ? [] : [`${DIFFERENT_RESULTS}: ${sides.toSorted().join(" against ")}`];
 }
 
 /** By the record of whoever opened it, of which its id is the hash. */

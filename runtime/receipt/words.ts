@@ -6,7 +6,10 @@ import { openedStep, readRecord, recordStep } from "../event/record.ts";
 import { fromWire } from "../value/wire.ts";
 
 /** What the event says, as one goes on after its author's name. */
-export function eventInWords(event: SignedEvent): string {
+export function eventInWords(
+  event: SignedEvent,
+  payload: unknown = fromWire(event.payload),
+): string {
   const record = readRecord(event);
   const { kind, role } = recordStep(event.step) ?? {};
   if (event.step === openedStep) return "says what the session is";
@@ -14,7 +17,7 @@ export function eventInWords(event: SignedEvent): string {
   if (record.kind === "completed") return `is done as ${role}`;
   if (record.kind === "aborted") return `gives up as ${role}: ${printable(record.reason)}`;
   if (record.kind === "cooldown") return `has all wait until epoch ${record.until}`;
-  return valueInWords(fromWire(event.payload));
+  return valueInWords(payload);
 }
 
 /** A plain value; of a record, each field on its own. */

@@ -68,7 +68,9 @@ export function actionContext(
 export function commonContext({ session }: Pick<Acting, "session">, known: Call): Facts {
   return Object.freeze({
     ...knownValues(session, known),
-    get idempotencyKey() { return uuidOf(session.id, known.call); },
+    get idempotencyKey() {
+      return uuidOf(session.id, known.call);
+    },
   });
 }
 

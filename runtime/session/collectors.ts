@@ -225,7 +225,11 @@ export class Collectors {
       return detached(this.#byKey.get(keyOf({ label, iteration }))?.written(author));
     };
     const { signal } = this.#options;
-    const known = { facts: wanted.facts, turns: wanted.turns, call: `accept ${keyOf(wanted)} ${author}` };
+    const known = {
+      facts: wanted.facts,
+      turns: wanted.turns,
+      call: `accept ${keyOf(wanted)} ${author}`,
+    };
     const context = actionContext(this.#options, known, () => signal, { author, earlier });
     return this.views.judge(accept, detached(payload), context);
   }

@@ -63,7 +63,9 @@ export class ResultCheck {
   note(call: string, value: unknown): void {
     if (isFormat1(this.#options.script)) return;
     const line = `${call} = ${canonicalText(value)}`;
- this.#computed.push(line.length <= MAX_LINE ? line : toHex(labelled("aura/session/agreed/v1", line)));
+    this.#computed.push(
+      line.length <= MAX_LINE ? line : toHex(labelled("aura/session/agreed/v1", line)),
+    );
   }
 
   /** Starts the comparison. `undefined` if nothing was computed, so that the signed events already settle the result. */

@@ -14,6 +14,7 @@ import { sameValue } from "../../value/canonical.ts";
 import type { Acting } from "../action-context.ts";
 import type { Collector } from "../collector.ts";
 import type { Collectors } from "../collectors.ts";
+import { refuseDoubleTransform } from "../format1-transform.ts";
 import type { Notices } from "../notices.ts";
 import { isPromise } from "../task.ts";
 import type { Task } from "../task.ts";
@@ -57,10 +58,14 @@ export class Received {
       return replayed;
     }
     const events = yield* waits.events({ ...wait, wanted }, count);
+    refuseDoubleTransform(events, wanted, this.#options);
     const isQuorum =
       wait.kind === "AwaitThreshold" && count < membersOf(session.participants, wanted.from).length;
     if (isQuorum || wait.onTimeout !== undefined)
-      yield* this.#record(key, events, { epoch: time.epoch(), heads: [...ledger.heads(session.id)] });
+      yield* this.#record(key, events, {
+        epoch: time.epoch(),
+        heads: [...ledger.heads(session.id)],
+      });
     else if (wanted.accept !== undefined) yield* this.#record(key, events);
     return events;
   }
@@ -123,8 +128,8 @@ export class Received {
   *#record(key: string, events: Contributions, at?: Entry["at"]): Task<void> {
     const entry: Entry = { hashes: events.map(({ hash }) => hash), at };
     const { journal } = this.#options.secret;
- journal.record(key, JSON.stringify(entry));
- yield* journal.flush();
+    journal.record(key, JSON.stringify(entry));
+    yield* journal.flush();
   }
 }
 

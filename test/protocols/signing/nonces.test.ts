@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import fc from "fast-check";
-import { afterEach, beforeEach, describe, expect, it } from "vitest";
+import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
 import { NonceVault, memoryMarks, signingScripts } from "../../../protocols/index.ts";
 import { signatures } from "../../../runtime/crypto/signature.ts";
 import { toHex } from "../../../runtime/crypto/hash.ts";
@@ -122,6 +122,26 @@ function ofBefore({ stage, session }: ReturnType<typeof scene>): MemoryLedger {
   }
   return ledger;
 }
+
+it("neither nonces nor their commitment reach the journal", async () => {
+  const at = scene(["alice", "bob", "carol"]);
+  const save = vi.spyOn(at.stage.device("bob").erasable, "save");
+  const seeded = () => new NonceVault({ marks: memoryMarks(), random: seededEntropy("journal") });
+  const endings = [play(at, "alice"), play(at, "bob", { nonces: seeded() }), play(at, "carol")];
+  await untilOver(at.stage);
+  expect(signatures.verify(groupKey, message, signatureOf(await endings[1]))).toBe(true);
+  const twin = seeded();
+  const commitment = twin.commit("twin", 0, secret);
+  expect(written(at, "Commit").get("bob")).toEqual({ commitment });
+  const nonces = found(await twin.spend("twin", 0, commitment));
+  const stored = Buffer.concat(save.mock.calls.map(([, bytes]) => bytes));
+  expect(stored.includes("value Approve")).toBe(true);
+  for (const bytes of [nonces.slice(0, 32), nonces.slice(32), commitment])
+    expect([stored.includes(Buffer.from(bytes)), stored.includes(toHex(bytes))]).toEqual([
+      false,
+      false,
+    ]);
+});
 
 describe("a device that restarts", () => {
   it("between commitment and share gives no share; the others sign without it", async () => {

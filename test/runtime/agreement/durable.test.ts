@@ -9,7 +9,18 @@ import type { ErasableSecrets } from "../../../runtime/event/erasable.ts";
 import { Journal } from "../../../runtime/session/journal/journal.ts";
 import { drive } from "../../../runtime/session/task.ts";
 import { restore, snapshotOf } from "../../../runtime/value/snapshot.ts";
-import { Said, again, compute, gather, hear, loop, say, scriptOf, select, sleep } from "../scripts.ts";
+import {
+  Said,
+  again,
+  compute,
+  gather,
+  hear,
+  loop,
+  say,
+  scriptOf,
+  select,
+  sleep,
+} from "../scripts.ts";
 import { crash, having, play } from "./play.ts";
 
 interface Text {
@@ -158,7 +169,14 @@ describe("a view stays as it was, though more has arrived", () => {
   });
 
   it("of a call that had failed", async () => {
-    const call = (role: string, step: ScriptNode): ScriptNode => ({ instruction: "RunSubProtocol", label: "Seen", script: scriptOf(role, step), roles: { a: "a", b: "b" }, params: () => ({}), onAbort: "absent" });
+    const call = (role: string, step: ScriptNode): ScriptNode => ({
+      instruction: "RunSubProtocol",
+      label: "Seen",
+      script: scriptOf(role, step),
+      roles: { a: "a", b: "b" },
+      params: () => ({}),
+      onAbort: "absent",
+    });
     const a = [call("a", having(hear("Hi", "b"), { within: 1 })), say("Ping", "x"), rest, tell];
     const b = [call("b", say("Hi", "x")), hear("Ping", "a"), told];
     const late = { kind: "mute", devices: ["b"], at: 0, until: 2 } as const;
@@ -263,7 +281,8 @@ describe("the journal", () => {
   it("is erased though a page is damaged", async () => {
     const pages = new Map([0, 1].map((index) => [`role-journal-${index}`, new Uint8Array()]));
     const load = (name: string): undefined => {
-      if (pages.has(name)) throw new ProtocolError({ code: "Storage", what: "damaged", todo: "erase it" });
+      if (pages.has(name))
+        throw new ProtocolError({ code: "Storage", what: "damaged", todo: "erase it" });
     };
     await drive(new Journal({ ...storeOf(pages), load }, "role").erase());
     expect(pages.size).toBe(0);

@@ -8,7 +8,7 @@ import { event } from "../../../dsl/event.ts";
 import type { PayloadSchema } from "../../../dsl/event.ts";
 import { toHex } from "../../../runtime/crypto/hash.ts";
 import { decode, encode } from "../../../runtime/event/cbor.ts";
-import { localAgents, makeReceipt } from "../../../runtime/index.ts";
+import { checkReceipt, localAgents, makeReceipt } from "../../../runtime/index.ts";
 import { anything, number, optional, record, text } from "../../../runtime/schema.ts";
 import { canonicalText } from "../../../runtime/value/canonical.ts";
 import { fromWire, toWire } from "../../../runtime/value/wire.ts";
@@ -218,7 +218,13 @@ it("a receipt shows the decoded values", async () => {
   const protocol = protocolOf(currentScripts({ a: sending(anything(), { n: 1.5, date }).a }));
   const { session, result } = a.start(protocol, { participants: { a: "a" }, params: { big: 5n } });
   await result;
-  const { params, events } = makeReceipt(a.ledger, session.id);
+  const receipt = makeReceipt(a.ledger, session.id);
+  const byFormat1 = JSON.stringify(receipt)
+    .replace("big: 5", "big: { “\uFFFDaura:bigint”: “5” }")
+    .replace("n: 1.5", "n: { “\uFFFDaura:float”: 0x3ff8000000000000 }")
+    .replace(date.toISOString(), `{ “\uFFFDaura:date”: ${date.getTime()} }`);
+  expect(checkReceipt(byFormat1)).toEqual(receipt);
+  const { params, events } = receipt;
   expect([params, events[1]?.says]).toEqual(["big: 5", "n: 1.5, date: 2031-02-03T04:05:06.789Z"]);
 });
 
@@ -239,6 +245,22 @@ describe("with a participant of format 1", () => {
       blamed: [],
       missing: expect.arrayContaining(["bob"]),
     });
+  });
+
+  it("a value that it has already transformed is not transformed again", async () => {
+    const stage = stageOf(2);
+    const session = sessionOf(stage.roster, { a: "alice", b: "bob" });
+    await stage.play({
+      script: scriptOf("a", ...sending(anything(), 500).a),
+      session,
+      device: "alice",
+    });
+    const ending = await stage.play({
+      script: scriptOf("b", ...sending(cents, 5).b),
+      session,
+      device: "bob",
+    });
+    expect(errorOf(ending)).toMatchObject({ code: "Outdated", blamed: [], missing: ["alice"] });
   });
 
   it("a form that it can decode is preferred", async () => {
