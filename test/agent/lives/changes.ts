@@ -11,7 +11,7 @@ function sharingAmong(
   including: string = life.pick(candidates),
 ): Sharing {
   const members = candidates.filter((id) => id === including || life.chance.happens(0.9));
-  return { members, threshold: Math.min(life.pick([1, 2, 2, 2, 3]), members.length) };
+  return { members, threshold: Math.min(life.pick([2, 2, 2, 2, 3]), members.length) };
 }
 
 async function invite(life: Life, kind: Member["kind"]): Promise<void> {
