@@ -7,6 +7,7 @@ import { fits } from "../../runtime/schema.ts";
 import type { Schema } from "../../runtime/schema.ts";
 import { onClose } from "./context.ts";
 import type { AccountContext } from "./context.ts";
+import { recentSessions } from "../../runtime/ledger/live.ts";
 
 export interface LoggedSession<Params> extends Pick<Session, "id" | "participants" | "expires"> {
   readonly params: Params;
@@ -31,7 +32,7 @@ export class SessionLog<Params> {
   constructor({ ledger, signal }: AccountContext, logged: Logged<Params>) {
     this.#ledger = ledger;
     this.#logged = logged;
-    for (const { id: session, protocol } of ledger.state.sessions()) {
+    for (const { id: session, protocol } of recentSessions(ledger)) {
       if (protocol !== logged.protocol) continue;
       for (const event of ledger.events({ session, step: openedStep })) this.#add(event);
     }

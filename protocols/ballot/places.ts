@@ -4,6 +4,7 @@
  */
 import type { SignedEvent } from "../../runtime/event/envelope.ts";
 import type { Ledger } from "../../runtime/ledger/ledger.ts";
+import { recentEvents } from "../../runtime/ledger/live.ts";
 
 /** How far ahead of what it knows a voter follows: else one device could use up all places at once. */
 const MOST_AHEAD = 2 ** 20;
@@ -16,7 +17,7 @@ export interface Row {
 
 /** What a device has voted for. */
 export function votesOf(ledger: Ledger, { step }: Row, device: string): readonly SignedEvent[] {
-  return ledger.events({ session: ledger.account, step, authors: [device] });
+  return recentEvents(ledger, { session: ledger.account, step, authors: [device] });
 }
 
 /** What was voted for in one place. */
@@ -28,7 +29,10 @@ export function votesAt(ledger: Ledger, { step }: Row, place: number): readonly 
 export function nextPlace(ledger: Ledger, row: Row): number {
   const { voters, quorum } = ledger.state.constitution;
   const highest = new Map(voters.map(({ id }) => [id, 0]));
-  for (const { author, iteration } of ledger.events({ session: ledger.account, step: row.step })) {
+  for (const { author, iteration } of recentEvents(ledger, {
+    session: ledger.account,
+    step: row.step,
+  })) {
     const before = highest.get(author);
     if (before !== undefined) highest.set(author, Math.max(before, iteration));
   }

@@ -9,6 +9,7 @@ import type { Row } from "../ballot/places.ts";
 import { byMajority, byQuorum, deciding } from "../ballot/shown-vote.ts";
 import type { VotesNeeded } from "../ballot/shown-vote.ts";
 import type { LockParams, Requested } from "./context.ts";
+import { recentEvents } from "../../runtime/ledger/live.ts";
 
 export type Grant = AccountPayload<"GrantOperationLock">;
 
@@ -73,7 +74,10 @@ export function grantAt(ledger: Ledger, operation: string, token: number): Grant
 
 /** The last grant that at least a majority has voted for. `state.lock` shows only those of a quorum. */
 export function latestGrant(ledger: Ledger, operation: string): Grant | undefined {
-  const votes = ledger.events({ session: ledger.account, step: rowOf(ledger, operation).step });
+  const votes = recentEvents(ledger, {
+    session: ledger.account,
+    step: rowOf(ledger, operation).step,
+  });
   for (const token of new Set(votes.map(({ iteration }) => iteration).toSorted((a, b) => b - a))) {
     const grant = grantAt(ledger, operation, token);
     if (grant !== undefined) return grant;
@@ -84,7 +88,7 @@ export function latestGrant(ledger: Ledger, operation: string): Grant | undefine
 /** The last token that the device gave back, or did without: it does not ask for it again. */
 export function lastReturned(ledger: Ledger, operation: string, device: string): number {
   const step = `ReleaseOperationLock.${operation}`;
-  const returned = ledger.events({ session: ledger.account, step, authors: [device] });
+  const returned = recentEvents(ledger, { session: ledger.account, step, authors: [device] });
   return returned.reduce((last, { iteration }) => Math.max(last, iteration), 0);
 }
 

@@ -11,6 +11,7 @@ import { changedByHand } from "../../runtime/membership/by-hand.ts";
 import { fits } from "../../runtime/schema.ts";
 import type { AccountRecovery } from "./context.ts";
 import { GuardianApproval, approval } from "./events.ts";
+import { recentSessions } from "../../runtime/ledger/live.ts";
 
 /**
  * Where the account stands while guardians recover it: as before, with new devices that have no vote. Each guardian's
@@ -90,9 +91,9 @@ export function attemptsBeside(
   ledger: Ledger,
   { session, guardians, threshold }: Recovering,
 ): readonly Attempt[] {
-  const others = ledger.state
-    .sessions()
-    .filter(({ id, protocol }) => protocol === "recovery" && id !== session);
+  const others = recentSessions(ledger).filter(
+    ({ id, protocol }) => protocol === "recovery" && id !== session,
+  );
   const { voters, former } = ledger.state.constitution;
   // A recovery that has given its new devices their votes is over, even if its end records are missing.
   const settled = new Set([...voters, ...former].map(({ id }) => id));

@@ -7,6 +7,7 @@ import type { Ledger } from "../../runtime/index.ts";
 import type { EventAsked, SigningParams } from "./context.ts";
 import { signing } from "./generated/signing.protocol.ts";
 import { signingScripts } from "./sign-threshold.ts";
+import { recentSessions } from "../../runtime/ledger/live.ts";
 
 type EventParams = Extract<SigningParams, { readonly event: EventAsked }>;
 
@@ -39,7 +40,7 @@ export const eventSigning = Object.freeze({
 /** What the author of an event has asked the group to sign in its place, by session. */
 export function askedBefore(ledger: Ledger, event: GroupEvent): ReadonlyMap<string, GroupEvent> {
   const { account, author } = event;
-  const asked = ledger.state.sessions().flatMap(({ id: session, protocol }) => {
+  const asked = recentSessions(ledger).flatMap(({ id: session, protocol }) => {
     if (protocol !== name) return [];
     const [opened] = ledger
       .events({ session, step: openedStep, authors: [author] })

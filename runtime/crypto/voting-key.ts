@@ -1,6 +1,9 @@
 /**
  * A signing key that forgets: one Ed25519 key for each height, all public keys under one Merkle root. The only
  * secret is a seed that is hashed forward, so whoever gets it later cannot sign for a height that is over.
+ *
+ * A tree covers 1,024 heights. Before its last key is erased, that key certifies the root of the next tree, which
+ * continues the same seed. The certificates travel at the start of a key's path, so the account's root never changes.
  */
 import { ProtocolError } from "../../dsl/errors.ts";
 import { joinBytes, labelled } from "./hash.ts";
@@ -26,12 +29,20 @@ export interface VotingSecret {
   readonly from: number;
   readonly height: number;
   readonly seed: Uint8Array;
-  /** The public keys of all heights, one after the other. */
+  /** The public keys of the current tree, concatenated. */
   readonly keys: Uint8Array;
+  /** After the first tree: its root, then the certificates of the later trees. */
+  readonly renewals?: Uint8Array;
 }
 
-const HEIGHTS = 1024;
-export const MAX_PATH = 16;
+const DEPTH = 10;
+const HEIGHTS = 2 ** DEPTH;
+/** The longest path without a certificate. */
+export const MAX_TREE_PATH = 16;
+/** In 32-byte words: the next root, the signature (two words), the certifying key and its path. */
+const CERTIFICATE = 4 + DEPTH;
+const MAX_RENEWALS = 31;
+export const MAX_PATH = MAX_RENEWALS * CERTIFICATE + DEPTH;
 const KEY_BYTES = 32;
 
 /**
@@ -51,14 +62,48 @@ export function makeVotingSecret(seed: Uint8Array, from: number, heights = HEIGH
 
 /** What the account is told of it. */
 export function votingKeyOf(secret: VotingSecret): VotingKey {
-  return Object.freeze({ root: merkleRoot(publicKeysOf(secret)), from: secret.from });
+  const root = secret.renewals?.slice(0, KEY_BYTES) ?? merkleRoot(wordsOf(secret.keys));
+  return Object.freeze({ root, from: secret.from });
 }
 
 /** The same without the keys of the heights before; what was stored before is to be overwritten with it. */
 export function forgetBelow(secret: VotingSecret, height: number): VotingSecret {
+  const last = firstHeightOf(secret) + HEIGHTS - 1;
+  const isRenewable =
+    secret.keys.length === HEIGHTS * KEY_BYTES &&
+    secret.height <= last &&
+    last - secret.from < MAX_RENEWALS * HEIGHTS;
+  if (height > last && isRenewable) return forgetBelow(renewed(secret, last), height);
   let { seed } = secret;
   for (let at = secret.height; at < height; at += 1) seed = onward(seed);
   return Object.freeze({ ...secret, seed, height: Math.max(height, secret.height) });
+}
+
+/** The secret at the first height of the next tree. */
+function renewed(secret: VotingSecret, last: number): VotingSecret {
+  const { seed } = forgetBelow(secret, last);
+  const next = makeVotingSecret(onward(seed), last + 1);
+  const { root } = votingKeyOf(next);
+  const renewals = joinBytes([
+    secret.renewals ?? votingKeyOf(secret).root,
+    root,
+    signatures.sign(signingSeed(seed), renewalOf(root)),
+    secret.keys.slice(-KEY_BYTES),
+    ...inclusionProof(wordsOf(secret.keys), HEIGHTS - 1).path,
+  ]);
+  return Object.freeze({ ...next, from: secret.from, renewals });
+}
+
+function certificatesOf({ renewals }: VotingSecret): readonly Uint8Array[] {
+  return renewals === undefined ? [] : wordsOf(renewals).slice(1);
+}
+
+function firstHeightOf(secret: VotingSecret): number {
+  return secret.from + (certificatesOf(secret).length / CERTIFICATE) * HEIGHTS;
+}
+
+function renewalOf(root: Uint8Array): Uint8Array {
+  return labelled("aura/vote/renew/v1", root);
 }
 
 /**
@@ -67,8 +112,9 @@ export function forgetBelow(secret: VotingSecret, height: number): VotingSecret 
  * @throws ProtocolError `InvalidState` for a height that is forgotten, or beyond the last
  */
 export function heightKey(secret: VotingSecret, height: number) {
-  const index = height - secret.from;
-  const keys = publicKeysOf(secret);
+  const current = forgetBelow(secret, height);
+  const index = height - firstHeightOf(current);
+  const keys = wordsOf(current.keys);
   const key = keys[index];
   if (height < secret.height || key === undefined) {
     throw new ProtocolError({
@@ -77,15 +123,30 @@ export function heightKey(secret: VotingSecret, height: number) {
       todo: "let the other devices decide, or have this one admitted anew with a new voting key",
     });
   }
-  const { path } = inclusionProof(keys, index);
-  const secretKey = signingSeed(forgetBelow(secret, height).seed);
+  const path: readonly Uint8Array[] = [
+    ...certificatesOf(current),
+    ...inclusionProof(keys, index).path,
+  ];
+  const secretKey = signingSeed(current.seed);
   return { key, path, secretKey };
 }
 
 /** Whether the key is that of the height. */
 export function isHeightKey({ root, from }: VotingKey, height: number, one: HeightKey): boolean {
   const { key, path } = one;
-  return isIncluded(key, { index: height - from, size: 2 ** path.length, path }, root);
+  if (path.length <= MAX_TREE_PATH)
+    return isIncluded(key, { index: height - from, size: 2 ** path.length, path }, root);
+  const [next, , , signer] = path;
+  if (next === undefined || signer === undefined) return false;
+  const proof = { index: HEIGHTS - 1, size: HEIGHTS, path: path.slice(4, CERTIFICATE) };
+  return (
+    isIncluded(signer, proof, root) &&
+    signatures.verify(signer, renewalOf(next), joinBytes(path.slice(1, 3))) &&
+    isHeightKey({ root: next, from: from + HEIGHTS }, height, {
+      key,
+      path: path.slice(CERTIFICATE),
+    })
+  );
 }
 
 function onward(seed: Uint8Array): Uint8Array {
@@ -96,7 +157,7 @@ function signingSeed(seed: Uint8Array): Uint8Array {
   return labelled("aura/vote/key/v1", seed);
 }
 
-function publicKeysOf({ keys }: Pick<VotingSecret, "keys">): readonly Uint8Array[] {
+function wordsOf(keys: Uint8Array): readonly Uint8Array[] {
   return Array.from({ length: keys.length / KEY_BYTES }, (_, at) =>
     keys.slice(at * KEY_BYTES, (at + 1) * KEY_BYTES),
   );

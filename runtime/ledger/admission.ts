@@ -36,7 +36,7 @@ interface AuthorRefusal extends Refusal {
   readonly mayChange: boolean;
 }
 
-/** Most nonces of one author in one session. */
+/** Most nonces of one author in one session. The account's own session has no limit. */
 const MAX_NONCE = 1 << 16;
 
 /**
@@ -49,7 +49,7 @@ export function objectionTo(
 ): Refusal | { readonly fact?: AccountFact } {
   const { hash, author, nonce } = event;
   if (event.account !== account) return { reason: "WrongAccount", detail: hash };
-  if (nonce >= MAX_NONCE) {
+  if (nonce >= MAX_NONCE && event.session !== account) {
     return { reason: "TooManyEvents", detail: `nonce ${nonce} of ${author}` };
   }
   return isAccountEvent(event.type) ? accountFact(event, event.type) : stepObjection(event);

@@ -9,6 +9,7 @@ import type { EventFilter } from "./filter.ts";
 import type { Quarantined } from "./quarantine.ts";
 import type { Fork, Slot } from "./session-index.ts";
 import type { EventListener, Scope } from "./topics.ts";
+import type { SessionState } from "../account/sessions.ts";
 
 /**
  * State is a function of the set of admitted events: two ledgers that hold the same set answer every
@@ -31,6 +32,12 @@ export interface Ledger {
    * @throws ProtocolError `InvalidInput` for a filter that takes too long to ask
    */
   events(filter: EventFilter): readonly SignedEvent[];
+  /** @internal Use `recentEvents` of `live.ts`. */
+  recentEvents?(filter: EventFilter): readonly SignedEvent[];
+  /** @internal Use `recentSessions` of `live.ts`. */
+  recentSessions?(): readonly SessionState[];
+  /** @internal Whether the event was deleted under the account's retention. */
+  hasExpired?(hash: string): boolean;
   /** The same events of one session, in causal order, then by hash. */
   ordered(session: string, events: readonly SignedEvent[]): readonly SignedEvent[];
   /** Hex hashes that the next event of the session names as its parents, ascending. */

@@ -8,13 +8,15 @@ import type { Device } from "../event/device.ts";
 import { MAX_PARENTS, signEvent } from "../event/envelope.ts";
 import type { EventBody, SignedEvent } from "../event/envelope.ts";
 import type { Ledger } from "./ledger.ts";
+import { recentEvents } from "./live.ts";
+import { requireNonceSupport, requirePathSupport } from "../format/format1-limits.ts";
 
-/** What the account's events of a type say, in causal order: of all authors, or of one. */
+/** The account's recent events of a type, in causal order: of all authors, or of one. */
 export function factsIn<Name extends AccountEventName>(ledger: Ledger, type: Name, by?: string) {
   const authors = by === undefined ? {} : { authors: [by] };
-  return ledger
-    .events({ session: ledger.account, type, ...authors })
-    .flatMap(({ author, payload }) => (isPayloadOf(type, payload) ? [{ author, payload }] : []));
+  return recentEvents(ledger, { session: ledger.account, type, ...authors }).flatMap(
+    ({ author, payload }) => (isPayloadOf(type, payload) ? [{ author, payload }] : []),
+  );
 }
 
 /**
@@ -32,7 +34,7 @@ export function factEvent<Name extends AccountEventName>(
 ): SignedEvent {
   const body: EventBody = {
     ...bodyOf(ledger, "device", type, payload),
-    ...authorOf(ledger, device.id),
+    ...authorOf(ledger, device.id, type),
     parents: ledger.heads(ledger.account).slice(0, MAX_PARENTS),
     epoch,
     authorization: { kind: ledger.state.member(device.id)?.kind ?? "device" },
@@ -56,9 +58,10 @@ export function voteEvent<Name extends AccountEventName>(
 ): SignedEvent {
   const { hash, height } = ledger.state.constitution;
   const { key, path, secretKey } = heightKey(voter.voting, height);
+  requirePathSupport(ledger, path);
   const body: EventBody = {
     ...bodyOf(ledger, "vote", type, payload),
-    ...authorOf(ledger, voter.id),
+    ...authorOf(ledger, voter.id, type),
     parents: [],
     epoch,
     authorization: { kind: "vote", constitution: hash, key, path },
@@ -66,9 +69,10 @@ export function voteEvent<Name extends AccountEventName>(
   return signEvent(body, secretKey);
 }
 
-function authorOf(ledger: Ledger, author: string) {
+function authorOf(ledger: Ledger, author: string, type: AccountEventName) {
   const [previous] = ledger.ends(author);
   const nonce = ledger.nextNonce(author, ledger.account);
+  requireNonceSupport(ledger, nonce, type);
   return { author, nonce, ...(previous === undefined ? {} : { previous }) };
 }
 

@@ -65,7 +65,7 @@ export function knowsItself(
   // A device advertises its format before it has caught up. That contradicts nothing it has said.
   const ends = ledger.ends(device).filter((hash) => ledger.get(hash)?.session !== FORMAT_SESSION);
   return (
-    (last === undefined || ledger.get(last) !== undefined) &&
+    (last === undefined || ledger.get(last) !== undefined || ledger.hasExpired?.(last) === true) &&
     ends.slice(1).every((hash) => abandoned.includes(hash))
   );
 }

@@ -31,7 +31,13 @@ interface Kept {
 }
 
 const kept = record<Kept>({
-  secret: record<VotingSecret>({ from: number(), height: number(), seed: bytes(), keys: bytes() }),
+  secret: record<VotingSecret>({
+    from: number(),
+    height: number(),
+    seed: bytes(),
+    keys: bytes(),
+    renewals: optional(bytes()),
+  }),
   vote: optional(bytes()),
 });
 const damaged = {

@@ -17,8 +17,7 @@ import type { Rule } from "./rules.ts";
 import { slotKey } from "./seen.ts";
 import { newerMessage } from "../format/encoded.ts";
 
-const MAX_PAST = 4096;
-const limits = Object.freeze({ maxBytes: 4 * 1024 * 1024, maxDepth: 4 });
+const limits = Object.freeze({ maxBytes: 256 * 1024 * 1024, maxDepth: 4 });
 
 const anyBytes = v.custom<Uint8Array>((value) => value instanceof Uint8Array, "not bytes");
 const bytes = v.pipe(
@@ -62,7 +61,7 @@ const shape: v.GenericSchema<unknown, Evidence> = v.variant("kind", [
       bytes: anyBytes,
     }),
     event: bytes,
-    past: v.pipe(v.array(bytes), v.maxLength(MAX_PAST)),
+    past: v.array(bytes),
   }),
 ]);
 
@@ -92,10 +91,7 @@ export function readEvidence(input: Uint8Array): EvidenceReading {
   return { ok: false, fault: "Malformed", detail };
 }
 
-/**
- * All that the ledger proves against anyone in a session. An event whose past is longer than
- * evidence can be is left out.
- */
+/** All that the ledger proves against anyone in a session. */
 export function evidenceOn(
   ledger: Ledger,
   session: Session,
@@ -119,7 +115,7 @@ export function evidenceOn(
     const verdict = monitor.judge(event);
     if (verdict.status !== "violates") return [];
     const past = pastOf(event, (hash) => ledger.get(hash));
-    if (past === undefined || past.length > MAX_PAST) return [];
+    if (past === undefined) return [];
     const { origin } = session;
     const { code } = verdict.violation;
     const said = { event: event.bytes, past: past.map((each) => each.bytes) };

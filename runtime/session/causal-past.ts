@@ -6,8 +6,17 @@ import { getOrMake } from "../event/get-or-make.ts";
 import { MAX_PARENTS } from "../event/envelope.ts";
 import type { SignedEvent } from "../event/envelope.ts";
 import type { Ledger } from "../ledger/ledger.ts";
+import { boundedCache } from "../crypto/signature.ts";
+
+interface Search {
+  readonly found: Set<string>;
+  readonly queue: string[];
+  at: number;
+}
 
 export class CausalPast {
+  /** Only of events whose past is whole, which hashes make immutable. */
+  readonly #searches = boundedCache<Search>(32);
   readonly #ledger: Ledger;
   /** Events that are here, and whose past is. */
   readonly #whole = new Set<string>();
@@ -82,17 +91,25 @@ export class CausalPast {
 
   /** Had the author of the second event seen the first? As far as its past is here. */
   isBefore(first: string, second: string): boolean {
-    const open = [second];
-    const seen = new Set(open);
-    for (let hash = open.pop(); hash !== undefined; hash = open.pop()) {
-      for (const parent of this.#ledger.get(hash)?.parents ?? []) {
-        if (parent === first) return true;
-        if (seen.has(parent)) continue;
-        seen.add(parent);
-        open.push(parent);
+    const [one, other] = [this.#ledger.get(first), this.#ledger.get(second)];
+    if (other === undefined) return false;
+    // The order has no cycles, and a search that succeeds stops early.
+    if (one !== undefined && one.nonce > other.nonce && this.#follows(one, second)) return false;
+    return this.#follows(other, first);
+  }
+
+  /** A breadth-first search that resumes: a loop's exit is compared with each of its iterations. */
+  #follows(event: SignedEvent, ancestor: string): boolean {
+    const start = (): Search => ({ found: new Set(), queue: [event.hash], at: 0 });
+    const search = this.isWhole(event) ? this.#searches.getOrMake(event.hash, start) : start();
+    const { found, queue } = search;
+    for (; !found.has(ancestor) && search.at < queue.length; search.at += 1) {
+      for (const parent of this.#ledger.get(queue[search.at] ?? "")?.parents ?? []) {
+        if (!found.has(parent)) queue.push(parent);
+        found.add(parent);
       }
     }
-    return false;
+    return found.has(ancestor);
   }
 
   /**

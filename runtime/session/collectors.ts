@@ -24,6 +24,7 @@ import { asPin } from "./pins.ts";
 import { settled } from "./task.ts";
 import type { Task } from "./task.ts";
 import { restart } from "./wait.ts";
+import { getOrMake } from "../event/get-or-make.ts";
 
 export interface CollectorsOptions extends Acting {
   /** Fires when the role gives up. */
@@ -113,8 +114,7 @@ export class Collectors {
     const { ledger, past, session } = this.#options;
     const ways = alternatives.map((way) => ({ ...way, collector: this.of(way.wanted) }));
     const collector = new BranchCollector({ ledger, past, session: session.id, ways });
-    for (const way of ways)
-      this.#branches.set(way.collector, [...(this.#branches.get(way.collector) ?? []), collector]);
+    for (const way of ways) getOrMake(this.#branches, way.collector, () => []).push(collector);
     this.#changes += 1;
     this.#compare(collector);
     return collector;

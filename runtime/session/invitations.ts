@@ -14,6 +14,7 @@ import { paramsFault } from "./beginning.ts";
 import type { PlainPart } from "./brought.ts";
 import { hasEnded } from "./secret.ts";
 import { versionFor } from "./versions.ts";
+import { recentSessions } from "../ledger/live.ts";
 
 /** A session that waits for this device. */
 export interface Invitation<Params, Who extends Participants, Device, Result> {
@@ -75,7 +76,7 @@ export class Invitations<Params, Who extends Participants, Device, Result> {
 
   #open(): readonly Invitation<Params, Who, Device, Result>[] {
     const { ledger, isPlaying } = this.#options;
-    return ledger.state.sessions().flatMap((session) => {
+    return recentSessions(ledger).flatMap((session) => {
       if (this.#isClosed(session) || isPlaying(session.id)) return [];
       const invitation = this.#invitationTo(session);
       return invitation === undefined || this.#isOfOther(invitation) ? [] : invitation;
@@ -127,7 +128,7 @@ export class Invitations<Params, Who extends Participants, Device, Result> {
   /** One that was not told yet. Whoever was in a session can end it, too, where the others have completed it meanwhile. */
   async #first(): Promise<Invitation<Params, Who, Device, Result> | undefined> {
     const { ledger, isPlaying, broughtTo } = this.#options;
-    for (const session of ledger.state.sessions()) {
+    for (const session of recentSessions(ledger)) {
       const { id, status } = session;
       if (this.#told.has(id) || isPlaying(id)) continue;
       if (status === "Aborted" || status === "TimedOut" || !this.#invitationTo(session)) continue;

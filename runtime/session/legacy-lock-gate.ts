@@ -13,6 +13,7 @@ import { lookUntil, lookingForAbort, startAgain } from "./wait.ts";
 import type { SessionWait } from "./wait.ts";
 import { sessionDuration } from "./duration.ts";
 import { GIVE_LOCK, TAKE_LOCK } from "./held-locks.ts";
+import { recentSessions } from "../ledger/live.ts";
 
 type CallNode = Extract<ScriptNode, { readonly instruction: "RunSubProtocol" }>;
 
@@ -109,7 +110,7 @@ function isAcquired(
     .some((event) => event.iteration >= iteration && labels.has(event.step.split(".", 1)[0] ?? ""));
   if (isEntered) return true;
   const ends = new Set(Object.keys(acquire.roles).map(completedStep));
-  return ledger.state.sessions().some(({ id, protocol }) => {
+  return recentSessions(ledger).some(({ id, protocol }) => {
     if (protocol !== TAKE_LOCK) return false;
     const [opened] = ledger.events({ session: id, step: openedStep }).map(readRecord);
     if (opened?.kind !== "opened") return false;

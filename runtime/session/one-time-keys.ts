@@ -14,6 +14,7 @@ import { eraseLeftOver, isPartOpen } from "./secret.ts";
 import { settled } from "./task.ts";
 import type { Task } from "./task.ts";
 import { lastEpoch } from "./write.ts";
+import { recentSessions } from "../ledger/live.ts";
 
 export interface Keyholder {
   readonly device: Device;
@@ -106,7 +107,7 @@ export function* eraseKeys(holder: Keyholder, session: Session): Task<void> {
 function* namedByOpen(holder: Keyholder): Task<ReadonlySet<string>> {
   const { device, ledger } = holder;
   const names = new Set<string>();
-  for (const session of ledger.state.sessions()) {
+  for (const session of recentSessions(ledger)) {
     if (!(yield* isPartOpen(holder, session))) continue;
     for (const event of ledger.events({ session: session.id, step: openedStep })) {
       const record = readRecord(event);

@@ -4,6 +4,7 @@ import { openedStep, readRecord } from "../event/record.ts";
 import { childSession } from "../event/session.ts";
 import type { Calling, Session } from "../event/session.ts";
 import type { Ledger } from "../ledger/ledger.ts";
+import { recentSessions } from "../ledger/live.ts";
 
 /** `error`, or, where others have made the same call with other parameters, an error that says so. */
 export function explained(
@@ -13,8 +14,7 @@ export function explained(
 ): ProtocolError {
   if (error.code !== "Timeout") return error;
   const own = childSession(session, call).id;
-  const other = ledger.state
-    .sessions()
+  const other = recentSessions(ledger)
     .filter(({ id, protocol }) => id !== own && protocol === call.script.protocol)
     .flatMap(({ id }) => ledger.events({ session: id, step: openedStep }))
     .find((event) => {

@@ -37,6 +37,7 @@ import { present } from "../../dsl/present.ts";
 import { mutableCopy } from "../value/plain.ts";
 import { restore } from "../value/snapshot.ts";
 import { Journal, isStored } from "./journal/journal.ts";
+import { recentSessions } from "../ledger/live.ts";
 
 interface Part {
   readonly device: Device;
@@ -170,7 +171,7 @@ function* eraseRole({ erasable }: Device, name: string): Task<void> {
  * just after its last word.
  */
 export function* eraseLeftOver({ device, ledger }: Pick<Part, "device" | "ledger">): Task<void> {
-  for (const { id, status, participants } of ledger.state.sessions()) {
+  for (const { id, status, participants } of recentSessions(ledger)) {
     const roles = rolesPlayedBy(participants, device.id);
     const isDone = roles.every((role) => hasEnded({ ledger, device: device.id }, id, role));
     if (!isDone && status !== "Aborted" && status !== "TimedOut") continue;

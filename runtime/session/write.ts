@@ -21,10 +21,11 @@ import { keyFor } from "./offers.ts";
 import type { SessionWait } from "./wait.ts";
 import type { RoleSecret } from "./secret.ts";
 import { wirePayload } from "./payload.ts";
+import { recentEvents } from "../ledger/live.ts";
 
 /** The epoch of the device's last event in a session; 0 where it has written none. */
 export function lastEpoch(ledger: Ledger, author: string, session: string): number {
-  const own = ledger.events({ session, authors: [author] });
+  const own = recentEvents(ledger, { session, authors: [author] });
   return own.reduce((last, { epoch }) => Math.max(last, epoch), 0);
 }
 
@@ -91,10 +92,17 @@ export function writeEvent(writing: Writing): SignedEvent {
   );
   const admission = ledger.append(signed.bytes);
   if (admission.status !== "quarantined") return signed;
+  const advice: Readonly<Record<string, string>> = {
+    TooManyEvents:
+      "A device writes at most 65,536 events in one session: continue in a new session",
+    Closed: "The session was compacted: start a new one",
+  };
   throw new ProtocolError({
     code: "NotAdmitted",
     what: `the ledger refuses this device's own event (${admission.reason})`,
-    todo: "Check that the device belongs to the account, with the keys that it has here",
+    todo:
+      advice[admission.reason] ??
+      "Check that the device belongs to the account, with the keys that it has here",
     where: place,
   });
 }

@@ -12,6 +12,7 @@ import { callerOf, rolesPlayedBy } from "../../../runtime/event/session.ts";
 import type { AccountKeeper } from "../../../runtime/index.ts";
 import { fits } from "../../../runtime/schema.ts";
 import { hasEnded } from "../../../runtime/session/secret.ts";
+import { recentSessions } from "../../../runtime/ledger/live.ts";
 
 export class AbandonedLocks {
   readonly #keeper: AccountKeeper;
@@ -41,7 +42,7 @@ export class AbandonedLocks {
   #sweep(isStarting: boolean): void {
     const { ledger } = this.#keeper;
     if (ledger.state.member(this.#device)?.kind !== "device") return;
-    for (const state of ledger.state.sessions()) {
+    for (const state of recentSessions(ledger)) {
       const { id, protocol, participants } = state;
       const isOwn = protocol === takeLockProtocol.name && participants["holder"] === this.#device;
       if (!isOwn || this.#settled.has(id)) continue;

@@ -18,6 +18,7 @@ import { holdersOf } from "../key-change/targets.ts";
 import type { NewKey, NewSharing, Sharing } from "../options.ts";
 import { abortedBy } from "../session-log.ts";
 import { idsOf, isSameSharing, sharingOf, withoutFormer } from "../sharing.ts";
+import { recentSessions } from "../../../runtime/ledger/live.ts";
 
 const MOST_KEYS = 16;
 
@@ -126,7 +127,7 @@ export class KeyGeneration {
   async #resumed(key: PlannedKey, { plan, signal }: Execution): Promise<PublicPackage | undefined> {
     const { ledger, reconciler, shares, device } = this.#context;
     if (plan.params.operation !== "make") return undefined;
-    for (const { id: session, protocol, expires } of ledger.state.sessions()) {
+    for (const { id: session, protocol, expires } of recentSessions(ledger)) {
       const own = (step: string): SignedEvent | undefined =>
         ledger.events({ session, step, authors: [device.id] })[0];
       if (

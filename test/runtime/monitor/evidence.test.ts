@@ -212,7 +212,7 @@ describe("evidence that was tampered with", () => {
       "too long a past",
       (evidence: object) => ({
         ...evidence,
-        past: Array.from({ length: 4097 }, () => new Uint8Array()),
+        past: [new Uint8Array(64 * 1024 + 1)],
       }),
     ],
   ])("by %s is malformed", (_, change) => {
@@ -220,7 +220,7 @@ describe("evidence that was tampered with", () => {
   });
 
   it("by its size is not read", () => {
-    const huge = verifyEvidence(new Uint8Array(4 * 1024 * 1024 + 1), judging);
+    const huge = verifyEvidence(new Uint8Array(256 * 1024 * 1024 + 1), judging);
     expect(reasonOf(huge)).toBe("TooLarge");
   });
 

@@ -1,0 +1,15 @@
+/** Queries that leave out the archive, so that their cost does not grow with history. See `archive/finished.ts`. */
+import type { SessionState } from "../account/sessions.ts";
+import type { SignedEvent } from "../event/envelope.ts";
+import type { EventFilter } from "./filter.ts";
+import type { Ledger } from "./ledger.ts";
+
+/** As `ledger.events`, but may omit superseded key offers, tickets, lock votes and counter votes. */
+export function recentEvents(ledger: Ledger, filter: EventFilter): readonly SignedEvent[] {
+  return ledger.recentEvents?.(filter) ?? ledger.events(filter);
+}
+
+/** As `state.sessions`, but may omit finished sessions, except those that manage keys or that this device can resume. */
+export function recentSessions(ledger: Ledger): readonly SessionState[] {
+  return ledger.recentSessions?.() ?? ledger.state.sessions();
+}
