@@ -33,6 +33,8 @@ export class KeptShares {
   readonly #secrets: ErasableSecrets;
   /** Two sessions that end at once do not lose each other's shares. */
   readonly #inTurn = oneByOne();
+  /** The account as last given to `erasePast`. */
+  #account: KeyHistory | undefined;
 
   /** @param secrets the device's `erasable` */
   constructor(secrets: ErasableSecrets) {
@@ -47,6 +49,8 @@ export class KeptShares {
   save(share: KeyShare): Promise<void> {
     return this.#inTurn(async () => {
       const hash = packageHash(share.publicPackage);
+      const mark = this.#returnMark(share);
+      if (mark !== undefined) await this.#secrets.save(mark.name, mark.token);
       const kept = await this.#load();
       if (!kept.some((one) => isOf(one, hash))) await this.#write([...kept, share]);
     });
@@ -81,8 +85,10 @@ export class KeptShares {
    * @returns those that are left
    */
   erasePast(account: KeyHistory): Promise<readonly KeyShare[]> {
+    this.#account = account;
     return this.#inTurn(async () => {
       const kept = await this.#load();
+      const isReturning = await Promise.all(kept.map((share) => this.#isReturning(share)));
       const present = new Set(account.constitution.keys.map(nameOf));
       const past = new Set(earlierKeys(account).map(nameOf));
       const all = kept.map((share) => {
@@ -94,7 +100,9 @@ export class KeptShares {
         past.has(name) ||
         // A session gave it up: what was made later is what the account goes by.
         all.slice(at).some((later) => later.keyset === keyset && present.has(later.name));
-      const left = all.filter((one, at) => present.has(one.name) || !isOver(one, at));
+      const left = all.filter(
+        (one, at) => present.has(one.name) || isReturning[at] === true || !isOver(one, at),
+      );
       if (left.length < kept.length) await this.#write(left.map(({ share }) => share));
       return left.map(({ share }) => share);
     });
@@ -124,6 +132,29 @@ export class KeptShares {
     return this.#inTurn(async () =>
       this.#write((await this.#load()).filter((share) => !isOf(share, hash))),
     );
+  }
+
+  /**
+   * A 1-of-1 package depends only on the key and its holder, so one that the account has left behind can be dealt again.
+   * The mark keeps that share from being erased until the key next changes.
+   */
+  #returnMark(share: KeyShare): { readonly name: string; readonly token: Uint8Array } | undefined {
+    const { keyset, threshold } = share.publicPackage;
+    const named = this.#account?.constitution.keys.find((key) => key.keyset === keyset);
+    if (threshold > 1 || this.#account === undefined || named === undefined) return undefined;
+    const hash = packageHash(share.publicPackage);
+    if (
+      equalBytes(hash, named.packageHash) ||
+      !earlierKeys(this.#account).some((key) => equalBytes(key.packageHash, hash))
+    )
+      return undefined;
+    return { name: `returning-${toHex(hash)}`, token: encode(named.token) };
+  }
+
+  async #isReturning(share: KeyShare): Promise<boolean> {
+    const mark = this.#returnMark(share);
+    const stored = mark && (await this.#secrets.load(mark.name));
+    return mark !== undefined && stored !== undefined && equalBytes(stored, mark.token);
   }
 
   async #load(): Promise<readonly KeyShare[]> {

@@ -239,6 +239,11 @@ export class AccountDevice {
     return this.#recoveries.recover(recovery);
   }
 
+  /** As a guardian, withdraws from any recovery that is not committed yet. A sponsor's withdrawal ends it for all. */
+  cancelRecovery(): Promise<void> {
+    return this.#recoveries.cancel();
+  }
+
   /** @throws ProtocolError `InvalidState` where this device has no share by which it could recover the account */
   async requireRecovering(): Promise<void> {
     await this.#recoveries.sponsorShare();

@@ -14,7 +14,7 @@ import {
 } from "../../protocols/resharing/certificate.ts";
 import type { PackageCertificate } from "../../protocols/resharing/certificate.ts";
 import { resharingParams } from "../../protocols/resharing/context.ts";
-import { equalBytes, toHex } from "../../runtime/crypto/hash.ts";
+import { equalBytes, labelled, toHex } from "../../runtime/crypto/hash.ts";
 import { getOrMake } from "../../runtime/event/get-or-make.ts";
 import { membersOf, rolesPlayedBy } from "../../runtime/event/session.ts";
 import { show } from "../../runtime/event/show.ts";
@@ -37,6 +37,8 @@ interface GuardianRecord {
 
 export interface GuardianPackage extends PublicPackage, GuardianRecord {
   readonly hash: Uint8Array;
+  /** Identifies this dealing. The hash does not: every 1-of-1 package of a key and a holder is the same. */
+  readonly id: Uint8Array;
   /** The serial that each author recorded. */
   readonly recordedBy: ReadonlyMap<string, number>;
 }
@@ -57,7 +59,7 @@ const guardianRecords = noteType(
 const missingShares = noteType(
   "keys",
   "ReportMissingShare",
-  record<{ readonly packageHash: Uint8Array }>({ packageHash: bytes(32) }),
+  record<{ readonly id: Uint8Array }>({ id: bytes(32) }),
 );
 
 export class Packages {
@@ -140,7 +142,7 @@ export class Packages {
     const { ledger } = this.#context;
     const missing = missingShares
       .read(ledger)
-      .filter(({ payload }) => equalBytes(payload.packageHash, shared.hash));
+      .filter(({ payload }) => equalBytes(payload.id, shared.id));
     return withoutFormer(ledger, shared).members.filter((id) =>
       missing.every(({ author }) => author !== id),
     );
@@ -217,7 +219,7 @@ export class Packages {
       .filter(({ participants }) => this.#areGuardians(membersOf(participants, "member")))
       .flatMap((session) => this.#fromSession(session, recorded) ?? []);
     this.#guardianPackages = [...recorded, ...unrecorded].toSorted(
-      (a, b) => a.serial - b.serial || (toHex(a.hash) < toHex(b.hash) ? -1 : 1),
+      (a, b) => a.serial - b.serial || (toHex(a.id) < toHex(b.id) ? -1 : 1),
     );
     return this.#guardianPackages;
   }
@@ -228,7 +230,9 @@ export class Packages {
     for (const { author, hash, payload } of guardianRecords.read(this.#context.ledger)) {
       const shared = this.#verify(hash, payload.certificate);
       if (shared === undefined || !this.#areGuardians(shared.members)) continue;
-      const { recordedBy } = getOrMake(found, toHex(shared.hash), () => ({
+      const id = idOf(shared, payload.certificate);
+      const { recordedBy } = getOrMake(found, toHex(id), () => ({
+        id,
         ...shared,
         ...payload,
         recordedBy: new Map<string, number>(),
@@ -262,7 +266,14 @@ export class Packages {
         : recorded.filter(({ groupKey }) => equalBytes(groupKey, shared.groupKey));
     const serial = Math.max(proposal?.epoch ?? 0, ...earlier.map((one) => one.serial + 1));
     const excluded = guardiansOf(ledger).filter((id) => !shared.members.includes(id));
-    return { ...shared, certificate, serial, excluded, recordedBy: new Map() };
+    return {
+      ...shared,
+      id: idOf(shared, certificate),
+      certificate,
+      serial,
+      excluded,
+      recordedBy: new Map(),
+    };
   }
 
   async #dueRecords(): Promise<readonly DueWork[]> {
@@ -277,7 +288,7 @@ export class Packages {
       const current = this.ofGuardians(keyset);
       if (current === undefined || !this.holdersOf(current).includes(device.id)) continue;
       if ((await shares.of(current.hash)) === undefined)
-        add(current.hash, () => missingShares.write(this.#context, { packageHash: current.hash }));
+        add(current.id, () => missingShares.write(this.#context, { id: current.id }));
     }
     for (const shared of this.#allOfGuardians().filter((one) => this.isOfCurrentKey(one))) {
       const { certificate, serial, excluded, recordedBy } = shared;
@@ -286,11 +297,19 @@ export class Packages {
         ? !recordedBy.has(device.id)
         : recordedBy.size === 0 && rolesPlayedBy(cast, device.id).length > 0;
       if (isWitness)
-        add(shared.hash, () =>
+        add(shared.id, () =>
           guardianRecords.write(this.#context, { certificate, serial, excluded }),
         );
     }
     return work;
+  }
+
+  /** Whether an open session may be dealing this guardian a 1-of-1 package that it has held before. */
+  #isReceivingAlone(): boolean {
+    const { device, time } = this.#context;
+    return this.resharings
+      .open(time.epoch())
+      .some(({ participants }) => membersOf(participants, "member").join() === device.id);
   }
 
   /** A guardian erases superseded shares, so that they cannot be combined with those of a removed guardian. */
@@ -299,7 +318,13 @@ export class Packages {
     const work: DueWork[] = [];
     for (const old of this.#allOfGuardians().filter(({ members }) => members.includes(device.id))) {
       const current = this.recoverable(old.keyset);
-      if (current === undefined || current === old || current.recordedBy.size === 0) continue;
+      if (
+        current === undefined ||
+        equalBytes(current.hash, old.hash) ||
+        current.recordedBy.size === 0
+      )
+        continue;
+      if (old.threshold === 1 && this.#isReceivingAlone()) continue;
       const isSuperseded = this.isOfCurrentKey(old)
         ? Math.min(...current.recordedBy.values()) > (old.recordedBy.get(device.id) ?? Infinity)
         : this.#wasKey(old);
@@ -308,4 +333,8 @@ export class Packages {
     }
     return work;
   }
+}
+
+function idOf({ hash }: Hashed, { session }: PackageCertificate): Uint8Array {
+  return labelled("aura/package/dealing/v1", hash, session);
 }

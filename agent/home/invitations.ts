@@ -68,9 +68,18 @@ export class DeviceInvitations {
     const open = this.#open;
     const { ledger } = open;
     await (await open.ready()).requireRecovering();
+    const { members, former, voters } = ledger.state.constitution;
+    const unknown = lost?.find((id) => [...members, ...former].every((member) => member.id !== id));
+    if (unknown !== undefined)
+      throw open.error(
+        "InvalidInput",
+        `the account has no device '${unknown}'`,
+        `Name the lost ones among ${voters.map(({ id }) => id).join(", ")}`,
+      );
     const add: Record<string, VotingKey> = {};
     const invitation = await this.#start(options, async (member, pending) => {
       await this.#approve(member, pending);
+      await open.account.cancelRecovery();
       add[member.id] = member.votingKey;
       if (ledger.state.member(member.id) === undefined)
         await open.adopt(recoveringRoster(ledger, [member]));

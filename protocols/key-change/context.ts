@@ -19,7 +19,7 @@ interface Holders {
 
 interface Replaced {
   readonly groupKey: Uint8Array;
-  /** For `entrust`, the guardians' package if they have one. */
+  /** For `entrust`, the id of the guardians' package if they have one. */
   readonly packageHash: Uint8Array;
   readonly threshold: number;
 }

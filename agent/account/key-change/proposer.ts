@@ -89,13 +89,18 @@ export class Proposer {
       const drafted = await draft();
       if (drafted === undefined) return;
       const params = this.#plan(drafted, options);
-      await agent.start(keyChangeProtocol, {
-        params,
-        participants: { proposer: device.id },
-        expires: params.deadline + 2 * WEEK,
-        inputs: this.#steps(true),
-        ...present({ signal }),
-      }).result;
+      await agent
+        .start(keyChangeProtocol, {
+          params,
+          participants: { proposer: device.id },
+          expires: params.deadline + 2 * WEEK,
+          inputs: this.#steps(true),
+          ...present({ signal }),
+        })
+        .result.catch((error: unknown) => {
+          // A device that has removed itself cannot write the session's end record.
+          if (!params.remove.includes(device.id) || !this.#isDone(params)) throw error;
+        });
     }, signal);
   }
 

@@ -75,7 +75,7 @@ export class Entrusting {
     const before = {
       groupKey,
       threshold,
-      packageHash: packages.ofGuardians(keyset)?.hash ?? packageHash,
+      packageHash: packages.ofGuardians(keyset)?.id ?? packageHash,
     };
     return { keyset, ...sharingOf(guardians), before };
   }

@@ -12,8 +12,10 @@ import {
 } from "../../../protocols/index.ts";
 import type { KeyShare, RecoveryDevice } from "../../../protocols/index.ts";
 import { membersOf } from "../../../runtime/event/session.ts";
-import { votingKeyMade } from "../../../runtime/index.ts";
-import type { Invitation, SessionRun } from "../../../runtime/index.ts";
+import { amended, constitutionOf } from "../../../runtime/account/constitution.ts";
+import { factsIn } from "../../../runtime/ledger/propose.ts";
+import { changedBack, votingKeyMade } from "../../../runtime/index.ts";
+import type { AccountRoster, Invitation, SessionRun } from "../../../runtime/index.ts";
 import { askWhileWanted } from "../asking.ts";
 import { respondTo } from "../context.ts";
 import { WEEK } from "../key-change/context.ts";
@@ -117,6 +119,45 @@ export class Recoveries {
     await run.result.catch((error: unknown) => {
       throw time.epoch() >= expires ? this.#expired(attempt) : error;
     });
+  }
+
+  /** Leaves the uncommitted recoveries that this guardian supports, and waits until their new devices are dropped. */
+  async cancel(): Promise<void> {
+    const { ledger, agent, device, recoveries, reconciler, time, onRoster } = this.#context;
+    if (!guardiansOf(ledger).includes(device.id)) return;
+    const running = agent.playing.filter(({ session }) => {
+      const attempt = recoveries.sessions.get(session.id);
+      return attempt !== undefined && !recoveries.isCommitted(attempt);
+    });
+    for (const run of running) run.cancel("the recovery was withdrawn");
+    await Promise.allSettled(running.map(({ result }) => result));
+    const isClear = (): boolean => this.#beforeAdmission() === undefined;
+    await reconciler.until(isClear, { deadline: time.epoch() + CATCH_UP });
+    // A crash may have come between admitting a device and opening its session.
+    const before = this.#beforeAdmission();
+    if (before !== undefined) onRoster?.(before);
+    await reconciler.until(isClear, { deadline: time.epoch() + CATCH_UP });
+    for (const attempt of recoveries.sessions.all()) await this.outcomes.follow(attempt);
+  }
+
+  /** The previous roster, if the latest change did nothing but admit devices without a vote, and nobody voted for it. */
+  #beforeAdmission(): AccountRoster | undefined {
+    const { ledger } = this.#context;
+    const { constitution, roster } = ledger.state;
+    const before = changedBack(roster);
+    if (before === undefined) return undefined;
+    const known = new Set(idsOf(before.constitution.members));
+    const add = constitution.devices.filter(
+      ({ id, votingKey }) => !known.has(id) && votingKey === undefined,
+    );
+    const isVoted = factsIn(ledger, "AdoptConstitution").some(
+      ({ payload }) => constitutionOf(payload.constitution).hash === constitution.hash,
+    );
+    const isAdmission =
+      add.length > 0 &&
+      constitution.previous === before.constitution.hash &&
+      amended(before.constitution, { add }, () => []).hash === constitution.hash;
+    return isAdmission && !isVoted ? before : undefined;
   }
 
   /** The members whose next step the session needs. */

@@ -8,7 +8,7 @@ import type {
 } from "../../../protocols/index.ts";
 import { recoveryParams } from "../../../protocols/recovery/context.ts";
 import { proposeResharing } from "../../../protocols/resharing/events.ts";
-import { equalBytes } from "../../../runtime/crypto/hash.ts";
+
 import { membersOf } from "../../../runtime/event/session.ts";
 import { show } from "../../../runtime/event/show.ts";
 import { changedByHand, codeOf } from "../../../runtime/index.ts";
@@ -107,7 +107,7 @@ export class RecoveryLog {
     const [recovery, named] = [this.latest(), this.#context.keys.named(keyset)];
     const isUnchanged =
       named &&
-      recovery?.base.keys.some(({ packageHash }) => equalBytes(packageHash, named.packageHash));
+      recovery?.base.keys.some((key) => key.keyset === keyset && key.token === named.token);
     return isUnchanged === true ? recovery : undefined;
   }
 

@@ -47,7 +47,8 @@ it("replaces a phone with one question, answered days and a restart later, at th
   expect(asked).toEqual([{ operation: "remove", proposer: "laptop", keys, remove: ["phone"] }]);
   expect(w.takeQuestions("phone")).toEqual([]);
   expect(await w.on("tablet").status()).toMatchObject({ keys: [after, after], pending: [] });
-  await w.run(w.on("laptop").removeDevice("tablet", { threshold: 1 }));
+  await w.run(w.on("tablet").removeDevice("tablet", { threshold: 1 }), 100);
+  await w.settle();
   expect((await w.on("laptop").status()).keys).toMatchObject([of(1, "laptop"), of(1, "laptop")]);
   for (const name of ["phone", "tablet"]) w.device(name).errors.length = 0;
 });
@@ -143,4 +144,23 @@ it("generates a key on devices that are never online together", async () => {
   for (let round = 0; round < 8; round++) await w.visit("phone", "laptop");
   await w.open("phone");
   expect((await w.on("phone").status()).keys).toMatchObject([{ ...both, hasShare: true }]);
+});
+
+it("returns to a 1-of-1 sharing that it had before, whose package is the same", async () => {
+  const w = await Scene.create(both.members, ["bob", "cy"]);
+  const laptop = w.on("laptop");
+  await w.run(laptop.makeKey("dkd", of(1, "laptop")));
+  await w.run(laptop.reshare("dkd", of(1, "phone")));
+  // Reading a key erases the shares of past packages.
+  const stop = laptop.agent.ledger.subscribe(() => void laptop.key("dkd"));
+  await w.run(w.on("phone").reshare("dkd", of(1, "laptop")));
+  stop();
+  for (const guardian of ["bob", "bob", "cy", "bob"])
+    await w.run(laptop.entrust("dkd", of(1, guardian)), 20);
+  await w.settle();
+  const held = await Promise.all(
+    ["laptop", "phone", "bob", "cy"].map((name) => w.on(name).shares.all()),
+  );
+  expect(held.map(({ length }) => length)).toEqual([1, 0, 1, 0]);
+  expect(await laptop.status()).toMatchObject({ recoverable: true, pending: [] });
 });

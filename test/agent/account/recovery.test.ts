@@ -94,7 +94,7 @@ it("can be retried on the same device after a veto, and keeps the threshold with
   expect(w.takeQuestions("laptop")).toEqual(["recovery"]);
 });
 
-it("names the guardian that refuses or never answers", async () => {
+it("names the guardian that refuses or never answers, and lets a new attempt replace an open one", async () => {
   const w = await entrusted(["phone"], ["bob", "cy"]);
   const { hash } = w.home("phone").constitution;
   await w.close("phone");
@@ -107,4 +107,13 @@ it("names the guardian that refuses or never answers", async () => {
   });
   await w.settle();
   expect(w.home("bob").constitution.hash).toBe(hash);
+
+  w.device("cy").policy = {};
+  await w.open("cy");
+  await expect(w.run(w.home("bob").recover(["fone"]))).rejects.toThrow(/no device 'fone'/);
+  const replaced = await w.recover("bob", "new");
+  await w.pass(DAY);
+  await w.close("new", "other");
+  await w.run((await w.recover("bob", "new")).recovered, 3 * DAY);
+  await expect(replaced.recovered).rejects.toThrow(/withdrawn/);
 });
