@@ -68,6 +68,7 @@ export const addDevice: AddCommand = (program, host) => {
     "open <name>",
     "run an existing device; asks for its passphrase unless AURA_PASSPHRASE is set",
   )
+    .option("--relay <address>", "use and save this relay URL, if the old one has changed")
     .option("--restored", "catch up before writing, as after restoring a disk image")
     .option("--no-restored", "treat a copied folder as the device's latest state")
     .action((name: string, flags: DeviceFlags) => runDevice(name, flags, host));
@@ -91,11 +92,11 @@ async function runDevice(
     else if (flags.passphrase === true) passphrase ??= await keyboard.newPassphrase();
     const home = { folder, ...present({ passphrase }) };
     await setUp?.(home);
-    const { restored, cooldown, yes: agrees = false } = flags;
+    const { restored, relay, cooldown, yes: agrees = false } = flags;
     const observe = flags.log === true ? await jsonLog(host) : undefined;
     const options = {
       ...home,
-      ...present({ observe, restored }),
+      ...present({ observe, restored, relay }),
       time: wallClock({ epochMs: 1000 }),
       agrees,
       cooldown,

@@ -1,34 +1,158 @@
-/** The command `aura relay`: carries messages between devices, and keeps them for those that are away. */
+/** The command `aura relay`: runs a relay and manages its credentials. */
+import { existsSync, readFileSync } from "node:fs";
 import { resolve } from "node:path";
-import { Option } from "commander";
-import type { AddCommand } from "../codegen/command.ts";
-import { portNumber } from "./flags.ts";
+import { InvalidArgumentError, Option } from "commander";
+import type { Command } from "commander";
+import { credentialsIn } from "../agent/relay/credentials.ts";
+import type { RelayCredentials } from "../agent/relay/credentials.ts";
+import { startRelay } from "../agent/relay/server.ts";
+import { SQLITE_FILE, openDatabase } from "../agent/relay/store/open.ts";
+import type { AddCommand, CommandHost } from "../codegen/command.ts";
+import { ProtocolError } from "../dsl/errors.ts";
+import { wallClock } from "../runtime/time/wall-clock.ts";
+import { between, portNumber } from "./flags.ts";
 import { untilInterrupted } from "./interrupt.ts";
+import { aligned } from "./table.ts";
 
 interface RelayFlags {
   readonly host: string;
   readonly port: number;
   readonly folder: string;
+  readonly database?: string;
+  readonly tlsCert?: string;
+  readonly tlsKey?: string;
+  readonly retention?: number;
+  readonly maxConnections?: number;
 }
 
+const size = quantity(
+  { b: 1, kb: 1e3, mb: 1e6, gb: 1e9, tb: 1e12, kib: 2 ** 10, mib: 2 ** 20, gib: 2 ** 30 },
+  "500MB, 2GB",
+);
+const duration = quantity({ s: 1, min: 60, h: 3600, d: 86_400 }, "90min, 12h, 30d");
+
 export const addRelay: AddCommand = (program, host) => {
-  program
+  const relay = program
     .command("relay")
-    .option(
-      "--host <address>",
-      "address to listen on; use a TLS proxy for a public one",
-      "127.0.0.1",
-    )
-    .addOption(
-      new Option("--port <number>", "port to listen on").argParser(portNumber).default(4711),
-    )
+    .option("--host <address>", "address to listen on; use TLS for a public one", "127.0.0.1")
+    .option("--port <number>", "port to listen on", portNumber, 4711)
     .option("--folder <path>", "data folder", ".aura/relay")
+    .addOption(
+      new Option("--database <url>", "use PostgreSQL instead of SQLite").env("AURA_RELAY_DATABASE"),
+    )
+    .option("--tls-cert <file>", "PEM certificate chain, to serve wss://")
+    .option("--tls-key <file>", "its PEM private key")
+    .option("--retention <time>", "how long messages are stored (default: 30d)", duration)
+    .option("--max-connections <number>", "per issued credential (default: 256)", between(1, 1e6))
+    .configureHelp({ showGlobalOptions: true })
     .action(async (flags: RelayFlags) => {
-      // Other commands do not wait until all this is loaded.
-      const { startRelay } = await import("../agent/relay/server.ts");
-      const relay = await startRelay({ ...flags, folder: resolve(host.cwd, flags.folder) });
-      host.out(`Devices reach this relay at ${relay.url}`);
-      await untilInterrupted();
-      await relay.close();
+      const server = await startRelay({
+        ...flags,
+        folder: resolve(host.cwd, flags.folder),
+        tls: tlsOf(flags, host),
+        retentionSeconds: flags.retention,
+        onError: ({ message }) => host.error(message),
+      });
+      const interrupted = untilInterrupted();
+      host.out(
+        `Devices reach this relay at ${server.url}${server.url.endsWith("/") ? "TOKEN, with a token from `aura relay issue`" : ""}`,
+      );
+      await interrupted;
+      await server.close();
     });
+  addCredentialCommands(relay, host);
 };
+
+function addCredentialCommands(relay: Command, host: CommandHost): void {
+  const manage = async <T>(work: (credentials: RelayCredentials) => Promise<T>): Promise<T> => {
+    const flags = relay.opts<RelayFlags>();
+    const folder = resolve(host.cwd, flags.folder);
+    if (flags.database === undefined && !existsSync(resolve(folder, SQLITE_FILE)))
+      throw invalid(
+        `${folder} has no relay database`,
+        "Pass the relay's --folder or --database, or run `aura relay` first",
+      );
+    const database = await openDatabase(folder, flags.database, wallClock({ epochMs: 1000 }));
+    return work(credentialsIn(database)).finally(database.close);
+  };
+  relay
+    .command("issue <name>")
+    .description("print a new token for one account; its URL is wss://HOST/TOKEN")
+    .option("--quota <size>", "storage limit (default: 1GB)", size)
+    .action(async (name: string, { quota }: { readonly quota?: number }) =>
+      host.out(await manage(({ issue }) => issue(name, { quotaBytes: quota }))),
+    );
+  relay
+    .command("revoke <name>")
+    .description("refuse a token and close its connections")
+    .option("--purge", "also delete its messages")
+    .action(async (name: string, flags: { readonly purge?: boolean }) => {
+      await manage(({ revoke }) => revoke(name, flags));
+      host.out(`Revoked ${name}.`);
+    });
+  relay
+    .command("quota <name>")
+    .description("change a credential's storage limit")
+    .argument("<size>", "such as 500MB, or unlimited", size)
+    .action(async (name: string, bytes: number) => {
+      await manage(({ setQuota }) => setQuota(name, bytes));
+      host.out(`The quota of ${name} is ${megabytes(bytes)}.`);
+    });
+  relay
+    .command("list")
+    .description("show the credentials and their storage use")
+    .action(async () => {
+      const rows = (await manage(({ list }) => list())).map((each) => [
+        each.name,
+        each.revoked ? "revoked" : "active",
+        megabytes(each.usedBytes),
+        megabytes(each.quotaBytes),
+      ]);
+      for (const line of aligned([["name", "state", "used", "quota"], ...rows])) host.out(line);
+    });
+}
+
+function tlsOf(
+  { tlsCert, tlsKey }: RelayFlags,
+  { cwd }: CommandHost,
+): { cert: Buffer; key: Buffer } | undefined {
+  const read = (flag: string, file: string | undefined): Buffer => {
+    if (file === undefined)
+      throw invalid(`${flag} is missing`, "Pass both --tls-cert and --tls-key");
+    try {
+      return readFileSync(resolve(cwd, file));
+    } catch (error) {
+      // The argument is not quoted: it may be the key itself.
+      const code = error instanceof Error && "code" in error ? String(error.code) : "unknown";
+      throw invalid(
+        `cannot read the file of ${flag} (${code})`,
+        "Pass the path of a readable PEM file",
+      );
+    }
+  };
+  return (tlsCert ?? tlsKey) === undefined
+    ? undefined
+    : { cert: read("--tls-cert", tlsCert), key: read("--tls-key", tlsKey) };
+}
+
+function quantity(
+  units: Readonly<Record<string, number>>,
+  examples: string,
+): (text: string) => number {
+  return (text) => {
+    if (text === "unlimited") return Infinity;
+    const [, amount, unit = ""] =
+      /^(\d+(?:\.\d+)?) ?([a-z]+)$/.exec(text.trim().toLowerCase()) ?? [];
+    const value = Math.round(Number(amount) * (units[unit] ?? Number.NaN));
+    if (Number.isSafeInteger(value) && value > 0) return value;
+    throw new InvalidArgumentError(`Give a value such as ${examples} or unlimited.`);
+  };
+}
+
+function megabytes(bytes: number): string {
+  return bytes === Infinity ? "unlimited" : `${Number((bytes / 1e6).toFixed(3))} MB`;
+}
+
+function invalid(what: string, todo: string): ProtocolError {
+  return new ProtocolError({ code: "InvalidInput", what, todo });
+}

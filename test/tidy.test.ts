@@ -139,6 +139,7 @@ describe("the package", () => {
     const exported = Object.keys(manifest.exports).filter((name) => name !== "./package.json");
     const more = [
       ".",
+      "./relay",
       "./simulator",
       "./testing",
       "./dsl/types",

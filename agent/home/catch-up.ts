@@ -74,7 +74,7 @@ export class CatchUp {
     const state = channel();
     this.#sinceCopy += 1;
     this.#need = this.#sinceCopy <= COPY_INTERVAL ? "copy-closed" : NEEDS[state];
-    this.#quiet = this.#need === "events" ? this.#quiet + 1 : 0;
+    this.#quiet = this.#need === "events" && state !== "loading" ? this.#quiet + 1 : 0;
     this.#cancelTimer = time.at(time.epoch() + 1, () => this.#tick());
     if (this.#quiet < (state === "loaded" ? QUIET : QUIET_IF_EMPTY)) return onChange();
     this.#quiet = 0;
@@ -85,6 +85,8 @@ export class CatchUp {
 const NEEDS: Readonly<Record<ChannelState, RestoreNeed>> = {
   disconnected: "relay",
   "locked-out": "another-device",
+  incomplete: "another-device",
+  loading: "events",
   empty: "events",
   loaded: "events",
 };
@@ -96,7 +98,7 @@ const EXPLANATIONS: Readonly<Record<RestoreNeed, readonly [reason: string, todo:
   ],
   events: ["until it has caught up with the account", "Try again in a few seconds"],
   "another-device": [
-    "until it gets the relay channel's new key",
+    "until it gets the relay channel's new key, or events that the relay no longer stores",
     "Bring another, upgraded device of the account online",
   ],
   "copy-closed": [

@@ -41,6 +41,7 @@ import type { DeviceRecovery, InviteOptions } from "./invitations.ts";
 import { OpenDevice } from "./lifecycle.ts";
 import { Losses } from "./lost.ts";
 import type { LostOptions } from "./lost.ts";
+import { moveRelay } from "./move-relay.ts";
 import { defaultTime } from "./options.ts";
 import type { OpenHomeOptions } from "./options.ts";
 import { statusOf, subscribe } from "./status.ts";
@@ -266,6 +267,16 @@ export class Home {
     this.#open.requireOpen();
     store.setPassphrase(passphrase);
     await disk.settle();
+  }
+
+  /**
+   * Moves the account to another relay, or to a new URL or token of the same one. The other devices follow when they next
+   * reach the old URL, so keep it working until then. It also retires the Automerge mailbox of an older account.
+   *
+   * @throws ProtocolError `Outdated` if a member has not been upgraded, `InvalidState` or `Timeout` if a relay is unreachable
+   */
+  moveRelay(url: string, options: { readonly signal?: AbortSignal } = {}): Promise<void> {
+    return moveRelay(this.#open, url, options.signal);
   }
 
   /** Withdraws this device's invitations and disconnects. Its sessions resume when it is opened again. */

@@ -140,7 +140,7 @@ export class DeviceInvitations {
       throw open.error(
         "InvalidState",
         "this account has no relay through which another device could join",
-        "Create the account with a relay URL",
+        "Pass a relay URL as `relay` to Home.open (aura device open --relay)",
       );
     const invitation = await invite({
       device,

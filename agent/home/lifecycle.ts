@@ -8,6 +8,7 @@ import { isOwnCopy } from "../../runtime/sync/secure-channel.ts";
 import { AccountDevice } from "../account/device.ts";
 import type { DeviceNetwork } from "../network/network.ts";
 import type { RelayConnection } from "../network/relay.ts";
+import type { ChannelState } from "../network/room/account-room.ts";
 import { CatchUp } from "./catch-up.ts";
 import type { HomeOptions } from "./options.ts";
 import { closeAll, openNetwork, openRelay, openStorage } from "./parts.ts";
@@ -208,13 +209,21 @@ export class OpenDevice {
     this.catchUp = new CatchUp({
       device: this.device.id,
       time: this.time,
-      channel: () => this.relay?.state() ?? "empty",
+      channel: () => this.#channelState(),
       onChange: () => this.notify(),
       onDone: () => void this.#resume().catch(this.options.onError),
     });
     this.reporting(() => voidStamp(this.options, this.storage.disk.files));
     this.notify();
     return this.catchUp;
+  }
+
+  /** Events that have expired at the relay come from a connected device, if the account has any other. */
+  #channelState(): ChannelState {
+    const state = this.relay?.state() ?? "empty";
+    const hasSource =
+      this.network.connected.length > 0 || this.ledger.state.constitution.members.length === 1;
+    return state === "incomplete" && hasSource ? "empty" : state;
   }
 
   async #resume(): Promise<void> {

@@ -2,6 +2,7 @@
 import { wallClock } from "../../runtime/index.ts";
 import type { Observer, TimeSource } from "../../runtime/index.ts";
 import type { Policy } from "../account/options.ts";
+import type { IceServer } from "../network/data-channel.ts";
 import type { HomeFolder } from "./folder.ts";
 
 export interface OpenHomeOptions extends HomeFolder {
@@ -20,6 +21,13 @@ export interface OpenHomeOptions extends HomeFolder {
    * restoring a disk image or a browser profile, and `false` for a copy that is known to be the latest state.
    */
   readonly restored?: boolean;
+  /**
+   * Replaces and saves this device's relay URL, for a relay whose address or token has changed. It also gives a relay to
+   * an account that has none. `Home.moveRelay` changes the URL on all devices.
+   */
+  readonly relay?: string | undefined;
+  /** STUN and TURN servers for direct connections between browsers. Without any, only those on one network connect. */
+  readonly iceServers?: readonly IceServer[];
 }
 
 export interface HomeOptions extends OpenHomeOptions {

@@ -7,7 +7,11 @@ import { BurnFolder } from "../disk/burn-folder.ts";
 import { reportDamage, reportMissingLedger } from "../disk/damage.ts";
 import { keptDevice } from "../disk/kept-device.ts";
 import type { KeyStore } from "../disk/key-store.ts";
+import { positionStore } from "../disk/mailbox-position.ts";
 import { openDataChannel } from "../network/data-channel.ts";
+import type { Signals } from "../network/data-channel.ts";
+import { readAddress } from "../network/pasted.ts";
+import { ROOM_KEY_BYTES } from "../network/place.ts";
 import { DeviceNetwork } from "../network/network.ts";
 import { connectRelay } from "../network/relay.ts";
 import type { RelayConnection } from "../network/relay.ts";
@@ -34,6 +38,7 @@ export interface Storage {
 export async function openStorage(options: HomeOptions, closers: Closers): Promise<Storage> {
   const { folder, onError } = options;
   const { openDisk, random } = platformOf(options);
+  const url = options.relay === undefined ? undefined : readAddress(options.relay, options);
   const disk = await openDisk(folder, onError);
   closers.unshift(disk.close);
   const { files } = disk;
@@ -51,6 +56,8 @@ export async function openStorage(options: HomeOptions, closers: Closers): Promi
     saveAccount(store, id, { ...account, ...change });
     account = { ...account, ...change };
   };
+  if (url !== undefined && url !== account.place?.url)
+    save({ place: { ...(account.place ?? { roomKey: random(ROOM_KEY_BYTES), left: 0 }), url } });
   return { disk, store, device, ledger, marks, saved: () => account, save };
 }
 
@@ -61,7 +68,10 @@ export async function openNetwork(
 ): Promise<DeviceNetwork> {
   const direct = (channel: Channel): void => network.add(channel, "direct");
   const listening = options.listen && (await listenForDevices(options.listen, direct));
-  const findLine = "RTCPeerConnection" in globalThis ? openDataChannel : undefined;
+  const findLine =
+    "RTCPeerConnection" in globalThis
+      ? (signals: Signals, calls: boolean) => openDataChannel(signals, calls, options)
+      : undefined;
   const transports = { ...present({ address: listening?.address, findLine }), dial: dialDevice };
   const network = new DeviceNetwork({ ...options, ...transports, device, ledger, afterWriting });
   closers.unshift(
@@ -74,7 +84,7 @@ export async function openNetwork(
 /** Returns nothing for an account without a relay. */
 export async function openRelay(
   options: HomeOptions & { readonly network: DeviceNetwork; readonly isRestoring: () => boolean },
-  { device, ledger, disk, saved, save }: Storage,
+  { device, ledger, disk, store, saved, save }: Storage,
   closers: Closers,
 ): Promise<RelayConnection | undefined> {
   const { time, onError, network, isRestoring } = options;
@@ -88,6 +98,7 @@ export async function openRelay(
     onError,
     isRestoring,
     found: (channel) => network.add(channel, "relayed"),
+    positions: positionStore(store),
     keep: (next) => save({ place: next }),
   });
   closers.unshift(relay.leave);

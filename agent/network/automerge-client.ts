@@ -7,6 +7,8 @@ import { atOnce } from "../../runtime/store/files.ts";
 import { documentOf, readDocument } from "../../runtime/sync/document.ts";
 import type { RelayAccess } from "./place.ts";
 import type { RelayClient, RelayLog, RelayTopic, TopicListener } from "./relay-client.ts";
+import { wallClock } from "../../runtime/time/wall-clock.ts";
+import { withUuidFallback } from "./uuid-fallback.ts";
 import { RelaySocket } from "./relay-socket.ts";
 import { dropThrottleWarning } from "./automerge-warning.ts";
 
@@ -14,7 +16,7 @@ import { dropThrottleWarning } from "./automerge-warning.ts";
 const EMPTY_LOG = documentOf([{ bytes: utf8ToBytes("aura/mailbox/v1") }]);
 const EMPTY_TOPIC = documentOf([{ bytes: utf8ToBytes("aura/meeting/v1") }]);
 
-/** @param onUnreachable called if the first connection attempt fails; the client keeps trying */
+/** @param onUnreachable called once per outage; the client keeps trying */
 export async function connectAutomerge(
   url: string,
   { relayAdapter, afterWriting = atOnce }: RelayAccess,
@@ -28,7 +30,8 @@ export async function connectAutomerge(
   adapter.send = (message) => afterWriting(() => send(message));
   // The peer id is random, so the relay cannot link connections by it.
   dropThrottleWarning();
-  return automergeClient(new Repo({ network: [adapter] }));
+  const repo = new Repo({ network: [adapter] });
+  return withUuidFallback(automergeClient(repo), repo, wallClock({ epochMs: 1 }));
 }
 
 export function automergeClient(repo: Repo): RelayClient {

@@ -7,6 +7,19 @@ import { concatBytes, utf8ToBytes } from "../../runtime/crypto/hash.ts";
 import type { Channel } from "../../runtime/sync/channel.ts";
 import { MAX_FRAME_BYTES } from "../../runtime/sync/frames.ts";
 import { Inbox } from "../../runtime/sync/inbox.ts";
+import type { TimeSource } from "../../runtime/time/time-source.ts";
+
+/** A STUN or TURN server, as in `RTCConfiguration`. */
+export interface IceServer {
+  readonly urls: string | readonly string[];
+  readonly username?: string;
+  readonly credential?: string;
+}
+
+interface DataChannelOptions {
+  readonly iceServers?: readonly IceServer[];
+  readonly time: TimeSource;
+}
 
 /** What two devices tell each other, to find a line between them. */
 export interface Signals {
@@ -15,8 +28,10 @@ export interface Signals {
   next(): Promise<Uint8Array>;
 }
 
-/** Browsers take no longer messages from each other: those that are longer go in pieces. */
-const PIECE_BYTES = 64 * 1024;
+/** With its header byte, a piece fits the 65,536 bytes that every WebRTC implementation accepts. */
+const PIECE_BYTES = 65_535;
+/** An unreachable STUN server delays the end of gathering. After this many epochs, the candidates so far are sent. */
+const GATHER_WITHIN = 5;
 /** The first byte of a piece says whether more of its message follow. */
 const [LAST, MORE] = [0, 1];
 const MOST_PIECES = (2 * MAX_FRAME_BYTES) / PIECE_BYTES;
@@ -29,17 +44,28 @@ const MOST_WAITING = 8 * 1024 * 1024;
  * @param calls whether it begins: one of the two does
  * @throws ProtocolError `Aborted` where there is no way between them, or the other end says no more
  */
-export async function openDataChannel(signals: Signals, calls: boolean): Promise<Channel> {
+export async function openDataChannel(
+  signals: Signals,
+  calls: boolean,
+  { iceServers = [], time }: DataChannelOptions,
+): Promise<Channel> {
   // Whoever is to be called says that it can be: not every device can.
   if (!calls) signals.send(new Uint8Array());
   const heard = await signals.next();
-  const connection = new RTCPeerConnection();
+  const connection = new RTCPeerConnection({
+    iceServers: iceServers.map((server) => ({ ...server, urls: [server.urls].flat() })),
+  });
   try {
     const line = connection.createDataChannel("aura", { negotiated: true, id: 0 });
     const channel = channelOf(line, connection);
     if (!calls) await connection.setRemoteDescription({ type: "offer", sdp: textOf(heard) });
     await connection.setLocalDescription();
-    await until(connection, line, () => connection.iceGatheringState === "complete");
+    await new Promise<void>((resolve, reject) => {
+      const cancel = time.at(time.epoch() + GATHER_WITHIN, resolve);
+      until(connection, line, () => connection.iceGatheringState === "complete")
+        .finally(cancel)
+        .then(resolve, reject);
+    });
     signals.send(utf8ToBytes(connection.localDescription?.sdp ?? ""));
     if (calls) {
       const sdp = textOf(await signals.next());

@@ -3,7 +3,7 @@ import type { NetworkAdapterInterface } from "@automerge/automerge-repo/slim";
 import { ProtocolError } from "../../dsl/errors.ts";
 import { bytes, integer, optional, record, text } from "../../runtime/schema.ts";
 import type { AfterWriting } from "../../runtime/store/files.ts";
-import type { RelayClient } from "./relay-client.ts";
+import type { NegotiatedClient } from "./log/log-client.ts";
 
 /** How a device connects to a relay. */
 export interface RelayAccess {
@@ -14,8 +14,8 @@ export interface RelayAccess {
   readonly relayAdapter?: ((address: string) => NetworkAdapterInterface) | undefined;
   /** `atOnce` where not given. */
   readonly afterWriting?: AfterWriting;
-  /** Replaces the Automerge client. */
-  readonly connect?: ((url: string) => RelayClient) | undefined;
+  /** Replaces the WebSocket client. */
+  readonly connect?: ((url: string) => NegotiatedClient) | undefined;
 }
 
 export interface RelayPlace {
@@ -38,6 +38,8 @@ export interface RoomSecret {
   /** The secret of the account's notices. Absent in its first room: it is a hash of that one's. */
   readonly boardKey?: Uint8Array | undefined;
 }
+
+export type AccountPlace = RelayPlace & RoomSecret;
 
 export const roomFields = {
   roomKey: bytes(ROOM_KEY_BYTES),

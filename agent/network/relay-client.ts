@@ -19,12 +19,15 @@ export interface RelayLog {
 }
 
 export interface TopicListener {
+  /** The name under which others can publish to this listener alone. */
+  readonly address?: string;
   readonly onMessage: (message: Uint8Array) => void;
   /** Called after each (re)connection. Messages published while disconnected are lost. */
   readonly onConnect: () => void;
 }
 
 export interface RelayTopic {
-  readonly publish: (message: Uint8Array) => void;
+  /** `to` is a listener's address. An Automerge sync server ignores it and delivers to all. */
+  readonly publish: (message: Uint8Array, to?: string) => void;
   readonly close: () => void;
 }

@@ -9,11 +9,13 @@ import bs58check from "bs58check";
 import { Tokenizer, Type } from "cborg";
 import * as v from "valibot";
 import { isEventChange } from "../../runtime/sync/document.ts";
-import { MAX_FRAME_BYTES } from "../../runtime/sync/frames.ts";
+
 import { batches } from "../../runtime/sync/replicator.ts";
 
 /** No message has more CBOR items. */
 const MOST_ITEMS = 64;
+/** At 128 kbit/s, a piece arrives well within the five-second keep-alive of a stock server. */
+const PIECE_BYTES = 32 * 1024;
 /** Of the Bloom filters that Automerge makes. It runs as many probes as a peer's filter asks for. */
 const [BITS_PER_ENTRY, PROBES] = [10, 7];
 
@@ -66,7 +68,7 @@ export function readRelayMessage(encoded: Uint8Array): RelayMessage | undefined 
 export function inPieces<M extends Pick<Message, "type" | "data">>(whole: M): readonly M[] {
   if (whole.type !== "sync" || whole.data === undefined) return [whole];
   const { heads, need, have, changes: all } = Automerge.decodeSyncMessage(whole.data);
-  const [first = [], ...rest] = batches(all, all.length, MAX_FRAME_BYTES, ({ length }) => length);
+  const [first = [], ...rest] = batches(all, all.length, PIECE_BYTES, ({ length }) => length);
   return [first, ...rest].map((changes) => ({
     ...whole,
     data: Automerge.encodeSyncMessage({ heads, need, have, changes }),

@@ -1,8 +1,8 @@
-/** A device's WebSocket to a relay: the stock adapter, which trusts the relay no more than the relay's door trusts it. */
+/** A device's WebSocket to an Automerge sync server: the stock adapter, with message validation, liveness checks and outage reports. */
 import * as Automerge from "@automerge/automerge/slim";
 import type { PeerId } from "@automerge/automerge-repo/slim";
 import { WebSocketClientAdapter } from "@automerge/automerge-repo-network-websocket";
-import { ProtocolError } from "../../dsl/errors.ts";
+import { relayUnreachable } from "./relay-errors.ts";
 import type { TimeSource } from "../../runtime/time/time-source.ts";
 import { wallClock } from "../../runtime/time/wall-clock.ts";
 import { PING_DOCUMENT, inPieces, readRelayMessage } from "./relay-messages.ts";
@@ -12,6 +12,7 @@ const RETRY_MS = 1000;
 /** The relay is pinged so often, in seconds; after so many pings without a word, the connection is given up. */
 const PING_EVERY = 10;
 const MOST_UNANSWERED = 2;
+const REPORT_AFTER_ATTEMPTS = 10;
 /** With so many bytes waiting for a slow relay, messages to other devices are lost. */
 const MOST_WAITING = 8 * 1024 * 1024;
 
@@ -20,8 +21,9 @@ export class RelaySocket extends WebSocketClientAdapter {
   readonly #time: TimeSource;
   /** Those that this device has spoken of. The library would keep any other, too. */
   readonly #documents = new Set<string | undefined>();
-  /** Hears once that nobody lets this device in: later, a relay comes and goes. */
-  #onUnreachable: ((error: unknown) => void) | undefined;
+  readonly #onUnreachable: (error: unknown) => void;
+  /** Connection attempts since the last answered ping. */
+  #attempts = 0;
   /** Who has answered on this connection. */
   #relay: PeerId | undefined;
   #received = 0;
@@ -52,9 +54,13 @@ export class RelaySocket extends WebSocketClientAdapter {
     this.#unanswered = 0;
     super.connect(...about);
     // The library stops listening to one that does not open, and its error would end the process.
-    this.socket?.addEventListener("error", () => this.#tell(closed(this.url)));
-    this.socket?.addEventListener("open", () => this.#tell());
+    this.socket?.addEventListener("error", () => undefined);
     this.#watch(() => this.connect(...about));
+    this.#attempts += 1;
+    if (this.#attempts === REPORT_AFTER_ATTEMPTS)
+      this.#onUnreachable(
+        relayUnreachable(this.url, "it is down, or keeps closing the connection"),
+      );
   }
 
   override disconnect(): void {
@@ -75,6 +81,7 @@ export class RelaySocket extends WebSocketClientAdapter {
     const message = typeof bytes === "string" ? undefined : readRelayMessage(new Uint8Array(bytes));
     if (message === undefined) return;
     this.#unanswered = 0;
+    if ("documentId" in message && message.documentId === PING_DOCUMENT) this.#attempts = 0;
     if (this.#relay === undefined) {
       if (message.type !== "peer") return;
       this.#relay = message.senderId;
@@ -105,19 +112,4 @@ export class RelaySocket extends WebSocketClientAdapter {
     const data = Automerge.encodeSyncMessage({ heads: [], need: [], have: [], changes: [] });
     super.send({ type: "request", senderId, targetId, documentId: PING_DOCUMENT, data });
   }
-
-  #tell(error?: ProtocolError): void {
-    const onUnreachable = this.#onUnreachable;
-    this.#onUnreachable = undefined;
-    if (error !== undefined && !this.#isLeft) onUnreachable?.(error);
-  }
-}
-
-function closed(url: string): ProtocolError {
-  return new ProtocolError({
-    code: "InvalidState",
-    // Not the whole address: it ends in the relay's token.
-    what: `cannot connect to the relay at ${new URL(url).host}`,
-    todo: "Check that it is running, and that its URL is complete, including the token",
-  });
 }

@@ -1,54 +1,28 @@
-/**
- * A device's connection to a relay: any sync server of the Automerge ecosystem. An account has a room there, which moves
- * when a device leaves (`AccountRoom`). In it, devices that are there at the same time find each other (`Meeting`), and
- * leave events for those that are not (`Mailbox`).
- */
-import { AccountRoom } from "./room/account-room.ts";
-import type { AccountRoomOptions, ChannelState } from "./room/account-room.ts";
+/** Meeting other devices at a relay: those of the account, or the other side of an invitation. */
+import { RelayConnection } from "./account-relay.ts";
+import type { RelayOptions } from "./account-relay.ts";
+import { connectClient } from "./connect.ts";
+import type { ConnectOptions } from "./connect.ts";
 import { Meeting } from "./room/meeting.ts";
 import type { MeetingOptions } from "./room/meeting.ts";
-import { requireAddress } from "./place.ts";
-import type { RelayAccess, RelayPlace, RoomSecret } from "./place.ts";
+import type { AccountPlace, RelayPlace } from "./place.ts";
 import type { RelayClient } from "./relay-client.ts";
 import { Room } from "./room/room.ts";
 
-/** Where an account meets. */
-export type AccountPlace = RelayPlace & RoomSecret;
-
-export interface RelayOptions
-  extends RelayAccess, Omit<AccountRoomOptions, "relay" | "kept" | "keep"> {
-  /** Keeps where the account meets from now on. */
-  readonly keep: (place: AccountPlace) => void;
-}
-
-/** A device at a relay. */
-export interface RelayConnection {
-  /** Where its account meets now. */
-  readonly place: () => AccountPlace;
-  readonly client: RelayClient;
-  readonly state: () => ChannelState;
-  /** Checks for a key rotation after the roster changed without an event. */
-  readonly refresh: () => void;
-  readonly leave: () => Promise<void>;
-}
+export type { AccountPlace, RelayConnection };
 
 /** Connects a device with its account by way of a relay. */
 export async function connectRelay(
-  { url, ...kept }: AccountPlace,
-  { keep, ...options }: RelayOptions,
+  place: AccountPlace,
+  options: RelayOptions,
 ): Promise<RelayConnection> {
-  const relay = await enter(url, options);
-  const room = new AccountRoom({ ...options, relay, kept, keep: (next) => keep({ url, ...next }) });
-  return {
-    place: () => ({ url, ...room.kept }),
-    client: relay,
-    state: () => room.state,
-    refresh: () => room.refresh(),
-    leave: () => {
-      room.close();
-      return relay.close();
-    },
-  };
+  const client = await connectClient(place.url, options);
+  try {
+    return new RelayConnection(client, place, options);
+  } catch (error) {
+    await client.close();
+    throw error;
+  }
 }
 
 /**
@@ -59,9 +33,9 @@ export async function connectRelay(
 export async function meetAtRelay(
   { url, roomKey }: RelayPlace,
   options: Omit<MeetingOptions, "relay" | "room"> &
-    Entering & { readonly onClosed?: (reason: string) => void },
+    ConnectOptions & { readonly onClosed?: (reason: string) => void },
 ): Promise<() => Promise<void>> {
-  const relay = await enter(url, options);
+  const relay = await connectClient(url, options);
   const room = new Room(roomKey, options.random);
   const meeting = new Meeting({ ...options, relay, room });
   const { onClosed } = options;
@@ -84,14 +58,4 @@ export function markClosed(relay: RelayClient, room: Room, reason: string): void
   ];
   log.append(sealed);
   log.flush(sealed);
-}
-
-type Entering = RelayAccess & Pick<RelayOptions, "onError">;
-
-async function enter(url: string, access: Entering): Promise<RelayClient> {
-  requireAddress(url, access);
-  if (access.connect !== undefined) return access.connect(url);
-  // Automerge is large, and an account without a relay never needs it.
-  const { connectAutomerge } = await import("./automerge-client.ts");
-  return connectAutomerge(url, access, access.onError);
 }

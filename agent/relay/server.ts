@@ -1,104 +1,129 @@
-/**
- * A relay: the stock sync server of the Automerge ecosystem, behind a door. Only who knows the token gets in, and no
- * message brings it down. It can read nothing of what it keeps.
- */
-import { timingSafeEqual } from "node:crypto";
-import { existsSync, readFileSync } from "node:fs";
-import { createServer } from "node:http";
+/** A relay stores and forwards encrypted messages. It acknowledges after the commit, and all its state is in the database. */
+import { existsSync } from "node:fs";
 import { join } from "node:path";
-import { Repo } from "@automerge/automerge-repo";
-import WebSocket from "isomorphic-ws";
-import { sha256, toHex, utf8ToBytes } from "../../runtime/crypto/hash.ts";
-import { systemEntropy } from "../../runtime/crypto/system-entropy.ts";
-import { writeWhole } from "../../runtime/store/files.ts";
-import { nodeFiles } from "../../runtime/store/node-files.ts";
-import { MAX_FRAME_BYTES } from "../../runtime/sync/frames.ts";
-import { RelayDoor } from "./door.ts";
-import { RelayStorage } from "./storage.ts";
+import type { TimeSource } from "../../runtime/time/time-source.ts";
 import { wallClock } from "../../runtime/time/wall-clock.ts";
-import { bareHost, unreachable, webSocketUrl } from "../network/web-socket.ts";
-import { FORMAT_FILE, refuseNewerFolder } from "../../runtime/store/folder-format.ts";
-import { dropThrottleWarning } from "../network/automerge-warning.ts";
-
-export interface RelayServerOptions {
-  readonly host: string;
-  /** Any free one for 0. */
-  readonly port: number;
-  /** Where it keeps what is for devices that are away, and the token that keeps strangers out. */
-  readonly folder: string;
-  /** Hears of a disk that is full, for example; a warning of the process where not given. The relay goes on. */
-  readonly onError?: (error: Error) => void;
-}
+import { Clients } from "./clients.ts";
+import { credentialsIn } from "./credentials.ts";
+import type { RelayCredentials } from "./credentials.ts";
+import { defaultToken } from "./default-token.ts";
+import { httpServer, listen, respond } from "./http.ts";
+import { Logs } from "./logs.ts";
+import type { RelayContext } from "./logs.ts";
+import { maintain } from "./maintenance.ts";
+import { Metrics } from "./metrics.ts";
+import { requirePositive } from "./options.ts";
+import type { RelayServerOptions } from "./options.ts";
+import { databaseError } from "./store/database.ts";
+import type { Database } from "./store/database.ts";
+import { openDatabase } from "./store/open.ts";
+import { initSetting, readSetting } from "./store/settings.ts";
+import { Topics } from "./topics.ts";
 
 export interface RelayServer {
-  /** For the devices: with the token. */
+  /** The URL for devices. Its path is the default token, or empty if that has been revoked. */
   readonly url: string;
+  readonly credentials: RelayCredentials;
+  /** Finishes the writes in progress, and closes the connections and the database. */
   readonly close: () => Promise<void>;
 }
 
-/** More than this, no device of ours sends in one message. */
-const maxPayload = 4 * MAX_FRAME_BYTES;
+const REPORT_EVERY_SECONDS = 60;
 
-/** @throws ProtocolError `InvalidInput` where it cannot listen there */
-export async function startRelay(options: RelayServerOptions): Promise<RelayServer> {
-  const { host, port, folder, onError = (error) => process.emitWarning(error) } = options;
-  if (existsSync(join(folder, FORMAT_FILE))) refuseNewerFolder(nodeFiles, folder);
-  const token = tokenIn(folder);
-  const expected = sha256(utf8ToBytes(`/${token}`));
-  const verifyClient = ({
-    req,
-  }: {
-    readonly req: { readonly url?: string | undefined };
-  }): boolean => timingSafeEqual(sha256(utf8ToBytes(req.url ?? "")), expected);
-  const http = createServer((_, response) => response.writeHead(426).end("This is a relay.\n"));
-  const sockets = new WebSocket.Server({ server: http, maxPayload, verifyClient });
-  // It repeats what goes wrong with the other server, which is heard below.
-  sockets.on("error", () => undefined);
-  const door = new RelayDoor(sockets, wallClock({ epochMs: 1000 }));
-  const storage = new RelayStorage(join(folder, "documents"), onError);
-  dropThrottleWarning();
-  const repo = new Repo({
-    network: [door],
-    storage,
-    // Documents are for those who know their names.
-    sharePolicy: async () => false,
-  });
-  // Whoever came before would not be heard.
-  await door.isOpen;
-  await new Promise<void>((resolve, reject) => {
-    http.once("error", (cause) => {
-      // Its timer would keep the process alive.
-      if (!http.listening) sockets.close();
-      reject(unreachable(`cannot listen at ${host}:${port}`, cause));
-    });
-    http.listen(port, bareHost(host), resolve);
-  });
-  const address = http.address();
-  const at = typeof address === "object" && address !== null ? address.port : port;
-  return {
-    url: `${webSocketUrl(host, at)}/${token}`,
-    close: async () => {
-      const closed = new Promise((resolve) => http.close(resolve));
+/**
+ * Starts a relay in this process.
+ *
+ * @throws ProtocolError `InvalidInput` for an invalid option or a port in use, `Storage` if the database cannot be
+ *   opened, `Outdated` if a newer release wrote it
+ */
+export async function startRelay(options: RelayServerOptions = {}): Promise<RelayServer> {
+  const {
+    folder = ".aura/relay",
+    retentionSeconds = 30 * 86_400,
+    maxConnections = 256,
+    time = wallClock({ epochMs: 1000 }),
+  } = options;
+  const warn = options.onError ?? ((error: Error): void => process.emitWarning(error));
+  const onError = (error: unknown): void =>
+    warn(error instanceof Error ? error : new Error(String(error)));
+  requirePositive("retentionSeconds", retentionSeconds);
+  requirePositive("maxConnections", maxConnections);
+  const http = httpServer(options);
+  const database = await openDatabase(folder, options.database, time);
+  try {
+    const context = contextOf(database, time, onError);
+    const token = await defaultToken(database, folder, onError);
+    await importOnce(join(folder, "documents"), context, onError);
+    const [logs, topics] = [new Logs(context), new Topics(database, context.metrics)];
+    await followPeers(database, logs, topics);
+    const clients = new Clients({ ...context, logs, topics, maxConnections, onError });
+    const isHealthy = async (): Promise<boolean> =>
+      !clients.isStopping &&
+      !logs.isFailing &&
+      (await readSetting(database, "version").catch(context.report)) !== undefined;
+    http.on(
+      "request",
+      (request, response) =>
+        void respond(request, response, context.metrics, isHealthy).catch(onError),
+    );
+    http.on("upgrade", (request, _, head) => void clients.upgrade(request, head).catch(onError));
+    const origin = await listen(http, options);
+    http.on("error", onError);
+    const stopMaintenance = maintain(context, clients, retentionSeconds);
+    const close = async (): Promise<void> => {
+      http.close();
+      await Promise.all([clients.close(), stopMaintenance()]);
       http.closeAllConnections();
-      door.disconnect();
-      // The library's own way fails where somebody has asked for a document that is not loaded yet.
-      const ready = Object.values(repo.handles).filter((handle) => handle.isReady());
-      await repo.flush(ready.map((handle) => handle.documentId));
-      await storage.flush();
-      sockets.close();
-      await closed;
-    },
-  };
+      await database.close().catch(context.report);
+    };
+    let closing: Promise<void> | undefined;
+    return {
+      url: `${origin}/${token ?? ""}`,
+      credentials: credentialsIn(database, () => clients.disconnectRevoked()),
+      close: () => (closing ??= close()),
+    };
+  } catch (error) {
+    await database.close().catch(() => undefined);
+    throw databaseError(error);
+  }
 }
 
-/** Comes after the address. The same each time, so that devices find the relay again. */
-function tokenIn(folder: string): string {
-  const file = join(folder, "token");
-  const kept = existsSync(file) ? readFileSync(file, "utf8").trim() : "";
-  // An empty one would let everybody in.
-  if (kept !== "") return kept;
-  const token = toHex(systemEntropy(16));
-  nodeFiles.makeFolder(folder);
-  writeWhole(nodeFiles, folder, "token", utf8ToBytes(token));
-  return token;
+function contextOf(
+  database: Database,
+  time: TimeSource,
+  onError: (error: Error) => void,
+): RelayContext {
+  const metrics = new Metrics();
+  let reportedAt = -Infinity;
+  const report = (error: unknown): undefined => {
+    metrics.databaseErrors.inc();
+    if (time.epoch() < reportedAt + REPORT_EVERY_SECONDS) return;
+    reportedAt = time.epoch();
+    onError(databaseError(error));
+  };
+  return { database, metrics, time, report };
+}
+
+function followPeers(database: Database, { readers }: Logs, topics: Topics): Promise<void> {
+  return database.listen({
+    onAppend: (account, channel) => {
+      for (const reader of readers.of(account, channel)) reader.wake();
+    },
+    onReconnect: () => {
+      for (const reader of readers.all()) reader.wake();
+    },
+    onBroadcast: (text) => topics.receive(text),
+  });
+}
+
+async function importOnce(
+  documents: string,
+  context: RelayContext,
+  onError: (error: Error) => void,
+): Promise<void> {
+  if (!existsSync(documents) || (await readSetting(context.database, "imported")) !== undefined)
+    return;
+  const { importDocuments } = await import("./automerge/format1-folder.ts");
+  await importDocuments(documents, context, onError);
+  await initSetting(context.database, "imported", "format 1");
 }

@@ -40,6 +40,16 @@ export function memberCommands({ home, print }: CommandContext): Commands {
         print(`${id} has left the account.`);
       },
     },
+    move: {
+      usage: "<relay URL>",
+      summary: "move the account to another relay",
+      run: async ({ words: [url = ""], signal }) => {
+        await home.moveRelay(url, { signal });
+        print(
+          "The account has moved. Keep the old relay running until every device has been online.",
+        );
+      },
+    },
     recover: {
       usage: "[lost devices]",
       summary: "on a guardian: recover the account to a new device (default: all are lost)",

@@ -10,6 +10,7 @@ import { benchMessage } from "./message.ts";
 import { benchMonitor } from "./monitor.ts";
 import { benchNetwork } from "./network.ts";
 import { benchProtocols } from "./protocols.ts";
+import { benchRelay } from "./relay.ts";
 import { benchSignatures } from "./signatures.ts";
 import { benchSimulator } from "./simulator.ts";
 import { benchStrategies } from "./strategies.ts";
@@ -24,6 +25,7 @@ const benches: Readonly<Record<string, (print: (line: string) => void) => void |
   monitor: benchMonitor,
   network: benchNetwork,
   protocols: benchProtocols,
+  relay: benchRelay,
   signatures: benchSignatures,
   simulator: benchSimulator,
   strategies: benchStrategies,

@@ -81,11 +81,11 @@ describe("a bundle", () => {
     expect(imports.filter((name) => name.startsWith("node:"))).toEqual([]);
   });
 
-  it("of a device is loaded without what speaks with relays", async () => {
+  it("of a device with its relay client fits 250 kB, without Automerge", async () => {
     const bytes = await firstLoad("agent/index.ts");
     console.info(`bundle: a device takes ${bytes} bytes, compressed`);
     expect(bytes).toBeGreaterThan(100_000);
-    expect(bytes).toBeLessThan(170_000);
+    expect(bytes).toBeLessThan(250_000);
   });
 
   it("of what is for Node does not", async () => {

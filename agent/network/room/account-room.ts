@@ -9,14 +9,20 @@ import { offeredBy } from "../../../runtime/session/offers.ts";
 import type { Channel } from "../../../runtime/sync/channel.ts";
 import type { TimeSource } from "../../../runtime/time/time-source.ts";
 import { Board } from "./board.ts";
-import { Mailbox } from "./mailbox.ts";
+import type { PositionStore } from "./mailbox-position.ts";
+import { Mailboxes } from "./mailboxes.ts";
+import { Moves } from "./moves.ts";
+import { supportsFormat } from "../../../runtime/format/support.ts";
 import { Meeting } from "./meeting.ts";
 import type { RoomSecret } from "../place.ts";
-import type { RelayClient } from "../relay-client.ts";
+import type { NegotiatedClient } from "../log/log-client.ts";
 import { Room } from "./room.ts";
 
 export interface AccountRoomOptions {
-  readonly relay: RelayClient;
+  readonly relay: NegotiatedClient;
+  readonly positions?: PositionStore;
+  /** Called after the board, the account or the announced moves have changed. */
+  readonly onRefresh?: () => void;
   readonly device: Device;
   readonly ledger: MemoryLedger;
   readonly time: TimeSource;
@@ -29,8 +35,17 @@ export interface AccountRoomOptions {
   readonly isRestoring?: () => boolean;
 }
 
-/** `locked-out`: the channel has a new key that this device cannot open. `empty`: the relay has sent nothing yet. */
-export type ChannelState = "disconnected" | "locked-out" | "empty" | "loaded";
+/**
+ * `locked-out`: the channel has a new key that this device cannot open. `incomplete`: messages that it has not read have
+ * expired. `empty`: an Automerge mailbox has sent nothing yet.
+ */
+export type ChannelState =
+  | "disconnected"
+  | "locked-out"
+  | "loading"
+  | "incomplete"
+  | "empty"
+  | "loaded";
 
 /**
  * After a departure, the first device that is on waits so long, in epochs, and each after it a little longer. The letters
@@ -39,14 +54,20 @@ export type ChannelState = "disconnected" | "locked-out" | "empty" | "loaded";
 const MOVES_AFTER = 10;
 const NEXT_AFTER = 3;
 
+/** Everything that uses the current channel key. */
+interface Parts {
+  readonly meeting: Meeting;
+  readonly moves: Moves;
+  readonly mailboxes: Mailboxes;
+}
+
 export class AccountRoom {
   readonly #options: AccountRoomOptions;
   readonly #unsubscribe: () => void;
   readonly #inTurn = oneByOne();
   #kept: RoomSecret;
   readonly #board: Board;
-  #leave: () => void;
-  #mailbox: Mailbox | undefined;
+  #parts: Parts;
   #cancelTimer: (() => void) | undefined;
   #isClosed = false;
 
@@ -54,7 +75,7 @@ export class AccountRoom {
     this.#options = options;
     this.#kept = options.kept;
     this.#board = new Board(options, options.kept, () => this.refresh());
-    this.#leave = this.#enter();
+    this.#parts = this.#enter();
     const { ledger } = options;
     this.#unsubscribe = ledger.subscribe(() => this.refresh(), { session: ledger.account });
     this.refresh();
@@ -65,31 +86,42 @@ export class AccountRoom {
     return this.#kept;
   }
 
+  get moves(): Moves {
+    return this.#parts.moves;
+  }
+
+  get mailboxes(): Mailboxes {
+    return this.#parts.mailboxes;
+  }
+
   get state(): ChannelState {
     if (!this.#options.relay.isConnected()) return "disconnected";
     if (this.#board.hasMovedFrom(this.#kept)) return "locked-out";
-    return this.#mailbox?.isLoaded === true ? "loaded" : "empty";
+    return this.mailboxes.state;
   }
 
   close(): void {
     this.#isClosed = true;
-    this.#mailbox?.flush();
+    this.mailboxes.flush();
     this.#unsubscribe();
     this.#cancelTimer?.();
     this.#board.close();
     this.#leave();
   }
 
-  #enter(): () => void {
+  #enter(): Parts {
     const { device } = this.#options;
     const room = new Room(this.#kept.roomKey, device.random);
-    const mailbox = new Mailbox({ ...this.#options, room, device: device.id });
-    const meeting = new Meeting({ ...this.#options, room, random: device.random });
-    this.#mailbox = mailbox;
-    return () => {
-      meeting.close();
-      mailbox.close();
+    return {
+      meeting: new Meeting({ ...this.#options, room, random: device.random }),
+      moves: new Moves({ ...this.#options, room }, () => this.refresh()),
+      mailboxes: new Mailboxes({ ...this.#options, room, device: device.id }),
     };
+  }
+
+  #leave(): void {
+    const { meeting, moves, mailboxes } = this.#parts;
+    for (const part of [meeting, moves, mailboxes]) part.close();
   }
 
   refresh(): void {
@@ -99,6 +131,7 @@ export class AccountRoom {
   /** Goes where the notices say, and has one written where there is none. */
   async #follow(): Promise<void> {
     if (this.#isClosed) return;
+    this.#options.onRefresh?.();
     const next = await this.#board.direction(this.#kept);
     if (next !== undefined) this.#move(next);
     else if (this.#options.isRestoring?.() === true) await this.#board.requestKey(this.#kept);
@@ -112,7 +145,11 @@ export class AccountRoom {
     this.#cancelTimer = undefined;
     this.#leave();
     this.#kept = next;
-    this.#leave = this.#enter();
+    const { ledger } = this.#options;
+    const members = ledger.state.constitution.members.map(({ id }) => id);
+    const { usesAutomerge } = this.mailboxes;
+    this.#parts = this.#enter();
+    if (usesAutomerge && !supportsFormat(ledger, members, 2)) this.mailboxes.expectAutomerge();
     this.refresh();
   }
 

@@ -1,15 +1,15 @@
 /**
- * Events for devices that are not there at the same time. A relay keeps a row of documents; in each stand so many
+ * The Automerge mailbox, for sync servers and format 1 devices. A relay keeps a row of documents; in each stand so many
  * letters, and a letter is a few events that a device had and the mailbox had not. Letters can be neither forged nor
  * taken away from those who have read them, and the ledger admits what is in them like anything else: the mailbox
  * decides nothing.
  */
 import { ProtocolError } from "../../../dsl/errors.ts";
-import { encode, readCbor } from "../../../runtime/event/cbor.ts";
-import { EVENT_LIMITS, eventHash } from "../../../runtime/event/envelope.ts";
+import { encode } from "../../../runtime/event/cbor.ts";
+import { eventHash } from "../../../runtime/event/envelope.ts";
 import type { SignedEvent } from "../../../runtime/event/envelope.ts";
 import type { MemoryLedger } from "../../../runtime/ledger/memory.ts";
-import { bytes, fits, list } from "../../../runtime/schema.ts";
+import { MAX_BATCH_BYTES, MAX_BATCH_EVENTS, readBatch } from "./event-batch.ts";
 import type { TimeSource } from "../../../runtime/time/time-source.ts";
 import type { RelayClient, RelayLog } from "../relay-client.ts";
 import type { Room } from "./room.ts";
@@ -28,15 +28,10 @@ export interface MailboxOptions {
 
 /** A document with so many letters, beside the one that it begins with, is full. */
 const FULL = 128;
-/** What one letter holds at most. */
-const MOST_EVENTS = 128;
-const MOST_BYTES = 256 * 1024;
+
 /** Its own events a device posts in the next epoch, and those of others when they have had the time to. */
 const OWN_AFTER = 1;
 const OTHERS_AFTER = 5;
-
-const letter = list(bytes({ max: EVENT_LIMITS.maxBytes }), { max: MOST_EVENTS });
-const LIMITS = { maxBytes: 2 * MOST_BYTES, maxDepth: 1 };
 
 export class Mailbox {
   readonly #options: MailboxOptions;
@@ -63,12 +58,14 @@ export class Mailbox {
   #isAwake = false;
   #isClosed = false;
 
-  constructor(options: MailboxOptions) {
+  /** @param fresh own events that the relay cannot have yet */
+  constructor(options: MailboxOptions, fresh: Iterable<string> = []) {
     this.#options = options;
     const { ledger } = options;
     this.#begin();
     this.#unsubscribe = ledger.subscribe((event) => this.#expect(event));
     for (const hash of ledger.shared().below("")) this.#due.set(hash, this.#in(OTHERS_AFTER));
+    for (const hash of fresh) if (!this.#posted.has(hash)) this.#fresh.add(hash);
     this.#wake();
   }
 
@@ -126,13 +123,13 @@ export class Mailbox {
 
   #read(sealed: Uint8Array): void {
     const opened = this.#options.room.open(sealed);
-    const reading = opened && readCbor(opened, LIMITS);
-    if (reading?.ok !== true || !fits(letter, reading.value)) return this.#reportNewer(opened);
-    for (const hash of reading.value.map(eventHash)) {
+    const events = readBatch(opened);
+    if (events === undefined) return this.#reportNewer(opened);
+    for (const hash of events.map(eventHash)) {
       if (!this.#posted.has(hash)) this.#readAt = this.#in(0);
       this.#markPosted(hash);
     }
-    this.#unstored.push(reading.value);
+    this.#unstored.push(events);
     this.#store();
   }
 
@@ -171,7 +168,7 @@ export class Mailbox {
     for (const hash of hashes) {
       const event = ledger.find(hash);
       size += event?.bytes.length ?? 0;
-      if (size > MOST_BYTES || events.length === MOST_EVENTS) break;
+      if (size > MAX_BATCH_BYTES || events.length === MAX_BATCH_EVENTS) break;
       if (event !== undefined) events.push(event.bytes);
       this.#markPosted(hash);
     }

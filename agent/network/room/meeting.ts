@@ -69,12 +69,14 @@ export class Meeting {
   readonly #topic: RelayTopic;
   readonly #others = new Map<string, Other>();
   readonly #attempts = new Map<string, number>();
+  #greetedAt = 0;
   #cancelTimer: () => void = () => undefined;
 
   constructor(options: MeetingOptions) {
     this.#options = options;
     this.#own = options.random(NAME_BYTES);
     this.#topic = options.relay.topic(options.room.document("meeting"), {
+      address: toHex(this.#own),
       onMessage: this.#hear,
       onConnect: this.#arrive,
     });
@@ -96,12 +98,20 @@ export class Meeting {
     this.#attempts.clear();
     for (const other of this.#others.values())
       if ((other.unheard += 1) > GONE_AFTER) other.inbox.close();
-    this.#say({});
+    this.#greet();
     this.#cancelTimer = time.at(time.epoch() + EVERY, () => this.#sayHello());
   }
 
+  #greet(): void {
+    this.#greetedAt = this.#options.time.epoch();
+    this.#say({});
+  }
+
   #say(said: Omit<Call, "from">): void {
-    this.#topic.publish(this.#options.room.seal(encode({ from: this.#own, ...said })));
+    this.#topic.publish(
+      this.#options.room.seal(encode({ from: this.#own, ...said })),
+      said.to && toHex(said.to),
+    );
   }
 
   readonly #hear = (sealed: Uint8Array): void => {
@@ -111,6 +121,8 @@ export class Meeting {
     const { from, to, message, isOver } = reading.value;
     const own = toHex(this.#own);
     if (toHex(from) === own || (to !== undefined && toHex(to) !== own)) return;
+    // A hidden tab's timers fire once a minute, but its messages arrive on time.
+    if (this.#options.time.epoch() >= this.#greetedAt + 2 * EVERY) this.#greet();
     const known = this.#others.get(toHex(from));
     if (isOver === true) return known?.inbox.close();
     // What was said to a channel that is closed is not for the next one.

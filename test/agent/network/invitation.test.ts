@@ -69,7 +69,8 @@ function placeOf(code: string): RelayPlace {
 function secretIn(id: string): Uint8Array {
   const kept = storeOf(id).load("account");
   const room = record({ url: text(), roomKey: bytes(32), left: integer() });
-  if (fits(record({ id: text(), roster: bytes(), place: room }), kept)) return kept.place.roomKey;
+  if (fits(record({ version: integer(), id: text(), roster: bytes(), place: room }), kept))
+    return kept.place.roomKey;
   throw new Error("the test does not know what a device keeps");
 }
 
@@ -91,7 +92,9 @@ it("whoever sees the code and records all that is said does not learn the accoun
       if (opened !== undefined) heard.push(toHex(opened));
     });
   await vi.waitFor(() => expect(heard).not.toEqual([]), 10_000);
-  await joinAccount({ folder: `${root}/phone` }, "phone", code, time);
+  // The relay cannot address Automerge clients, so the listener gets every message to and from this one.
+  const relayAdapter = () => new WebSocketClientAdapter(url, 1000);
+  await joinAccount({ folder: `${root}/phone`, relayAdapter }, "phone", code, time);
   expect(await joined).toBe("phone");
   await withdraw();
   await repo.shutdown();

@@ -19,6 +19,7 @@ import {
   replicate,
   wallClock,
 } from "../../../runtime/index.ts";
+import { relayWith } from "../relay/harness.ts";
 import { atOnce } from "../../../runtime/store/files.ts";
 import type { Device } from "../../../runtime/index.ts";
 
@@ -29,6 +30,8 @@ const devices = Object.fromEntries(
   }),
 );
 const roster = accountRoster(Object.values(devices).map(publicSide));
+/** A new agent advertises its format and offers a key. */
+const WRITTEN = 2;
 const time = wallClock({ epochMs: 50 });
 const closers: (() => unknown)[] = [];
 afterEach(async () => {
@@ -103,7 +106,7 @@ it("a relay hears nothing of a device before that has written what it rests on",
   await new Promise((resolve) => setTimeout(resolve, 1500));
   expect([bob.network.connected, bob.ledger.shared().below("")]).toEqual([[], []]);
   const letOut = setInterval(() => held.splice(0).forEach((send) => send()), 10);
-  await vi.waitFor(() => expect(bob.ledger.shared().below("")).toHaveLength(1), 10_000);
+  await vi.waitFor(() => expect(bob.ledger.shared().below("")).toHaveLength(WRITTEN), 10_000);
   clearInterval(letOut);
 });
 
@@ -112,7 +115,7 @@ it("what a device wrote reaches those that come when it has gone, and no other a
   const alice = await comes("alice", url);
   await new DeviceAgent({ ...alice, time }).offerSealingKey();
   const written = alice.ledger.shared().below("");
-  expect(written).toHaveLength(1);
+  expect(written).toHaveLength(WRITTEN);
   await new Promise((resolve) => setTimeout(resolve, 1500));
   await alice.close();
   const bob = await comes("bob", url);
@@ -131,7 +134,7 @@ it("a device posts what one has told it that knows no relay", async () => {
   await new Promise((resolve) => setTimeout(resolve, 1500));
   await alice.close();
   const carol = await comes("carol", url);
-  await vi.waitFor(() => expect(carol.ledger.size).toBe(1), 10_000);
+  await vi.waitFor(() => expect(carol.ledger.size).toBe(WRITTEN), 10_000);
 });
 
 it("a device posts what it had before it knew the relay", async () => {
@@ -142,7 +145,7 @@ it("a device posts what it had before it knew the relay", async () => {
   await new Promise((resolve) => setTimeout(resolve, 1500));
   await alice.close();
   const carol = await comes("carol", url);
-  await vi.waitFor(() => expect(carol.ledger.size).toBe(1), 10_000);
+  await vi.waitFor(() => expect(carol.ledger.size).toBe(WRITTEN), 10_000);
 });
 
 it("a relay that turns a device away, or is left before it answers, ends no process", async () => {
@@ -172,9 +175,11 @@ async function startHangingUp(port = 0) {
 
 const pause = (ms: number) => new Promise((resolve) => setTimeout(resolve, ms));
 
-it("a relay that hangs up, or has no address, ends no device: it tries again", async () => {
+it("a relay that hangs up, or is gone, ends no device: it tries again", async () => {
   const broken = await startHangingUp();
-  await comes("bob", "ws://nowhere.invalid/");
+  const gone = await relayWith();
+  await gone.close();
+  await comes("bob", gone.url);
   await comes("carol", broken.url);
   await expect.poll(broken.calls).toBeGreaterThan(1);
 });
@@ -209,5 +214,5 @@ it("what a device writes just before it is closed is at the relay", async () => 
   await new DeviceAgent({ ...alice, time }).offerSealingKey();
   await alice.close();
   const carol = await comes("carol", url);
-  await expect.poll(() => carol.ledger.size).toBe(1);
+  await expect.poll(() => carol.ledger.size).toBe(WRITTEN);
 });

@@ -62,7 +62,7 @@ export class SimulatedDevice {
       random: this.#random,
       changeTime: () => String(this.disk.generation),
       openDisk: async () => ({ files, afterWriting: atOnce, settle, close: settle }),
-      connect: () => relay.connect(() => isAlive() && this.isOnline),
+      connect: (url) => relay.connect(() => isAlive() && this.isOnline, url),
     };
     return {
       [PLATFORM]: platform,

@@ -1,45 +1,60 @@
-/** A relay in memory. Channel encryption, mailboxes, key rotation and invitations run on it unchanged. */
-import type { RelayClient, RelayLog, TopicListener } from "../../../agent/network/relay-client.ts";
+/** Relays in memory, one per host. Channel encryption, mailboxes, key rotation and invitations run on them unchanged. */
+import { permanentLogs } from "../../../agent/network/connect.ts";
+import type {
+  Lifetime,
+  LogClient,
+  LogPage,
+  NegotiatedClient,
+} from "../../../agent/network/log/log-client.ts";
+import type { TopicListener } from "../../../agent/network/relay-client.ts";
+import { SwitchingClient } from "../../../agent/network/switching-client.ts";
 import { getOrMake } from "../../../runtime/event/get-or-make.ts";
+import { virtualClock } from "../../../runtime/index.ts";
 
-interface Replica {
-  readonly messages: Set<Uint8Array>;
-  readonly readers: Set<(messages: readonly Uint8Array[]) => void>;
+interface Entry {
+  readonly cursor: string;
+  readonly message: Uint8Array;
+  readonly lifetime: Lifetime;
+}
+
+interface Reader {
+  readonly key: string;
+  readonly onPage: (page: LogPage) => void;
+  cursor: string;
+  isDue: boolean;
 }
 
 interface Connection {
   readonly isOnline: () => boolean;
-  readonly logs: Map<string, Replica>;
+  readonly readers: Set<Reader>;
   readonly topics: Map<TopicListener, string>;
+  readonly requests: (() => void)[];
   wasOnline: boolean;
 }
 
 export class MemoryRelay {
-  readonly #logs = new Map<string, Set<Uint8Array>>();
+  /** Hosts that do not answer. */
+  readonly down = new Set<string>();
+  /** Bytes of stored messages that devices have sent and received. */
+  readonly traffic = { up: 0, down: 0 };
+  readonly #logs = new Map<string, Entry[]>();
   readonly #connections = new Set<Connection>();
   readonly #inFlight: (() => void)[] = [];
+  #count = 0;
 
-  connect(hasNetwork: () => boolean): RelayClient {
-    const isOnline = (): boolean => this.#connections.has(connection) && hasNetwork();
-    const connection: Connection = {
-      isOnline,
-      logs: new Map(),
-      topics: new Map(),
-      wasOnline: false,
-    };
-    this.#connections.add(connection);
-    return {
-      isConnected: isOnline,
-      log: (id) => this.#log(connection, id),
-      topic: (id, listener) => {
-        connection.topics.set(listener, id);
-        return {
-          publish: (message) => this.#publish(connection, id, message),
-          close: () => void connection.topics.delete(listener),
-        };
-      },
-      close: async () => void this.#connections.delete(connection),
-    };
+  connect(hasNetwork: () => boolean, url = "ws://relay.invalid"): NegotiatedClient {
+    const logs = this.#client(hasNetwork, new URL(url).hostname);
+    const client = new SwitchingClient(permanentLogs(logs, virtualClock(), console.error));
+    return Object.assign(client, { logs: () => logs });
+  }
+
+  /** Ends the retention period of all messages so far. */
+  expire(): void {
+    for (const [key, log] of this.#logs)
+      this.#logs.set(
+        key,
+        log.filter(({ lifetime }) => lifetime !== "retention"),
+      );
   }
 
   /** Delivers the messages in flight. Returns whether there were any. */
@@ -47,61 +62,95 @@ export class MemoryRelay {
     for (const connection of this.#connections) {
       const isBack = connection.isOnline() && !connection.wasOnline;
       connection.wasOnline = connection.isOnline();
-      if (!isBack) continue;
-      for (const id of connection.logs.keys()) this.#sync(connection, id);
-      for (const { onConnect } of connection.topics.keys()) onConnect();
+      if (!connection.wasOnline) continue;
+      this.#inFlight.push(...connection.requests.splice(0));
+      for (const reader of connection.readers)
+        if (isBack || reader.isDue) this.#inFlight.push(() => this.#page(connection, reader));
+      if (isBack) for (const { onConnect } of connection.topics.keys()) onConnect();
     }
     const deliveries = this.#inFlight.splice(0);
     for (const delivery of deliveries) delivery();
     return deliveries.length > 0;
   }
 
-  #log(connection: Connection, id: string): RelayLog {
-    // Like an Automerge document, a log starts with one entry that is no message.
-    const replica = getOrMake(connection.logs, id, (): Replica => ({
-      messages: new Set([FIRST]),
+  #client(hasNetwork: () => boolean, host: string): LogClient {
+    const isOnline = (): boolean =>
+      this.#connections.has(connection) && hasNetwork() && !this.down.has(host);
+    const connection: Connection = {
+      isOnline,
       readers: new Set(),
-    }));
-    this.#sync(connection, id);
+      topics: new Map(),
+      requests: [],
+      wasOnline: false,
+    };
+    const request = (work: () => void): Promise<void> =>
+      new Promise((resolve) =>
+        (isOnline() ? this.#inFlight : connection.requests).push(() => resolve(work())),
+      );
+    this.#connections.add(connection);
     return {
-      read: (reader) => {
-        replica.readers.add(reader);
-        reader([...replica.messages]);
-        return () => void replica.readers.delete(reader);
+      isConnected: isOnline,
+      append: (id, message, lifetime = "retention") =>
+        request(() => this.#append(`${host} ${id}`, message, lifetime)),
+      truncate: (id, cursor) => request(() => this.#truncate(`${host} ${id}`, cursor)),
+      read: (id, cursor, onPage) => {
+        const reader = { key: `${host} ${id}`, cursor, onPage, isDue: true };
+        connection.readers.add(reader);
+        return () => void connection.readers.delete(reader);
       },
-      append: (message) => {
-        add(replica, [message]);
-        this.#sync(connection, id);
+      topic: (id, listener) => {
+        connection.topics.set(listener, `${host} ${id}`);
+        return {
+          publish: (message, to) =>
+            isOnline() && this.#publish(listener, `${host} ${id}`, message, to),
+          close: () => void connection.topics.delete(listener),
+        };
       },
-      flush: () => this.#sync(connection, id),
+      close: async () => void this.#connections.delete(connection),
     };
   }
 
-  #sync(from: Connection, id: string): void {
-    if (!from.isOnline()) return;
-    const stored = getOrMake(this.#logs, id, () => new Set<Uint8Array>());
-    for (const message of from.logs.get(id)?.messages ?? []) stored.add(message);
-    for (const { logs, isOnline } of this.#connections) {
-      const replica = logs.get(id);
-      if (replica !== undefined) this.#inFlight.push(() => isOnline() && add(replica, [...stored]));
-    }
+  #append(key: string, message: Uint8Array, lifetime: Lifetime): void {
+    const log = getOrMake(this.#logs, key, () => []);
+    this.traffic.up += message.length;
+    if (log.some((entry) => Buffer.compare(entry.message, message) === 0)) return;
+    log.push({ cursor: String((this.#count += 1)), message, lifetime });
+    for (const { readers } of this.#connections)
+      for (const reader of readers) reader.isDue ||= reader.key === key;
   }
 
-  #publish(from: Connection, id: string, message: Uint8Array): void {
-    if (!from.isOnline()) return;
+  #truncate(key: string, cursor: string): void {
+    const log = this.#logs.get(key) ?? [];
+    const last = log.findIndex((entry) => entry.cursor === cursor);
+    this.#logs.set(
+      key,
+      log.filter(({ lifetime }, at) => at > last || lifetime === "permanent"),
+    );
+  }
+
+  #page({ isOnline, readers }: Connection, reader: Reader): void {
+    if (!isOnline() || !readers.has(reader)) return;
+    const log = this.#logs.get(reader.key) ?? [];
+    const at = log.findLastIndex(({ cursor }) => cursor === reader.cursor);
+    const [isGap, messages] = [
+      at < 0 && reader.cursor !== "",
+      log.slice(at + 1).map(({ message }) => message),
+    ];
+    [reader.cursor, reader.isDue] = [log.at(-1)?.cursor ?? "", false];
+    for (const { length } of messages) this.traffic.down += length;
+    reader.onPage({ messages, cursor: reader.cursor, isGap, isCurrent: true });
+  }
+
+  #publish(from: TopicListener, key: string, message: Uint8Array, address?: string): void {
     for (const to of this.#connections)
       for (const [listener, topic] of to.topics)
-        if (to !== from && topic === id)
+        if (
+          listener !== from &&
+          topic === key &&
+          (address ?? listener.address) === listener.address
+        )
           this.#inFlight.push(
             () => to.isOnline() && to.topics.has(listener) && listener.onMessage(message),
           );
   }
-}
-
-const FIRST = new Uint8Array();
-
-function add({ messages, readers }: Replica, received: readonly Uint8Array[]): void {
-  const added = received.filter((message) => !messages.has(message));
-  for (const message of added) messages.add(message);
-  if (added.length > 0) for (const reader of readers) reader(added);
 }

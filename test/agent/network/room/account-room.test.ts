@@ -45,6 +45,7 @@ async function joins(id: string, host: Home): Promise<Home> {
 
 const storeOf = (id: string) => new KeyStore({ folder: `${root}/${id}/keys`, random });
 const kept = record({
+  version: integer(),
   id: text(),
   roster: bytes(),
   place: record({

@@ -1,7 +1,7 @@
-/** A relay with hostile clients, a bad disk and a bad network. Whatever would end its process fails the run. */
+/** Automerge clients at the relay and at a stock sync server. Whatever would end its process fails the run. */
 import { randomBytes } from "node:crypto";
 import { once } from "node:events";
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { mkdirSync, mkdtempSync, readFileSync, writeFileSync } from "node:fs";
 import { connect } from "node:net";
 import { tmpdir } from "node:os";
 import * as Automerge from "@automerge/automerge";
@@ -9,7 +9,8 @@ import { Repo, cbor } from "@automerge/automerge-repo";
 import { WebSocketServerAdapter } from "@automerge/automerge-repo-network-websocket";
 import WebSocket from "isomorphic-ws";
 import { beforeEach, expect, it, onTestFinished } from "vitest";
-import { RelayDoor } from "../../../agent/relay/door.ts";
+import { eventually, relayWith } from "./harness.ts";
+import { proxyTo } from "./proxy.ts";
 import { readRelayMessage } from "../../../agent/network/relay-messages.ts";
 import { startRelay } from "../../../agent/relay/server.ts";
 import { RelaySocket } from "../../../agent/network/relay-socket.ts";
@@ -43,11 +44,10 @@ async function start() {
   return { ...relay, errors };
 }
 
-/** A sync server without storage, on a clock that stands still. */
 async function serve(kind: "stock" | "ours") {
+  if (kind === "ours") return start();
   const sockets = new WebSocket.Server({ host: "127.0.0.1", port: 0 });
-  const adapter =
-    kind === "ours" ? new RelayDoor(sockets, virtualClock()) : new WebSocketServerAdapter(sockets);
+  const adapter = new WebSocketServerAdapter(sockets);
   const repo = new Repo({ network: [adapter], sharePolicy: async () => false });
   onTestFinished(() => {
     adapter.disconnect();
@@ -56,7 +56,7 @@ async function serve(kind: "stock" | "ours") {
   await once(sockets, "listening");
   const address = sockets.address();
   const url = `ws://127.0.0.1:${typeof address === "object" ? address?.port : 0}`;
-  return { url, sockets, adapter, repo };
+  return { url, repo };
 }
 
 async function carries(url: string, text: string): Promise<void> {
@@ -136,28 +136,20 @@ it("takes more letters at once than fit a frame", async () => {
   await until(() => bob.heard.length === alice.heard.length);
 });
 
-it("puts out whoever opens hundreds of documents at once", async () => {
-  const { url, adapter } = await serve("ours");
-  let passed = 0;
-  adapter.removeAllListeners("message").on("message", () => (passed += 1));
-  const socket = await joined(url);
-  for (let at = 0; at < 300; at += 1)
-    socket.send(syncOf({}, { documentId: room.document(`${at}`) }));
-  await until(() => socket.readyState === socket.CLOSED || passed === 300);
-  expect(passed).toBeGreaterThan(100);
-  expect(passed).toBeLessThan(256);
-});
-
-it("puts out the slowest reader, where too much waits", async () => {
-  const { url, sockets, repo } = await serve("ours");
-  await joined(url);
-  await joined(url, { senderId: "slow" });
-  const [quick, slow] = [...sockets.clients];
-  const megabyte = Buffer.alloc(1 << 20);
-  for (let sent = 0; sent < 200; sent += 1) slow?.send(megabyte);
-  for (const targetId of repo.peers)
-    repo.networkSubsystem.send({ type: "doc-unavailable", documentId: about.documentId, targetId });
-  expect([quick?.readyState, slow?.readyState]).toEqual([WebSocket.OPEN, WebSocket.CLOSING]);
+it("disconnects a client that opens thousands of documents", async () => {
+  const socket = await joined((await start()).url);
+  const data = cbor.encode(Uint8Array.of(1));
+  for (let count = 0; count <= 4096; count += 1)
+    socket.send(
+      cbor.encode({
+        type: "ephemeral",
+        ...about,
+        documentId: room.document(`${count}`),
+        data,
+        count,
+      }),
+    );
+  expect(String(await once(socket, "close"))).toContain("more than 4096 channels");
 });
 
 it("has a token, though it was killed while it wrote the first", async () => {
@@ -165,15 +157,17 @@ it("has a token, though it was killed while it wrote the first", async () => {
   expect((await start()).url).toMatch(/\/[0-9a-f]{32}$/);
 });
 
-it("goes on where its disk fails, says so once, and writes the letters later", async () => {
-  const { url, errors, close } = await start();
-  rmSync(`${folder}/documents`, { recursive: true });
-  writeFileSync(`${folder}/documents`, "no folder");
-  await carries(url, "kept");
-  expect(errors).toMatchObject([{ code: "Storage" }]);
-  rmSync(`${folder}/documents`);
-  await close();
-  await visit((await start()).url).hears("kept");
+it("takes a message again that it could not store", async () => {
+  const time = virtualClock();
+  const { issue, get, credentials } = await relayWith({ time });
+  const url = await issue("ada", 1);
+  const alice = visit(url);
+  for (const digit of "12345") alice.leave(digit.repeat(250_000));
+  await eventually(async () => (await get("/metrics")).text()).toContain('status="quota"} 3');
+  await credentials.setQuota("ada", Infinity);
+  time.advance(10);
+  const bob = visit(url);
+  await until(() => bob.heard.length === alice.heard.length);
 });
 
 it("reads the files behind one that a kill has torn", async () => {
@@ -196,7 +190,7 @@ it("closes though a stranger holds a connection", async () => {
 it.each(["ours", "stock"] as const)(
   "%s: a quiet connection stays, a half-open one is replaced",
   async (kind) => {
-    const { url, sockets } = await serve(kind);
+    const { url, stall } = await proxyTo((await serve(kind)).url);
     const time = virtualClock();
     const alice = visit(new RelaySocket(url, console.error, time));
     alice.leave("before");
@@ -207,7 +201,7 @@ it.each(["ours", "stock"] as const)(
       await once(first, "message");
     }
     expect(alice.socket.socket).toBe(first);
-    for (const each of sockets.clients) each.pause();
+    stall();
     alice.leave("after");
     time.advance(30);
     await visit(url).hears("after");
@@ -215,7 +209,7 @@ it.each(["ours", "stock"] as const)(
 );
 
 it("a connection that is slow to open is not given up when the library tries again", async () => {
-  const { url, repo } = await serve("ours");
+  const [{ url }, repo] = [await start(), new Repo()];
   const adapter = new RelaySocket(url, console.error);
   onTestFinished(() => adapter.disconnect());
   adapter.connect(repo.peerId);

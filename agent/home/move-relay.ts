@@ -1,0 +1,140 @@
+/** Moves an account to another relay. */
+import { equalBytes } from "../../runtime/crypto/hash.ts";
+import { requireFormat } from "../../runtime/format/support.ts";
+import type { RelayConnection } from "../network/account-relay.ts";
+import { connectClient } from "../network/connect.ts";
+import { readAddress } from "../network/pasted.ts";
+import type { OpenDevice } from "./lifecycle.ts";
+import { relayAccess } from "./platform.ts";
+
+/** Epochs that each step may take. */
+const STEP_WAIT = 60;
+
+export async function moveRelay(
+  open: OpenDevice,
+  address: string,
+  signal?: AbortSignal,
+): Promise<void> {
+  const url = readAddress(address, open.options);
+  await open.ready();
+  const { ledger, device, relay } = open;
+  const { voters, members } = ledger.state.constitution;
+  if (!voters.some(({ id }) => id === device.id))
+    throw open.error(
+      "InvalidState",
+      "a guardian or a removed device cannot move the account",
+      "Call moveRelay on one of the account's devices",
+    );
+  if (relay === undefined)
+    throw open.error(
+      "InvalidState",
+      "this account has no relay to move from",
+      "Pass `relay` to Home.open to give it one",
+    );
+  const move = new RelayMove(open, relay, signal);
+  await move.prepare();
+  requireFormat(
+    ledger,
+    members.map(({ id }) => id),
+    2,
+    "moving the relay",
+    { device: device.id },
+  );
+  await move.to(url);
+}
+
+class RelayMove {
+  readonly #open: OpenDevice;
+  readonly #relay: RelayConnection;
+  readonly #signal: AbortSignal | undefined;
+
+  constructor(open: OpenDevice, relay: RelayConnection, signal: AbortSignal | undefined) {
+    this.#open = open;
+    this.#relay = relay;
+    this.#signal = signal;
+  }
+
+  async prepare(): Promise<void> {
+    await this.#wait(
+      () => this.#hasRead(),
+      "the current relay is unreachable, so the other devices cannot be told",
+      "If it is gone for good, pass the new URL as `relay` to Home.open on each device",
+    );
+    const isRotated = (): boolean =>
+      this.#relay.place().left >= this.#open.ledger.state.constitution.former.length;
+    await this.#wait(
+      isRotated,
+      "a removed device still knows the relay channel's key",
+      "Bring another device online and try again",
+    );
+  }
+
+  async to(url: string): Promise<void> {
+    const relay = this.#relay;
+    const [from, { moves }] = [relay.place().url, relay.room];
+    const { arrival, departure } = moves.announce(from, url, this.#open.time.epoch());
+    await this.#store(url, moves.channel, arrival, "new");
+    if (url !== from) await this.#store(from, moves.channel, departure, "current");
+    await this.#wait(
+      () => relay.place().url === url && this.#hasRead(),
+      "the move was announced, but the new relay stopped answering or another change came first",
+      "Call moveRelay again",
+    );
+    let isRetired = false;
+    relay.room.mailboxes.retireAutomerge().then(
+      () => (isRetired = true),
+      () => undefined,
+    );
+    await this.#wait(
+      () => isRetired,
+      "the account has moved, but the new relay stopped answering",
+      "Call moveRelay again",
+    );
+  }
+
+  #hasRead(): boolean {
+    return !["disconnected", "loading"].includes(this.#relay.room.state);
+  }
+
+  /** Reads the message back on a second connection, because an Automerge sync server acknowledges nothing. */
+  async #store(url: string, channel: string, message: Uint8Array, which: string): Promise<void> {
+    const { options, storage } = this.#open;
+    const errors: unknown[] = [];
+    const access = {
+      ...relayAccess(options, storage.disk),
+      onError: (error: unknown): void => void errors.push(error),
+    };
+    const [writer, reader] = [await connectClient(url, access), await connectClient(url, access)];
+    let isStored = false;
+    try {
+      reader
+        .log(channel)
+        .read((messages) => (isStored ||= messages.some((each) => equalBytes(each, message))));
+      writer.log(channel).append(message);
+      await this.#wait(
+        () => isStored || errors.length > 0,
+        `the ${which} relay did not confirm the move`,
+        "Check that it is running, and call moveRelay again",
+      );
+      if (!isStored) throw errors[0];
+    } finally {
+      await Promise.all([writer.close(), reader.close()]);
+    }
+  }
+
+  async #wait(condition: () => boolean, what: string, todo: string): Promise<void> {
+    const open = this.#open;
+    for (let waited = 0; waited < STEP_WAIT; waited += 1) {
+      const holds = await open.until(condition, 1, this.#signal);
+      open.requireOpen();
+      if (this.#signal?.aborted === true)
+        throw open.error(
+          "Aborted",
+          "moveRelay was cancelled",
+          "A move that was already announced still takes effect; call moveRelay again to change it",
+        );
+      if (holds) return;
+    }
+    throw open.error("Timeout", what, todo);
+  }
+}

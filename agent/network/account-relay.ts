@@ -1,0 +1,99 @@
+/** A device's connection to its account's relay, which follows the account when it moves. */
+import type { NegotiatedClient } from "./log/log-client.ts";
+import { connectClient } from "./connect.ts";
+import type { AccountPlace, RelayAccess } from "./place.ts";
+import { AccountRoom } from "./room/account-room.ts";
+import type { AccountRoomOptions, ChannelState } from "./room/account-room.ts";
+
+export interface RelayOptions
+  extends RelayAccess, Omit<AccountRoomOptions, "relay" | "kept" | "keep" | "onRefresh"> {
+  /** Saves a new URL or channel key. */
+  readonly keep: (place: AccountPlace) => void;
+}
+
+/** Epochs before a move is followed: time for a competing move, or the removal of its author, to arrive. */
+const FOLLOW_AFTER = 3;
+
+export class RelayConnection {
+  /** Both are replaced by a move. */
+  client: NegotiatedClient;
+  room: AccountRoom;
+  readonly #options: RelayOptions;
+  #url: string;
+  /** The device stays at the old relay until this one answers. */
+  #next: { readonly url: string; readonly client: NegotiatedClient } | undefined;
+  #following: Promise<void> | undefined;
+  #cancelTimer: (() => void) | undefined;
+  #isClosed = false;
+
+  constructor(client: NegotiatedClient, place: AccountPlace, options: RelayOptions) {
+    this.client = client;
+    this.#options = options;
+    this.#url = place.url;
+    this.room = this.#enter(place);
+  }
+
+  readonly place = (): AccountPlace => ({ url: this.#url, ...this.room.kept });
+
+  state(): ChannelState {
+    return this.room.state === "disconnected" || this.#destination() === undefined
+      ? this.room.state
+      : "loading";
+  }
+
+  /** Checks for a key rotation after the roster changed without an event. */
+  refresh(): void {
+    this.room.refresh();
+  }
+
+  readonly leave = async (): Promise<void> => {
+    this.#isClosed = true;
+    this.#cancelTimer?.();
+    this.room.close();
+    await this.#following;
+    await Promise.all([this.client.close(), this.#next?.client.close()]);
+  };
+
+  #enter({ url, ...kept }: AccountPlace): AccountRoom {
+    return new AccountRoom({
+      ...this.#options,
+      relay: this.client,
+      kept,
+      keep: (next) => this.#options.keep({ url, ...next }),
+      onRefresh: () => this.#schedule(FOLLOW_AFTER),
+    });
+  }
+
+  #destination(): string | undefined {
+    return this.#isClosed ? undefined : this.room.moves.destination(this.#url);
+  }
+
+  #schedule(epochs: number): void {
+    const { time, onError } = this.#options;
+    if (this.#destination() === undefined) return;
+    this.#cancelTimer ??= time.at(time.epoch() + epochs, () => {
+      this.#following = this.#follow()
+        .catch(onError)
+        .finally(() => {
+          this.#cancelTimer = undefined;
+          this.#schedule(1);
+        });
+    });
+  }
+
+  async #follow(): Promise<void> {
+    const [url, next] = [this.#destination(), this.#next];
+    if (next === undefined || next.url !== url) {
+      this.#next =
+        url === undefined ? undefined : { url, client: await connectClient(url, this.#options) };
+      return next?.client.close();
+    }
+    if (!next.client.isConnected() || this.room.state === "loading") return;
+    const [place, old] = [{ ...this.place(), url }, this.client];
+    this.#options.keep(place);
+    this.room.close();
+    [this.#url, this.client, this.#next] = [url, next.client, undefined];
+    this.room = this.#enter(place);
+    await old.close();
+  }
+}

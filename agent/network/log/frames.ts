@@ -1,0 +1,82 @@
+/** The log protocol: one CBOR map per WebSocket message. The client chooses the `id` of each request and subscription. */
+import { decode, encode } from "cborg";
+import * as v from "valibot";
+
+export const LOG_VERSION = 2;
+export const MAX_MESSAGE_BYTES: number = 1024 * 1024;
+export const MAX_WIRE_BYTES: number = 2 * MAX_MESSAGE_BYTES;
+
+const id = v.pipe(v.number(), v.safeInteger());
+const name = v.pipe(v.string(), v.regex(/^[\w-]{1,64}$/));
+const cursor = v.pipe(v.string(), v.regex(/^(?:\d{1,15}:[\w-]{22})?$/));
+const message = v.custom<Uint8Array>(
+  (value) => value instanceof Uint8Array && value.length <= MAX_MESSAGE_BYTES,
+);
+const lifetime = v.picklist(["retention", "until-truncated", "permanent"]);
+
+const clientFrame = v.variant("type", [
+  v.object({ type: v.literal("append"), id, channel: name, message, lifetime }),
+  v.object({ type: v.literal("publish"), id, message, to: v.optional(name) }),
+  v.object({ type: v.literal("ping") }),
+  v.object({ type: v.literal("read"), id, channel: name, cursor }),
+  v.object({ type: v.literal("more"), id }),
+  v.object({ type: v.literal("listen"), id, channel: name, address: v.optional(name) }),
+  v.object({ type: v.literal("stop"), id }),
+  v.object({ type: v.literal("truncate"), id, channel: name, cursor }),
+  // Also a valid greeting for an Automerge sync server, which answers `peer` instead of `welcome`.
+  v.object({ type: v.literal("join"), senderId: name, logVersion: id }),
+]);
+
+const serverFrame = v.variant("type", [
+  v.object({
+    type: v.literal("page"),
+    id,
+    messages: v.array(message),
+    cursor,
+    isGap: v.boolean(),
+    isCurrent: v.boolean(),
+  }),
+  v.object({
+    type: v.literal("result"),
+    id,
+    outcome: v.picklist(["done", "quota", "unavailable"]),
+  }),
+  v.object({ type: v.literal("message"), id, message }),
+  v.object({ type: v.literal("pong") }),
+  v.object({ type: v.literal("welcome"), version: id }),
+  v.object({ type: v.literal("peer") }),
+]);
+
+export type ClientFrame = v.InferOutput<typeof clientFrame>;
+export type ServerFrame = v.InferOutput<typeof serverFrame>;
+export type Outcome = Extract<ServerFrame, { type: "result" }>["outcome"];
+
+/** WebSocket close codes. */
+export const CLOSE = { stopping: 1001, invalid: 1002, revoked: 4001, subscriptions: 4002 } as const;
+
+export function encodeFrame(frame: ClientFrame | ServerFrame): Uint8Array {
+  return encode(frame);
+}
+
+export function isValidFrame(frame: ClientFrame): boolean {
+  return v.is(clientFrame, frame);
+}
+
+export function readClientFrame(bytes: Uint8Array): ClientFrame | undefined {
+  return read(clientFrame, bytes);
+}
+
+export function readServerFrame(bytes: Uint8Array): ServerFrame | undefined {
+  return read(serverFrame, bytes);
+}
+
+function read<Frame>(
+  schema: v.GenericSchema<unknown, Frame>,
+  bytes: Uint8Array,
+): Frame | undefined {
+  try {
+    return v.parse(schema, decode(bytes));
+  } catch {
+    return undefined;
+  }
+}

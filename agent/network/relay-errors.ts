@@ -1,0 +1,30 @@
+/** Errors about a relay. They name only its host, because the URL contains the token. */
+import { ProtocolError } from "../../dsl/errors.ts";
+
+const STATUS: Readonly<Record<string, string>> = {
+  401: "its token is wrong or revoked",
+  429: "the account has too many connections",
+  503: "it is stopping or its database is unavailable",
+};
+
+/** @param cause the socket's error message; browsers give none */
+export function relayUnreachable(url: string, cause: string = ""): ProtocolError {
+  const reason = STATUS[/server response: (\d+)/.exec(cause)?.[1] ?? ""] ?? cause;
+  return new ProtocolError({
+    code: "InvalidState",
+    what: `cannot connect to the relay at ${new URL(url).host}${reason && ` (${reason})`}`,
+    todo: "Check that it is running, and that its URL is complete, including the token. If the URL has changed, pass `relay` to Home.open (aura device open --relay)",
+  });
+}
+
+export function relayCannotStore(url: string, reason: "quota" | "unavailable"): ProtocolError {
+  const [why, remedy] =
+    reason === "quota"
+      ? ["the account is over its quota", "raise the quota"]
+      : ["its database is unavailable", "check the database"];
+  return new ProtocolError({
+    code: "Storage",
+    what: `the relay at ${new URL(url).host} stores no messages for offline devices: ${why}`,
+    todo: `Ask its operator to ${remedy}. The device keeps its events and sends them again`,
+  });
+}

@@ -1,0 +1,66 @@
+/** Copies the Automerge documents of a format 1 relay into the database. The files stay unchanged, and a rerun is harmless. */
+import { readFileSync, readdirSync } from "node:fs";
+import { join } from "node:path";
+import * as Automerge from "@automerge/automerge";
+import { ProtocolError } from "../../../dsl/errors.ts";
+import { joinBytes } from "../../../runtime/crypto/hash.ts";
+import { readDocument } from "../../../runtime/sync/document.ts";
+import { MAX_MESSAGE_BYTES } from "../../network/log/frames.ts";
+import { DEFAULT_ACCOUNT } from "../default-token.ts";
+import type { RelayContext } from "../logs.ts";
+import { newMessage } from "../store/messages.ts";
+import { automergeMarker } from "../../network/log/log-client.ts";
+
+export async function importDocuments(
+  folder: string,
+  { database, time }: RelayContext,
+  onError: (error: Error) => void,
+): Promise<void> {
+  // A file is at <first two characters of the id>/<rest of the id>/<kind>/<hash>.
+  for (const prefix of entries(folder, "isDirectory")) {
+    for (const rest of entries(join(folder, prefix), "isDirectory")) {
+      const document = join(folder, prefix, rest);
+      const messages = entries(document, "isDirectory")
+        .filter((kind) => kind === "snapshot" || kind === "incremental")
+        .flatMap((kind) =>
+          entries(join(document, kind), "isFile").map((file) => join(document, kind, file)),
+        )
+        .flatMap((file) => messagesIn(file, onError))
+        .filter(({ length }) => length <= MAX_MESSAGE_BYTES)
+        .map((body) => newMessage(DEFAULT_ACCOUNT, prefix + rest, body, "permanent"));
+      const marker = newMessage(
+        DEFAULT_ACCOUNT,
+        automergeMarker(prefix + rest),
+        new Uint8Array(),
+        "until-truncated",
+      );
+      await database.append([...messages, marker], time.epoch());
+    }
+  }
+}
+
+function entries(folder: string, kind: "isDirectory" | "isFile"): readonly string[] {
+  return readdirSync(folder, { withFileTypes: true })
+    .filter((entry) => entry[kind]() && !entry.name.startsWith("."))
+    .map(({ name }) => name);
+}
+
+function messagesIn(file: string, onError: (error: Error) => void): readonly Uint8Array[] {
+  const bytes = new Uint8Array(readFileSync(file));
+  try {
+    const document = Automerge.load(bytes);
+    const changes = Automerge.getAllChanges(document);
+    Automerge.free(document);
+    return readDocument(joinBytes(changes)).events;
+  } catch {
+    const what = `${file} is damaged, and only its complete messages were imported`;
+    onError(
+      new ProtocolError({
+        code: "Storage",
+        what,
+        todo: "No action is needed: devices resend what the relay lacks",
+      }),
+    );
+    return readDocument(bytes).events;
+  }
+}

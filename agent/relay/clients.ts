@@ -1,0 +1,110 @@
+/** Authenticates WebSocket upgrades, picks each client's protocol, and keeps track of the open connections. */
+import { STATUS_CODES } from "node:http";
+import type { IncomingMessage } from "node:http";
+import { WebSocketServer } from "ws";
+import type { WebSocket } from "ws";
+import { getOrMake } from "../../runtime/event/get-or-make.ts";
+import { CLOSE, MAX_WIRE_BYTES, readClientFrame } from "../network/log/frames.ts";
+import { Channels } from "./channels.ts";
+import type { Services } from "./channels.ts";
+import { Connection } from "./connection.ts";
+import { authenticate, hashToken } from "./credentials.ts";
+import { DEFAULT_ACCOUNT } from "./default-token.ts";
+import { LogSession } from "./log-session.ts";
+import type { RelayContext } from "./logs.ts";
+
+interface ClientsOptions extends RelayContext, Services {
+  readonly maxConnections: number;
+  readonly onError: (error: unknown) => void;
+}
+
+const SOCKETS = { noServer: true, maxPayload: MAX_WIRE_BYTES, closeTimeout: 2000 };
+
+export class Clients {
+  isStopping = false;
+  readonly #options: ClientsOptions;
+  readonly #server = new WebSocketServer(SOCKETS);
+  /** By token hash. */
+  readonly #connections = new Map<string, Set<Connection>>();
+
+  constructor(options: ClientsOptions) {
+    this.#options = options;
+  }
+
+  async upgrade(request: IncomingMessage, head: Buffer): Promise<void> {
+    const { database, metrics, report, maxConnections } = this.#options;
+    const { socket: stream, url = "" } = request;
+    const refuse = (status: number): void => {
+      metrics.refused.inc({ status });
+      stream.end(`HTTP/1.1 ${status} ${STATUS_CODES[status]}\r\nConnection: close\r\n\r\n`, () =>
+        stream.destroy(),
+      );
+    };
+    stream.on("error", ignore);
+    const hash = hashToken(url.slice(1));
+    const valid = await authenticate(database, [hash]).catch(report);
+    if (valid === undefined || this.isStopping) return refuse(503);
+    const account = valid.get(hash);
+    if (account === undefined) return refuse(401);
+    if (account !== DEFAULT_ACCOUNT && (this.#connections.get(hash)?.size ?? 0) >= maxConnections)
+      return refuse(429);
+    this.#server.handleUpgrade(request, stream, head, (socket) =>
+      this.#accept(socket, request, hash, account),
+    );
+  }
+
+  checkLiveness(): void {
+    for (const connection of this.#all()) connection.check();
+  }
+
+  async disconnectRevoked(): Promise<void> {
+    const { database, report } = this.#options;
+    const hashes = [...this.#connections.keys()];
+    const valid = await authenticate(database, hashes).catch(report);
+    for (const hash of hashes.filter((each) => valid?.has(each) === false))
+      for (const connection of this.#connections.get(hash) ?? [])
+        connection.close(CLOSE.revoked, "its token was revoked");
+  }
+
+  /** Commits and acknowledges the appends in progress, then tells the clients to reconnect. */
+  async close(): Promise<void> {
+    this.isStopping = true;
+    for (const connection of this.#all()) connection.stopReceiving();
+    await this.#options.logs.drain();
+    for (const connection of this.#all()) connection.close(CLOSE.stopping, "the relay is stopping");
+    await new Promise((resolve) => this.#server.close(resolve));
+  }
+
+  *#all(): Iterable<Connection> {
+    for (const set of this.#connections.values()) yield* set;
+  }
+
+  #accept(socket: WebSocket, request: IncomingMessage, hash: string, account: string): void {
+    const { time, metrics, onError } = this.#options;
+    const connection = new Connection(socket, request.socket, time, onError);
+    const channels = new Channels(this.#options, account, connection);
+    const set = getOrMake(this.#connections, hash, () => new Set<Connection>()).add(connection);
+    let protocol: "log" | "automerge" | undefined;
+    socket.once("message", (greeting: Buffer) => {
+      protocol = readClientFrame(greeting)?.type === "join" ? "log" : "automerge";
+      metrics.connections.inc({ protocol });
+      if (protocol === "log") connection.serve(new LogSession(channels));
+      else connection.track(0, serveAutomerge(channels, greeting));
+    });
+    socket.on("close", () => {
+      if (protocol !== undefined) metrics.connections.dec({ protocol });
+      if (set.delete(connection) && set.size === 0) this.#connections.delete(hash);
+    });
+  }
+}
+
+/** Automerge is large, and only some clients need it. They send nothing until the greeting is answered. */
+async function serveAutomerge(channels: Channels, greeting: Uint8Array): Promise<void> {
+  const { AutomergeSession } = await import("./automerge/session.ts");
+  const session = new AutomergeSession(channels);
+  channels.connection.serve(session);
+  session.receive(greeting);
+}
+
+/** A socket closes after an error, which would end the process if nothing listened. */
+function ignore(): void {}

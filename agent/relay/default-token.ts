@@ -1,0 +1,53 @@
+/** The credential in the URL that a relay prints. Any number of accounts can share it, and it starts without a quota. */
+import { existsSync, readFileSync } from "node:fs";
+import { join } from "node:path";
+import { ProtocolError } from "../../dsl/errors.ts";
+import { utf8ToBytes } from "../../runtime/crypto/hash.ts";
+import { writeWhole } from "../../runtime/store/files.ts";
+import { nodeFiles } from "../../runtime/store/node-files.ts";
+import { authenticate, hashToken, newToken } from "./credentials.ts";
+import type { Database } from "./store/database.ts";
+import { initSetting } from "./store/settings.ts";
+
+export const DEFAULT_ACCOUNT = "default";
+
+/**
+ * With SQLite the file `token` decides. A shared database keeps the token of the first process that used it.
+ *
+ * @returns nothing if it has been revoked
+ */
+export async function defaultToken(
+  database: Database,
+  folder: string,
+  onError: (error: Error) => void,
+): Promise<string | undefined> {
+  const file = join(folder, "token");
+  const inFile = existsSync(file) ? readFileSync(file, "utf8").trim() : "";
+  const local = inFile || newToken();
+  if (inFile === "" && !database.isShared)
+    writeWhole(nodeFiles, folder, "token", utf8ToBytes(local));
+  const stored = await initSetting(database, "token", local);
+  const token = database.isShared ? stored : local;
+  const account = [DEFAULT_ACCOUNT, hashToken(token)];
+  await database.query(
+    "INSERT INTO aura_accounts (name, token_hash) VALUES ($1, $2) ON CONFLICT DO NOTHING",
+    account,
+  );
+  if (token !== stored) {
+    await database.query(
+      "UPDATE aura_accounts SET token_hash = $2 WHERE name = $1 AND token_hash IS NOT NULL",
+      account,
+    );
+    await database.query("UPDATE aura_settings SET value = $1 WHERE name = 'token'", [token]);
+  } else if (inFile !== "" && inFile !== token) {
+    const what = `${file} is ignored, because the database already has another token`;
+    onError(
+      new ProtocolError({
+        code: "InvalidState",
+        what,
+        todo: "Give the devices the new URL, or start from an empty database",
+      }),
+    );
+  }
+  return (await authenticate(database, [hashToken(token)])).size > 0 ? token : undefined;
+}

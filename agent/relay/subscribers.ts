@@ -1,0 +1,23 @@
+/** Subscribers by account and channel. A channel without subscribers takes no memory. */
+import { getOrMake } from "../../runtime/event/get-or-make.ts";
+
+export class Subscribers<T> {
+  readonly #sets = new Map<string, Set<T>>();
+
+  /** Returns how to unsubscribe. */
+  add(account: string, channel: string, subscriber: T): () => void {
+    const key = `${account} ${channel}`;
+    const set = getOrMake(this.#sets, key, () => new Set<T>()).add(subscriber);
+    return () => {
+      if (set.delete(subscriber) && set.size === 0) this.#sets.delete(key);
+    };
+  }
+
+  of(account: string, channel: string): Iterable<T> {
+    return this.#sets.get(`${account} ${channel}`) ?? [];
+  }
+
+  *all(): Iterable<T> {
+    for (const set of this.#sets.values()) yield* set;
+  }
+}

@@ -1,0 +1,61 @@
+/** Forwards messages between online devices, across processes, without storing them. */
+import type { Metrics } from "./metrics.ts";
+import type { Database } from "./store/database.ts";
+import { Subscribers } from "./subscribers.ts";
+import type { RelayTopic } from "../network/relay-client.ts";
+
+interface Listener {
+  /** Empty for a client that filters messages itself, as Automerge clients do. */
+  readonly address: string;
+  readonly deliver: (message: Uint8Array) => void;
+  /** Its address last published through another process, so this connection may be half-open. */
+  hasMoved: boolean;
+}
+
+export class Topics {
+  readonly #listeners = new Subscribers<Listener>();
+  readonly #database: Database;
+  readonly #metrics: Metrics;
+
+  constructor(database: Database, metrics: Metrics) {
+    this.#database = database;
+    this.#metrics = metrics;
+  }
+
+  listen(
+    account: string,
+    channel: string,
+    address: string,
+    deliver: Listener["deliver"],
+  ): RelayTopic {
+    const own: Listener = { address, deliver, hasMoved: false };
+    return {
+      close: this.#listeners.add(account, channel, own),
+      publish: (message, to = "") => {
+        own.hasMoved = false;
+        const others = [...this.#listeners.of(account, channel)].filter((each) => each !== own);
+        if (!this.#deliver(others, message, to) && this.#database.isShared)
+          this.#database.broadcast(
+            [account, channel, address, to, Buffer.from(message).toString("base64")].join(" "),
+          );
+      },
+    };
+  }
+
+  /** Takes a message that another process has broadcast. */
+  receive(text: string): void {
+    const [account = "", channel = "", from, to = "", base64 = ""] = text.split(" ");
+    const listeners = [...this.#listeners.of(account, channel)];
+    for (const listener of listeners) if (listener.address === from) listener.hasMoved = true;
+    if (listeners.length > 0) this.#deliver(listeners, Buffer.from(base64, "base64"), to);
+  }
+
+  /** Returns whether the message has reached its only recipient. */
+  #deliver(listeners: readonly Listener[], message: Uint8Array, to: string): boolean {
+    const named = listeners.filter(({ address }) => to === "" || address === to);
+    const recipients = named.length > 0 ? named : listeners.filter(({ address }) => address === "");
+    for (const { deliver } of recipients) deliver(message);
+    this.#metrics.forwarded.inc(recipients.length);
+    return to !== "" && named.some(({ hasMoved }) => !hasMoved);
+  }
+}
