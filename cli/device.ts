@@ -85,7 +85,8 @@ async function runDevice(
   const keyboard = new Keyboard(process.stdin, (line) => host.out(line));
   try {
     const folder = resolve(host.cwd, flags.folder ?? `.aura/${name}`);
-    let passphrase = process.env["AURA_PASSPHRASE"] || undefined;
+    let passphrase = process.env["AURA_PASSPHRASE"];
+    if (passphrase === "") passphrase = undefined;
     if (existsSync(folder) && (await needsPassphrase({ folder })))
       passphrase ??= await keyboard.secret("Passphrase:");
     else if (setUp === undefined) passphrase = undefined;

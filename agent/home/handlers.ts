@@ -98,7 +98,7 @@ export class Handlers {
         handler(invitation, asking),
       );
       if (signal.aborted || isLate()) return;
-      if (typeof answer !== "object" || answer === null)
+      if (typeof answer !== "object")
         throw this.#open.error(
           "InvalidInput",
           `the handler of ${session.protocol} returned no object`,

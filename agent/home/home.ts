@@ -44,6 +44,7 @@ import type { LostOptions } from "./lost.ts";
 import { moveRelay } from "./move-relay.ts";
 import { defaultTime } from "./options.ts";
 import type { OpenHomeOptions } from "./options.ts";
+import { closeAll } from "./parts.ts";
 import { statusOf, subscribe } from "./status.ts";
 import type { HomeChange, HomeStatus } from "./status.ts";
 
@@ -281,6 +282,9 @@ export class Home {
 
   /** Withdraws this device's invitations and disconnects. Its sessions resume when it is opened again. */
   close(): Promise<void> {
-    return (this.#closing ??= this.#invitations.close().finally(() => this.#open.close()));
+    return (this.#closing ??= closeAll([
+      () => this.#invitations.close(),
+      () => this.#open.close(),
+    ]));
   }
 }

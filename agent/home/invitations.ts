@@ -3,6 +3,7 @@ import { recoveringRoster } from "../../protocols/index.ts";
 import type { Asking } from "../../protocols/index.ts";
 import { changedByHand } from "../../runtime/index.ts";
 import type { Member, VotingKey } from "../../runtime/index.ts";
+import { lossesIn } from "../../runtime/membership/loss.ts";
 import { askWhileWanted } from "../account/asking.ts";
 import { invite } from "../network/invitation.ts";
 import type { DeviceInvitation, Inviting } from "../network/invitation.ts";
@@ -32,7 +33,7 @@ export class DeviceInvitations {
 
   async invite(kind: Member["kind"], options: InviteOptions): Promise<DeviceInvitation> {
     const open = this.#open;
-    if (kind !== "device" && kind !== "guardian")
+    if (!["device", "guardian"].includes(kind))
       throw open.error(
         "InvalidInput",
         "the kind of member is invalid",
@@ -68,6 +69,7 @@ export class DeviceInvitations {
     const open = this.#open;
     const { ledger } = open;
     await (await open.ready()).requireRecovering();
+    this.#requireSideChosen(lost);
     const { members, former, voters } = ledger.state.constitution;
     const unknown = lost?.find((id) => [...members, ...former].every((member) => member.id !== id));
     if (unknown !== undefined)
@@ -80,6 +82,7 @@ export class DeviceInvitations {
     const invitation = await this.#start(options, async (member, pending) => {
       await this.#approve(member, pending);
       await open.account.cancelRecovery();
+      this.#requireSideChosen(lost);
       add[member.id] = member.votingKey;
       if (ledger.state.member(member.id) === undefined)
         await open.adopt(recoveringRoster(ledger, [member]));
@@ -100,6 +103,19 @@ export class DeviceInvitations {
     await Promise.all([...this.#invitations].map(({ withdraw }) => withdraw()));
   }
 
+  /** A recovery from before a removal would miss every later key and secret, so it must be meant to contest it. */
+  #requireSideChosen(lost: readonly string[] | undefined): void {
+    const loss = lossesIn(this.#open.ledger).find(({ outcome }) => outcome !== undefined);
+    if (loss === undefined) return;
+    const survivors = [loss.reporter, loss.witness];
+    if (lost?.includes(loss.lost) === false && survivors.every((id) => lost.includes(id))) return;
+    throw this.#open.error(
+      "InvalidState",
+      `${survivors.join(" and ")} have removed ${loss.lost} as lost, and this guardian has not followed yet`,
+      `If the owner did that, call lost("${loss.lost}") here and recover again. If the two were stolen, call recover(${JSON.stringify(survivors)})`,
+    );
+  }
+
   /** Anybody who has seen the code can use it, so the inviting user is asked too. */
   async #approve(member: Member, { signal }: Asking): Promise<void> {
     const { ledger, device, options } = this.#open;
@@ -115,7 +131,7 @@ export class DeviceInvitations {
         `${member.id} disconnected before it was approved`,
         "Let it join again",
       );
-    if (isApproved) return;
+    if (isApproved ?? false) return;
     throw this.#open.error(
       "NotAdmitted",
       `the user of ${device.id} refused ${member.id}`,

@@ -93,10 +93,12 @@ export class OpenDevice {
   notify(): void {
     if (this.#isNotifying) return;
     this.#isNotifying = true;
-    queueMicrotask(() => {
-      this.#isNotifying = false;
-      for (const listener of this.#listeners) this.reporting(listener);
-    });
+    void Promise.resolve().then(() => this.#callListeners());
+  }
+
+  #callListeners(): void {
+    this.#isNotifying = false;
+    for (const listener of this.#listeners) this.reporting(listener);
   }
 
   /** Runs work that has no caller to throw to. */

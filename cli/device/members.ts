@@ -18,7 +18,8 @@ export function memberCommands({ home, print }: CommandContext): Commands {
         if (kind !== "device" && kind !== "guardian") return print("Type invite [guardian]");
         const invitation = await home.invite(kind, { signal });
         show(invitation);
-        print(`${await invitation.joined.finally(invitation.withdraw)} has joined the account.`);
+        print(`${await invitation.joined} has joined the account.`);
+        await invitation.withdraw();
       },
     },
     remove: {
@@ -60,7 +61,9 @@ export function memberCommands({ home, print }: CommandContext): Commands {
           return print(`Type it on a guardian's device: ${home.id} is not a guardian.`);
         const recovery = await home.recover(words.length === 0 ? undefined : words, { signal });
         show(recovery);
-        await recovery.recovered.finally(recovery.withdraw);
+        await recovery.joined;
+        await recovery.withdraw();
+        await recovery.recovered;
         print("The new device has the account.");
       },
     },

@@ -25,7 +25,9 @@ export class Household {
 
   async add(inviter: Home, id: string, kind: Member["kind"] = "device"): Promise<Home> {
     const { code, withdraw } = await inviter.invite(kind);
-    return this.join(id, code).finally(withdraw);
+    const home = await this.join(id, code);
+    await withdraw();
+    return home;
   }
 
   async join(id: string, code: string): Promise<Home> {

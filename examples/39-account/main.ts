@@ -40,23 +40,25 @@ async function tellLife(): Promise<void> {
   const derived = join(".aura", "derived.json");
   const root = mkdtempSync(join(tmpdir(), "aura-demo-"));
   const relay = await startRelay({ host: "127.0.0.1", port: 0, folder: join(root, "relay") });
-  await live({
-    relay: relay.url,
-    optionsOf: (id) => ({
-      folder: join(root, id),
-      listen: { host: "127.0.0.1", port: 0 },
-      onError: console.error,
-    }),
-    observe: isVerbose ? timeline(clock, console.log) : () => undefined,
-    print: (line) =>
-      console.log(`${((clock.epoch() - start) / 1000).toFixed(1).padStart(5)} s  ${line}`),
-    keep: (receipt) => {
-      mkdirSync(".aura", { recursive: true });
-      writeFileSync(derived, JSON.stringify(receipt));
-    },
-  }).finally(async () => {
+  try {
+    await live({
+      relay: relay.url,
+      optionsOf: (id) => ({
+        folder: join(root, id),
+        listen: { host: "127.0.0.1", port: 0 },
+        onError: console.error,
+      }),
+      observe: isVerbose ? timeline(clock, console.log) : () => undefined,
+      print: (line) =>
+        console.log(`${((clock.epoch() - start) / 1000).toFixed(1).padStart(5)} s  ${line}`),
+      keep: (receipt) => {
+        mkdirSync(".aura", { recursive: true });
+        writeFileSync(derived, JSON.stringify(receipt));
+      },
+    });
+  } finally {
     await relay.close();
     rmSync(root, { recursive: true, force: true, maxRetries: 3 });
-  });
+  }
   console.log(`\nSee how they derived it: npx aura explore protocols/dkd --run ${derived}`);
 }

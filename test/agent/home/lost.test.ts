@@ -116,3 +116,31 @@ it("removes a device that was lost in the middle of a vote", async () => {
   const oneSurvivor = { ...receipt.proof, votes: receipt.proof.votes.toSpliced(-3, 1) };
   expect(() => checkReceipt(JSON.stringify({ ...receipt, proof: oneSurvivor }))).toThrow(/vote/);
 });
+
+it.each(["owner", "thief"])(
+  "guardians that slept through a removal by the %s recover the right account",
+  async (by) => {
+    const world = new World();
+    const guardians = ["bob", "cy"];
+    const laptop = await world.account(three, guardians);
+    await world.run(laptop.makeKey("dkd", { members: three, threshold: 2 }));
+    await world.run(laptop.entrust("dkd", { members: guardians, threshold: 2 }));
+    const earlier = await world.run(laptop.encrypt(Uint8Array.of(7)));
+    await world.close("tablet", ...guardians);
+    await world.run(laptop.lost("tablet"));
+    await world.pass(60);
+    const later = await world.run(laptop.encrypt(Uint8Array.of(7)));
+    await world.close("laptop", "phone");
+    for (const name of guardians) await world.open(name);
+
+    await expect(world.home("bob").recover()).rejects.toThrow(/call lost\("tablet"\) here/);
+    if (by === "owner") await world.run(world.home("bob").lost("tablet"));
+    else await world.open("tablet");
+    const { recovered } = await world.recover("bob", "new", ["laptop", "phone"]);
+    await world.run(recovered);
+    expect(voters(world, "cy")).toBe(by === "owner" ? "new" : "new,tablet");
+    expect(await world.run(world.home("new").decrypt(by === "owner" ? later : earlier))).toEqual(
+      Uint8Array.of(7),
+    );
+  },
+);

@@ -62,7 +62,11 @@ export class World {
   /** Invites, joins and opens a device. */
   async add(inviter: string, name: string, kind: Member["kind"] = "device"): Promise<Home> {
     const { code, withdraw } = await this.run(this.home(inviter).invite(kind));
-    await this.run(this.join(name, code).finally(withdraw));
+    try {
+      await this.run(this.join(name, code));
+    } finally {
+      await this.run(withdraw());
+    }
     return this.open(name);
   }
 

@@ -100,7 +100,7 @@ test("a refused change names the refusers, and can be proposed again", async () 
 
 test("a yes to a withdrawn proposal changes nothing", async () => {
   const [alice, bob] = await accountOf("alice", "bob");
-  let answer = (_: boolean): void => undefined;
+  let answer: (isYes: boolean) => void = () => undefined;
   bob.says = () => new Promise((resolve) => (answer = resolve));
   const cancel = new AbortController();
   const removal = alice.keeper.change({ remove: ["bob"] }, cancel);
