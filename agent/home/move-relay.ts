@@ -124,7 +124,8 @@ class RelayMove {
 
   async #wait(condition: () => boolean, what: string, todo: string): Promise<void> {
     const open = this.#open;
-    for (let waited = 0; waited < STEP_WAIT; waited += 1) {
+    const deadline = open.time.epoch() + STEP_WAIT;
+    while (open.time.epoch() < deadline) {
       const holds = await open.until(condition, 1, this.#signal);
       open.requireOpen();
       if (this.#signal?.aborted === true)

@@ -9,6 +9,7 @@ import type { RelayAccess } from "./place.ts";
 import type { RelayClient, RelayLog, RelayTopic, TopicListener } from "./relay-client.ts";
 import { wallClock } from "../../runtime/time/wall-clock.ts";
 import { withUuidFallback } from "./uuid-fallback.ts";
+import { loadAutomerge } from "./automerge-wasm.ts";
 import { RelaySocket } from "./relay-socket.ts";
 import { dropThrottleWarning } from "./automerge-warning.ts";
 
@@ -89,11 +90,4 @@ function openTopic(repo: Repo, id: string, { onMessage, onConnect }: TopicListen
       handle.off("ephemeral-message", receive);
     },
   };
-}
-
-/** Does nothing if the application has initialised Automerge itself. */
-async function loadAutomerge(): Promise<void> {
-  if (Automerge.isWasmInitialized()) return;
-  const { automergeWasmBase64 } = await import("@automerge/automerge/automerge.wasm.base64");
-  await Automerge.initializeBase64Wasm(automergeWasmBase64);
 }

@@ -101,6 +101,7 @@ export class Clients {
 /** Automerge is large, and only some clients need it. They send nothing until the greeting is answered. */
 async function serveAutomerge(channels: Channels, greeting: Uint8Array): Promise<void> {
   const { AutomergeSession } = await import("./automerge/session.ts");
+  await (await import("../network/automerge-wasm.ts")).loadAutomerge();
   const session = new AutomergeSession(channels);
   channels.connection.serve(session);
   session.receive(greeting);

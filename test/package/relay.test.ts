@@ -123,6 +123,17 @@ testWith(postgresBin)("two relays on PostgreSQL survive kills and database crash
   await survives(sized(2, 100), postgres);
 });
 
+test("connections that load Automerge at the same time initialise it once", async () => {
+  const program = `
+    import { loadAutomerge } from "./dist/agent/network/automerge-wasm.js";
+    const { instantiate } = WebAssembly;
+    WebAssembly.instantiate = (...args) => (args[0].length > 1e6 && console.log("loaded"), instantiate(...args));
+    await Promise.all([loadAutomerge(), loadAutomerge()]);`;
+  expect((await run(process.execPath, ["--input-type=module", "-e", program])).stdout).toBe(
+    "loaded\n",
+  );
+});
+
 testWith(findProgram("openssl"))(
   "serves an issued token over TLS, and stops gracefully",
   async () => {

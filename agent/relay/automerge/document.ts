@@ -3,7 +3,7 @@
  * document's heads list all its messages, and synchronising is comparing two sets.
  */
 import { createHash } from "node:crypto";
-import * as Automerge from "@automerge/automerge";
+import * as Automerge from "@automerge/automerge/slim";
 
 import { documentOf, readDocument } from "../../../runtime/sync/document.ts";
 import { MAX_MESSAGE_BYTES } from "../../network/log/frames.ts";

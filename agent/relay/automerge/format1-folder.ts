@@ -1,10 +1,11 @@
 /** Copies the Automerge documents of a format 1 relay into the database. The files stay unchanged, and a rerun is harmless. */
 import { readFileSync, readdirSync } from "node:fs";
 import { join } from "node:path";
-import * as Automerge from "@automerge/automerge";
+import * as Automerge from "@automerge/automerge/slim";
 import { ProtocolError } from "../../../dsl/errors.ts";
 import { joinBytes } from "../../../runtime/crypto/hash.ts";
 import { readDocument } from "../../../runtime/sync/document.ts";
+import { loadAutomerge } from "../../network/automerge-wasm.ts";
 import { MAX_MESSAGE_BYTES } from "../../network/log/frames.ts";
 import { DEFAULT_ACCOUNT } from "../default-token.ts";
 import type { RelayContext } from "../logs.ts";
@@ -16,6 +17,7 @@ export async function importDocuments(
   { database, time }: RelayContext,
   onError: (error: Error) => void,
 ): Promise<void> {
+  await loadAutomerge();
   // A file is at <first two characters of the id>/<rest of the id>/<kind>/<hash>.
   for (const prefix of entries(folder, "isDirectory")) {
     for (const rest of entries(join(folder, prefix), "isDirectory")) {

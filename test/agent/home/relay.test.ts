@@ -1,18 +1,17 @@
 /** The mailbox cursor, retention and moving, through `Home`. */
 import { expect, it } from "vitest";
 import { createAccount } from "../../../agent/index.ts";
-import { factEvent } from "../../../runtime/index.ts";
+import { offerNext } from "../../../runtime/session/one-time-keys.ts";
+import { drive } from "../../../runtime/session/task.ts";
 import { World } from "../world/world.ts";
 
 const [OLD, NEW] = ["ws://relay.invalid", "ws://new.invalid"];
 
 /** Writes an event, and returns its hash. */
-function write(world: World, name: string): string {
+async function write(world: World, name: string): Promise<string> {
   const { ledger, device } = world.home(name).account.agent;
-  const offer = { serial: 100 + ledger.nextNonce(name, ledger.account), key: device.random(1216) };
-  const { bytes, hash } = factEvent(ledger, device, "OfferSealingKey", offer, world.clock.now);
-  expect(ledger.append(bytes).status).toBe("admitted");
-  return hash;
+  await drive(offerNext({ ledger, device, time: world.device(name).options().time }));
+  return ledger.ends(name).join();
 }
 
 const has = (world: World, name: string, hash: string): boolean =>
@@ -27,7 +26,7 @@ async function visit(world: World, name: string): Promise<void> {
 it("transfers only news after a restart or a crash, and refills an expired mailbox", async () => {
   const world = new World();
   await world.account(["laptop", "phone"]);
-  for (let n = 0; n < 10; n += 1) write(world, "laptop");
+  for (let n = 0; n < 10; n += 1) await write(world, "laptop");
   await world.settle();
   await world.close("laptop", "phone");
   const traffic = Object.assign(world.relay.traffic, { up: 0, down: 0 });
@@ -35,7 +34,7 @@ it("transfers only news after a restart or a crash, and refills an expired mailb
   await world.settle();
   expect(traffic).toEqual({ up: 0, down: 0 });
 
-  const unsent = write(world, "laptop");
+  const unsent = await write(world, "laptop");
   world.crash("laptop");
   await visit(world, "laptop");
   expect(traffic.up).toBeGreaterThan(1216);
@@ -56,7 +55,7 @@ it("keeps a backup older than the retention read-only until a peer has its event
   await world.account(["laptop", "phone"]);
   await world.settle();
   const backup = world.backup("phone");
-  const later = write(world, "phone");
+  const later = await write(world, "phone");
   await world.settle();
   await world.close("laptop", "phone");
   world.relay.expire();
@@ -94,7 +93,7 @@ it("moves an account with an offline device and without a removed one, and back"
   for (const url of [OLD, `${OLD}:444`]) await world.run(world.home("phone").moveRelay(url));
   await world.settle();
   world.relay.down.add("new.invalid");
-  const hash = write(world, "laptop");
+  const hash = await write(world, "laptop");
   await world.until(() => has(world, "friend", hash) && has(world, "phone", hash), 10);
   expect(world.errors).toEqual([]);
 });
@@ -114,6 +113,6 @@ it("saves the relay that is given on opening, and settles simultaneous moves", a
   );
   expect(moves.map(({ status }) => status)).toEqual(["fulfilled", "rejected"]);
   world.relay.down.add("relay.invalid");
-  const hash = write(world, "laptop");
+  const hash = await write(world, "laptop");
   await world.until(() => has(world, "phone", hash), 10);
 });

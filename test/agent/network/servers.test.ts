@@ -62,18 +62,18 @@ class UuidsOnly extends WebSocketServerAdapter {
   }
 }
 
-it.each([WebSocketServerAdapter, UuidsOnly])(
-  "works through a sync server with $name",
-  async (Adapter) => {
-    const sockets = new WebSocket.Server({ host: "127.0.0.1", port: 0 });
-    const repo = new Repo({ network: [new Adapter(sockets)], sharePolicy: async () => false });
-    onTestFinished(() => sockets.close());
-    await once(sockets, "listening");
-    const address = sockets.address();
-    await exchange(`ws://127.0.0.1:${typeof address === "object" ? address?.port : 0}`);
-    expect(repo.peers).toHaveLength(2);
-  },
-);
+it.each([
+  ["any id", WebSocketServerAdapter],
+  ["only UUIDs", UuidsOnly],
+])("works through a sync server that takes %s", async (_, Adapter) => {
+  const sockets = new WebSocket.Server({ host: "127.0.0.1", port: 0 });
+  const repo = new Repo({ network: [new Adapter(sockets)], sharePolicy: async () => false });
+  onTestFinished(() => sockets.close());
+  await once(sockets, "listening");
+  const address = sockets.address();
+  await exchange(`ws://127.0.0.1:${typeof address === "object" ? address?.port : 0}`);
+  expect(repo.peers).toHaveLength(2);
+});
 
 it("fills the Automerge mailbox for a peer that needs it, until it is retired", async () => {
   const { url } = await relayWith();
