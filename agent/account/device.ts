@@ -108,7 +108,11 @@ export class AccountDevice {
     this.#tickets = new Tickets(context);
     this.#tickets.respond();
 
-    if (ledger.state.member(device.id) !== undefined) agent.offerSealingKey().catch(onError);
+    if (ledger.state.member(device.id) !== undefined) {
+      agent.offerSealingKey().catch((error: unknown) => {
+        if (!signal.aborted) onError(error);
+      });
+    }
     keys.forgetPast(onError);
 
     this.#keyChanges = new KeyChanges(this.#context);

@@ -1,8 +1,9 @@
-/** Tells the application what opening the ledger found. */
+/** Tells the application what is damaged or missing in a device's folder. */
 import { ProtocolError } from "../../dsl/errors.ts";
 import { counted, printable } from "../../runtime/event/show.ts";
 import type { OpenReport } from "../../runtime/store/open.ts";
 import type { Files } from "../../runtime/store/files.ts";
+import type { KeyStore } from "./key-store.ts";
 
 const todo =
   "Check the disk, and connect to the account's other devices before starting anything: they resend the events that they have";
@@ -45,4 +46,17 @@ export function reportMissingLedger(
     return;
   const what = `the ledger in ${home}/ledger is missing: all its events are lost`;
   onError(new ProtocolError({ code: "Storage", what, todo, cause: report }));
+}
+
+/** Refuses a folder that has lost its device's identity. Going on would replace the keys that the account knows. */
+export function refuseMissingRecords(store: KeyStore, home: string): void {
+  // Only a device that has been opened has data keys.
+  if (!store.has("data-keys") && !store.has("account")) return;
+  const missing = ["device", "account"].find((name) => !store.has(name));
+  if (missing === undefined) return;
+  throw new ProtocolError({
+    code: "Storage",
+    what: `${home}/keys/${missing}.sealed is missing`,
+    todo: "Restore it from a backup. Without one, join the account under a new name in an empty folder, and remove this device",
+  });
 }

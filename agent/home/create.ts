@@ -4,6 +4,7 @@ import { DEVICE_ID } from "../../runtime/event/envelope.ts";
 import { accountRoster, keyFingerprint, makeMember, publicSide } from "../../runtime/index.ts";
 import type { Device, TimeSource } from "../../runtime/index.ts";
 import type { Disk } from "../../runtime/store/files.ts";
+import { refuseMissingRecords } from "../disk/damage.ts";
 import { keptDevice, renameDevice } from "../disk/kept-device.ts";
 import type { KeyStore } from "../disk/key-store.ts";
 import { isPassphraseProtected } from "../disk/vault-key.ts";
@@ -27,6 +28,7 @@ export async function createAccount(home: HomeFolder, id: string, relay?: string
   requireName(id);
   await withDisk(home, async (disk, store) => {
     requireEmpty(store, home);
+    refuseMissingRecords(store, home.folder);
     const device = await newDevice(home, id, disk, store);
     const roster = accountRoster([await makeMember(device, 0)]);
     const place =

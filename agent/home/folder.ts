@@ -5,6 +5,7 @@ import { encodeRoster, readRoster } from "../../runtime/index.ts";
 import type { AccountRoster } from "../../runtime/index.ts";
 import type { Files } from "../../runtime/store/files.ts";
 import { bytes, fits, integer, optional, record, text } from "../../runtime/schema.ts";
+import { refuseMissingRecords } from "../disk/damage.ts";
 import { KeyStore } from "../disk/key-store.ts";
 import { roomFields } from "../network/place.ts";
 import type { AccountPlace } from "../network/relay.ts";
@@ -48,6 +49,7 @@ export function saveAccount(store: KeyStore, id: string, { roster, place }: Belo
 }
 
 export function readAccount(store: KeyStore, folder: string): Belonging & { readonly id: string } {
+  refuseMissingRecords(store, folder);
   if (!keepsAccount(store)) {
     throw new ProtocolError({
       code: "Storage",

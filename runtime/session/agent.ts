@@ -156,7 +156,7 @@ export class DeviceAgent {
    * @throws ProtocolError `NotAdmitted` where the account does not have the device
    */
   offerSealingKey(): Promise<void> {
-    return drive(offerKey(this.#options));
+    return drive(offerKey(this.#options), this.#options.off);
   }
 
   /** Waits until these devices have offered a key, too, and their offers are here. */

@@ -1,5 +1,6 @@
 /** `Home` tells the application what is wrong with its ledger. */
 import { expect, it } from "vitest";
+import { DeviceAgent, MemoryLedger, localAgents, virtualClock } from "../../runtime/index.ts";
 import { World } from "../agent/world/world.ts";
 
 type Accident = (path: string, bytes: Uint8Array) => readonly (readonly [string, Uint8Array])[];
@@ -9,13 +10,14 @@ async function errorsAfter(accident: Accident): Promise<readonly string[]> {
   await world.account(["laptop"]);
   await world.settle();
   await world.close("laptop");
-  const folders = [...world.backup("laptop")].map(([folder, files]) => {
+  const backup = world.backup("laptop");
+  const folders = [...backup.folders].map(([folder, files]) => {
     const changed = folder.endsWith("ledger")
       ? new Map([...files].flatMap((file) => accident(...file)))
       : files;
     return [folder, changed] as const;
   });
-  world.restore("laptop", new Map(folders));
+  world.restore("laptop", { ...backup, folders: new Map(folders) }, { isImage: true });
   await world.open("laptop");
   await world.close("laptop");
   return world.errors;
@@ -46,4 +48,34 @@ it("does not report files that are not the ledger's", async () => {
       [`${path}.bak`, bytes],
     ]),
   ).toEqual([]);
+});
+
+it.each(["device.sealed", "account.sealed"])(
+  "refuses a folder without %s, and makes no new keys",
+  async (file) => {
+    const world = new World();
+    await world.account(["laptop"]);
+    await world.settle();
+    await world.close("laptop");
+    const backup = world.backup("laptop");
+    const folders = [...backup.folders].map(
+      ([folder, files]) =>
+        [folder, new Map([...files].filter(([path]) => !path.endsWith(file)))] as const,
+    );
+    world.restore("laptop", { ...backup, folders: new Map(folders) }, { isImage: true });
+    await expect(world.open("laptop")).rejects.toThrow(`${file} is missing`);
+    await expect(world.account(["laptop"])).rejects.toThrow(/is missing|already/);
+    expect(world.backup("laptop").folders).toEqual(new Map(folders));
+  },
+);
+
+it("stores no sealing key once the device is off", async () => {
+  const [{ device, ledger }] = localAgents("laptop");
+  const off = new AbortController();
+  const replica = new MemoryLedger(ledger.state.roster);
+  const agent = new DeviceAgent({ device, ledger: replica, time: virtualClock(), off: off.signal });
+  const offered = agent.offerSealingKey();
+  off.abort();
+  await expect(offered).rejects.toMatchObject({ code: "Aborted" });
+  expect(replica.events({ type: "OfferSealingKey" })).toEqual([]);
 });
