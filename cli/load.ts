@@ -6,6 +6,7 @@ import { pathToFileURL } from "node:url";
 import * as v from "valibot";
 import { isTypeScript } from "../codegen/generated.ts";
 import { ProtocolError } from "../dsl/index.ts";
+import { byName } from "../runtime/event/by-name.ts";
 import type { Trial } from "../runtime/simulator/trial.ts";
 import { byRole, scriptsIn, trialIn } from "./exported.ts";
 import type { Exports } from "./exported.ts";
@@ -68,7 +69,7 @@ const choreographyShape = v.looseObject({
 });
 
 /** What a module exports, by name. */
-const exportsShape = v.record(v.string(), v.unknown());
+const exportsShape = byName(v.unknown());
 
 function isChoreography(value: unknown): boolean {
   return v.is(choreographyShape, value);

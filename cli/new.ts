@@ -1,8 +1,9 @@
 /** The command `aura new`: a folder with a protocol, its test and a runner, to begin one's own from. */
 import { existsSync, mkdirSync, writeFileSync } from "node:fs";
-import { join } from "node:path";
+import { basename, join, relative, resolve, sep } from "node:path";
 import type { AddCommand } from "../codegen/command.ts";
-import { generate } from "../codegen/generate.ts";
+import { generate, skippedFolders } from "../codegen/generate.ts";
+import { moduleExtension } from "../codegen/read/extension.ts";
 import { onDisk } from "../codegen/text-file.ts";
 import { languageNames, schemaNames } from "../codegen/scribble/names.ts";
 import { reservedWords } from "../codegen/write/imports.ts";
@@ -13,32 +14,42 @@ import { readManifest, setUpProject } from "./project-setup.ts";
 export const addNew: AddCommand = (program, host) => {
   program
     .command("new")
-    .argument("<name>", "the protocol's name: escrow, or two-buyer")
-    .action((name: string) => {
+    .argument("<name>", "the protocol's name, optionally after a folder: escrow, or src/two-buyer")
+    .action((given: string) => {
+      const folder = relative(host.cwd, resolve(host.cwd, given)).replaceAll(sep, "/");
+      const name = basename(given);
       if (!/^[a-z][a-z0-9]*(?:-[a-z0-9]+)*$/.test(name)) {
         throw refused(
           `'${name}' is not a valid protocol name`,
           "Use lower-case letters, digits and hyphens, starting with a letter",
         );
       }
-      if (existsSync(join(host.cwd, name))) {
-        throw refused(`there is a file or folder ${name}`, "Choose another name, or remove it");
+      if (skippedFolders.has(name)) {
+        throw refused(`aura generate skips folders named ${name}`, "Choose another name");
+      }
+      if (existsSync(join(host.cwd, folder))) {
+        throw refused(`there is a file or folder ${folder}`, "Choose another name, or remove it");
       }
       const manifest = readManifest(host.cwd);
       const constant = constantOf(name);
       const source = ["test", "main", "trial"].includes(name) ? "choreography.ts" : `${name}.ts`;
       const files = { [source]: protocol, "test.ts": test, "main.ts": main, "trial.ts": trial };
-      onDisk(name, () => {
-        mkdirSync(join(host.cwd, name));
+      // A project without a tsconfig.json gets one that compiles to JavaScript.
+      const extension = moduleExtension(join(host.cwd, folder, source).replaceAll(sep, "/"), ".js");
+      onDisk(folder, () => {
+        mkdirSync(join(host.cwd, folder), { recursive: true });
         for (const [file, text] of Object.entries(files)) {
-          const own = text.replaceAll("NAME", name).replaceAll("CONSTANT", constant);
-          writeFileSync(join(host.cwd, name, file), own);
-          host.out(`written ${name}/${file}`);
+          const own = text
+            .replace(".protocol.js", `.protocol${extension}`)
+            .replaceAll("NAME", name)
+            .replaceAll("CONSTANT", constant);
+          writeFileSync(join(host.cwd, folder, file), own);
+          host.out(`written ${folder}/${file}`);
         }
       });
       // Before generating: the configuration decides how scripts import each other.
-      const next = setUpProject(name, manifest, host);
-      const { outcomes } = generate({ files: [`${name}/${source}`], cwd: host.cwd });
+      const next = setUpProject(folder, manifest, host);
+      const { outcomes } = generate({ files: [`${folder}/${source}`], cwd: host.cwd });
       for (const { path, status } of outcomes) host.out(`${status} ${path}`);
       for (const line of next) host.out(line);
     });

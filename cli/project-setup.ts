@@ -114,5 +114,10 @@ function needsEsm({ verbatimModuleSyntax, module, noEmit }: ts.CompilerOptions):
 function readConfig(cwd: string): ts.ParsedCommandLine | undefined {
   const file = ts.findConfigFile(cwd, existsSync);
   const host = { ...ts.sys, onUnRecoverableConfigFileDiagnostic: (): void => undefined };
-  return file === undefined ? undefined : ts.getParsedCommandLineOfConfigFile(file, {}, host);
+  const read = (path: string): ts.ParsedCommandLine | undefined =>
+    ts.getParsedCommandLineOfConfigFile(path, {}, host);
+  const config = file === undefined ? undefined : read(file);
+  // Vite's tsconfig.json has no sources of its own, and refers to the application's first.
+  const [reference] = config?.fileNames.length === 0 ? (config.projectReferences ?? []) : [];
+  return (reference && read(ts.resolveProjectReferencePath(reference))) ?? config;
 }

@@ -1,10 +1,17 @@
 /** Choreographies in, local scripts out: one file a role, in a folder beside the choreography. */
-import { existsSync, mkdirSync, readdirSync, rmSync, statSync, writeFileSync } from "node:fs";
-import { dirname, extname, join, relative, resolve } from "node:path";
+import { existsSync, mkdirSync, rmSync, statSync, writeFileSync } from "node:fs";
+import { dirname, extname, join, relative, resolve, sep } from "node:path";
 import { ProtocolError } from "../dsl/index.ts";
 import { compile, openProject } from "./compile.ts";
 import type { Compilation } from "./compile.ts";
-import { generatedIn, orphansIn, sourcesIn } from "./generated.ts";
+import {
+  entriesOf,
+  generatedIn,
+  isHandWritten,
+  orphansIn,
+  protocolsOfOthers,
+  sourcesIn,
+} from "./generated.ts";
 import { errorOf, withFiles } from "./problem.ts";
 import type { SourceProblem } from "./problem.ts";
 import { ownModules } from "./read/reach.ts";
@@ -53,7 +60,7 @@ export function generate({ files = [], cwd, check = false }: GenerateOptions): G
     onDisk(relative(cwd, path), () => project.addSourceFileAtPath(path)),
   );
   for (const source of sources) ownModules(source);
-  const taken = new Set<string>();
+  const taken = namesTakenBeside(paths);
   const compiled = [...new Set(sources)].map((source) => {
     const { choreographies, locals, problems } = compile(source, taken);
     const path = source.getFilePath();
@@ -65,13 +72,14 @@ export function generate({ files = [], cwd, check = false }: GenerateOptions): G
   const named = (path: string) => relative(cwd, path);
   const accepted = compiled.filter(({ problems }) => problems.length === 0);
   const wanted = new Map(accepted.flatMap(({ path, locals }) => filesOf(path, locals)));
-  const failed = compiled.flatMap(({ path, problems }) =>
-    problems.length > 0 ? resolve(path, "..") : [],
+  if (!check) for (const path of wanted.keys()) refuseHandWritten(path, cwd);
+  const failed = new Set(
+    compiled.flatMap(({ path, problems }) => (problems.length > 0 ? resolve(path, "..") : [])),
   );
   const folders = files.length === 0 ? foldersUnder(resolve(cwd)) : paths.map(dirname);
   const stale = new Set([
     ...accepted.flatMap(({ path }) => generatedFrom(resolve(path))),
-    ...folders.filter((folder) => !failed.includes(folder)).flatMap(orphansIn),
+    ...folders.filter((folder) => !failed.has(folder)).flatMap(orphansIn),
   ]);
   // First: where case is ignored, a stale file can be the very file that is written next.
   const removed = [...stale]
@@ -86,6 +94,24 @@ export function generate({ files = [], cwd, check = false }: GenerateOptions): G
       problems.map((problem) => errorOf(withFiles(problem, named))),
     ),
   };
+}
+
+/** The protocol names that other files in the same folders use, in the form that `compile` takes. */
+function namesTakenBeside(paths: readonly string[]): Set<string> {
+  const names = [...new Set(paths.map(dirname))].flatMap((folder) =>
+    protocolsOfOthers(folder, paths).map((name) => join(folder, name.toLowerCase())),
+  );
+  return new Set(names.map((name) => name.replaceAll(sep, "/")));
+}
+
+function refuseHandWritten(file: string, cwd: string): void {
+  const path = relative(cwd, file);
+  if (!onDisk(path, () => isHandWritten(file))) return;
+  throw new ProtocolError({
+    code: "InvalidInput",
+    what: `${path} would be overwritten, but aura generate did not write it`,
+    todo: "Move or delete that file, or rename the protocol",
+  });
 }
 
 /** The error that `file`, which was asked for by name, holds nothing to work on. */
@@ -145,14 +171,17 @@ export function extensionProblem(path: string): Pick<SourceProblem, "what" | "to
 /** Marks the folder of a frozen version, which is never regenerated. */
 export const frozenManifest = "aura-frozen.json";
 
-const skippedFolders = new Set(["node_modules", "dist", ".git", generatedFolder]);
+export const skippedFolders: ReadonlySet<string> = new Set([
+  "node_modules",
+  "dist",
+  ".git",
+  generatedFolder,
+]);
 
 /** Every `choreography.ts` below `folder`, and every other file that scripts were generated of. */
 export function findChoreographies(folder: string): readonly string[] {
   if (existsSync(join(folder, frozenManifest))) return [];
-  const entries = readdirSync(folder, { withFileTypes: true }).sort((a, b) =>
-    a.name < b.name ? -1 : 1,
-  );
+  const entries = entriesOf(folder).sort((a, b) => (a.name < b.name ? -1 : 1));
   const known = new Set(sourcesIn(folder));
   return entries.flatMap((entry) => {
     const path = join(folder, entry.name);
@@ -162,7 +191,7 @@ export function findChoreographies(folder: string): readonly string[] {
 }
 
 function foldersUnder(folder: string): readonly string[] {
-  const inner = readdirSync(folder, { withFileTypes: true }).filter(
+  const inner = entriesOf(folder).filter(
     (entry) => entry.isDirectory() && !skippedFolders.has(entry.name),
   );
   return [folder, ...inner.flatMap(({ name }) => foldersUnder(join(folder, name)))];

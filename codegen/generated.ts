@@ -1,5 +1,6 @@
 /** The files that were generated in a project before: each says in its first line what it is from. */
-import { existsSync, readdirSync, statSync } from "node:fs";
+import { existsSync, readdirSync, realpathSync } from "node:fs";
+import type { Dirent } from "node:fs";
 import { basename, join } from "node:path";
 import { generatedFolder } from "./read/source.ts";
 import { readSource } from "./text-file.ts";
@@ -37,8 +38,29 @@ export function sourcesIn(folder: string): readonly string[] {
     .filter(
       (path) =>
         sources.includes(path) ||
-        (isTypeScript(path) && /=\s*(?:\w+\.)?choreography\(/.test(readSource(path))),
+        (/(?<!\.d)\.[cm]?tsx?$/.test(path) &&
+          /=\s*(?:\w+\.)?choreography\(/.test(readSource(path))),
     );
+}
+
+/** The protocols in `folder` whose scripts belong to a source, other than `sources`, that still declares them. */
+export function protocolsOfOthers(folder: string, sources: readonly string[]): readonly string[] {
+  return generatedIn(folder).flatMap(({ path, source }) => {
+    if (!path.endsWith(".protocol.ts") || !existsSync(source)) return [];
+    // Where case is ignored, two spellings name one file.
+    if (sources.some((each) => realpathSync.native(each) === realpathSync.native(source)))
+      return [];
+    const declared = [
+      ...readSource(source).matchAll(/=\s*(?:\w+\.)?choreography\(\s*["'`]([^"'`]+)/g),
+    ];
+    return declared.flatMap(([, name]) => (name === basename(path, ".protocol.ts") ? name : []));
+  });
+}
+
+/** Whether `path` holds text that the generator did not write. */
+export function isHandWritten(path: string): boolean {
+  const text = existsSync(path) ? readSource(path).trim() : "";
+  return text !== "" && !text.includes(generatedMark);
 }
 
 /** The generated files whose source has been renamed or deleted. */
@@ -47,10 +69,18 @@ export function orphansIn(folder: string): readonly string[] {
 }
 
 function filesIn(folder: string): readonly string[] {
-  if (statSync(folder, { throwIfNoEntry: false })?.isDirectory() !== true) return [];
-  return readdirSync(folder, { withFileTypes: true }).flatMap((entry) =>
-    entry.isFile() ? entry.name : [],
-  );
+  return entriesOf(folder).flatMap((entry) => (entry.isFile() ? entry.name : []));
+}
+
+/** Empty for a folder that is absent or another user's, such as a database's volume in the project. */
+export function entriesOf(folder: string): Dirent[] {
+  try {
+    return readdirSync(folder, { withFileTypes: true });
+  } catch (error) {
+    const code = error instanceof Error && "code" in error ? String(error.code) : "";
+    if (["ENOENT", "ENOTDIR", "EACCES", "EPERM"].includes(code)) return [];
+    throw error;
+  }
 }
 
 /** Version 0.1 wrote the role `d` to `NAME.d.ts`. A real declaration file has one more dot. */

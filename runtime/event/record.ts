@@ -1,5 +1,6 @@
 /** The session records that the context writes itself: how each role of each device ended. */
 import * as v from "valibot";
+import { byName } from "./by-name.ts";
 import { event } from "../../dsl/event.ts";
 import type { AbortPayload, AnyEvent } from "../../dsl/event.ts";
 import type { Blame, ProtocolError } from "../../dsl/errors.ts";
@@ -33,7 +34,7 @@ export const confirmedShape = v.strictObject({
       v.length(32),
     ),
   ),
-  sealed: v.optional(v.record(text, v.unknown())),
+  sealed: v.optional(byName(v.unknown())),
 });
 
 /**

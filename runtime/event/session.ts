@@ -4,6 +4,7 @@ import { ProtocolError } from "../../dsl/errors.ts";
 import { present } from "../../dsl/present.ts";
 import type { Participants } from "../../dsl/role.ts";
 import { labelled, toHex } from "../crypto/hash.ts";
+import { byName } from "./by-name.ts";
 import { encode, readCbor } from "./cbor.ts";
 import { detached } from "./detached.ts";
 import type { AccountRoster } from "../account/authority.ts";
@@ -158,7 +159,7 @@ const bound = {
   protocol: text,
   digest: text,
   params: v.unknown(),
-  cast: v.record(text, v.union([text, family])),
+  cast: byName(v.union([text, family])),
   groupKey: v.optional(v.instance(Uint8Array)),
 };
 const shapes = Object.freeze({
@@ -168,7 +169,7 @@ const shapes = Object.freeze({
     nonce: v.instance(Uint8Array),
     expires: v.optional(v.pipe(v.number(), v.safeInteger())),
     pace: v.optional(v.pipe(v.number(), v.safeInteger(), v.minValue(1), v.maxValue(MOST_PACE))),
-    sealingKeys: v.optional(v.record(text, text)),
+    sealingKeys: v.optional(byName(text)),
   }),
   called: v.strictObject({
     ...bound,

@@ -56,7 +56,7 @@ export class WorldSetting {
     this.timeouts = timeouts;
     this.participants = Object.fromEntries(
       Object.keys(scripts).map((role) => {
-        const count = devices[role];
+        const count = Object.hasOwn(devices, role) ? devices[role] : undefined;
         return [role, count === undefined ? role : namesOf(role, count)] as const;
       }),
     );

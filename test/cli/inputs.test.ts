@@ -3,6 +3,8 @@ import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { readScenario } from "../../cli/scenario.ts";
 import manifest from "../../package.json" with { type: "json" };
+import { openSession, readOrigin } from "../../runtime/event/session.ts";
+import { ROSTER } from "../runtime/ledger/fixtures.ts";
 import { rightSource, workbench } from "../codegen/workbench.ts";
 import type { Workbench } from "../codegen/workbench.ts";
 
@@ -85,6 +87,12 @@ it.each([
     rightSource.replace('"poll"', '"survey"'),
     ["survey.chair.ts", "survey.protocol.ts", "survey.voter.ts"],
   ],
+  [
+    "renamed to .mts",
+    "vote.mts",
+    rightSource.replace('"poll"', '"vote"'),
+    ["vote.chair.ts", "vote.protocol.ts", "vote.voter.ts"],
+  ],
   ["deleted", "other.ts", "", []],
   ["emptied", "poll.ts", "", []],
 ])("scripts of a source that was %s fail --check and are removed", async (_, file, text, left) => {
@@ -135,4 +143,40 @@ it("aura verify fails when it stops at its state limit", async () => {
 it("prints its version, and the help of a command that is loaded on demand", async () => {
   expect((await bench.aura("--version")).out).toEqual([manifest.version]);
   expect((await bench.aura("help", "draw")).out.join()).toContain("--role");
+});
+
+it("aura generate does not overwrite a hand-written file", async () => {
+  bench.write("poll.ts", rightSource);
+  bench.write("generated/poll.voter.ts", "// mine");
+  expect(await bench.aura("generate", "poll.ts")).toMatchObject(refusal("would be overwritten"));
+  expect(bench.read("generated/poll.voter.ts")).toBe("// mine");
+  expect(bench.list("generated")).toEqual(["poll.voter.ts"]);
+});
+
+it("a copy of a source takes over its scripts only once the original gives up the name", async () => {
+  for (const file of ["poll.ts", "copy.ts"]) bench.write(file, rightSource);
+  await bench.aura("generate", "poll.ts");
+  expect(await bench.aura("generate", "copy.ts")).toMatchObject({
+    ...refusal("named 'poll'"),
+    code: 1,
+  });
+  bench.write("poll.ts", "");
+  expect(await bench.aura("generate", "copy.ts")).toMatchObject(done);
+});
+
+it.each(["constructor", "prototype", "toString"])("a role can be named %s", async (role) => {
+  bench.write("poll.ts", rightSource.replaceAll("chair", role));
+  expect(await bench.aura("verify", "poll.ts", "--devices", "2", "--faults", "0")).toMatchObject(
+    done,
+  );
+  const participants = { [role]: "alice" };
+  const script = { protocol: "poll", digest: "0" };
+  const { origin } = openSession({
+    roster: ROSTER,
+    script,
+    params: {},
+    participants,
+    nonce: Uint8Array.of(1),
+  });
+  expect(Object.entries(readOrigin(origin)?.participants ?? {})).toEqual([[role, "alice"]]);
 });

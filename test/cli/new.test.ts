@@ -24,5 +24,24 @@ it("leaves a build that is there alone, and says what it lacks", async () => {
   bench.write("package.json", manifest({ build: "vite build" }));
   const { out } = await bench.aura("new", "poll");
   expect(built()).toEqual({ build: "vite build" });
-  expect(out.at(-2)).toContain('Let your build begin with "aura generate"');
+  expect(out.at(-2)).toContain('Start your build with "aura generate"');
+});
+
+it("writes into a source folder, with imports that Node's type stripping resolves", async () => {
+  const compilerOptions = { rootDir: "src", outDir: "out", rewriteRelativeImportExtensions: true };
+  bench.write("package.json", manifest({}));
+  bench.write("tsconfig.json", JSON.stringify({ compilerOptions, include: ["src"] }));
+  const { out } = await bench.aura("new", "src/poll");
+  expect(out.at(-1)).toContain("node out/poll/main.js");
+  expect(bench.read("src/poll/main.ts")).toContain('"./generated/poll.protocol.ts"');
+});
+
+it("follows the reference of a tsconfig.json without sources", async () => {
+  bench.write("tsconfig.json", '{ "files": [], "references": [{ "path": "./app.json" }] }');
+  bench.write("app.json", '{ "compilerOptions": { "noEmit": true }, "include": ["src"] }');
+  expect((await bench.aura("new", "src/poll")).out.at(-1)).toContain("npx tsx src/poll/main.ts");
+});
+
+it("refuses a folder whose scripts would never be regenerated", async () => {
+  expect((await bench.aura("new", "dist")).errors.join()).toContain("skips folders named dist");
 });

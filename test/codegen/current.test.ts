@@ -154,15 +154,17 @@ describe("a script of a role that is no more", () => {
   });
 
   it("stays where it is another file's, or nobody's", async () => {
-    const other = bench.read(voter).replace("../choreography.ts", "../other.ts");
-    bench.write("generated/other.voter.ts", other);
+    bench.write("other.ts", rightSource.replace('"poll"', '"other"'));
+    await bench.aura("generate", "other.ts");
     bench.write("generated/notes.ts", "// An author's own.\n");
     bench.write("generated/folder/choreography.ts", rightSource);
     expect(await bench.aura("generate", "--check")).toEqual({ code: 0, out: [], errors: [] });
-    await bench.aura("generate");
+    await bench.aura("generate", "choreography.ts");
     expect(bench.list("generated")).toEqual([
       "folder",
       "notes.ts",
+      "other.chair.ts",
+      "other.protocol.ts",
       "other.voter.ts",
       "poll.chair.ts",
       "poll.protocol.ts",
@@ -219,6 +221,7 @@ describe("without file names", () => {
   it.each([["generate"], ["generate", "--check"], ["check"]])(
     "%s %s says that it found none, and how to name one",
     async (command, ...options) => {
+      bench.remove("generated");
       bench.write("choreography.ts", "export const none = 1;\n");
       const errors = [expect.stringContaining("no choreography was found")];
       expect(await bench.aura(command, ...options)).toEqual({ code: 2, out: [], errors });

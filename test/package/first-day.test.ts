@@ -185,3 +185,31 @@ it.each([
   expect(await aura(project, ["new", "ask"])).toMatchObject({ code: 0, errors: [] });
   expect(tsc(versions["7.0"], project)).toBe("");
 });
+
+it(
+  "simulates a protocol that uses path aliases, JSON and .cts helpers",
+  { timeout: 120_000 },
+  async () => {
+    const project = join(folder, "aliases");
+    mkdirSync(project);
+    const write = (file: string, text: string): void => writeFileSync(join(project, file), text);
+    write("tsconfig.json", JSON.stringify({ compilerOptions: { paths: { "@/*": ["./*"] } } }));
+    await aura(project, ["new", "ask"]);
+    write("texts.json", '{ "drink": "Tea", "mark": "?" }');
+    write(
+      "question.cts",
+      'import all, { mark } from "./texts.json"; export const question: string = all.drink + mark;',
+    );
+    const trial = readFileSync(join(project, "ask/trial.ts"), "utf8");
+    write(
+      "ask/trial.ts",
+      `import { question } from "@/question.cjs"; console.log(question);\n${trial}`,
+    );
+    const command = join(folder, "node_modules/aura-choreography/aura.js");
+    expect(run(project, command, "simulate", "ask", "--runs", "1")).toMatchObject({
+      status: 0,
+      stdout: expect.stringContaining("Tea?\nask: 1 run"),
+      stderr: "",
+    });
+  },
+);
