@@ -16,7 +16,7 @@ import type { SourceCode } from "./read/source.ts";
 import { isCode } from "./write/instructions.ts";
 
 /** What everyone's functions are given beside facts, and what those are that take off a blinding. */
-const common = ["params", "session", "participants", "turn", "last", "idempotencyKey"];
+const common = ["params", "session", "participants", "cast", "turn", "last", "idempotencyKey"];
 const own = ["self", "device", "entropy", "signal", "account", "epoch"];
 
 const todo = "Let one role compute it, and broadcast it";

@@ -5,6 +5,7 @@ import type { SourceFile } from "ts-morph";
 import type { DiagnosticCode } from "../dsl/check/diagnostics.ts";
 import { ProtocolError } from "../dsl/index.ts";
 import { checkActions } from "./check-actions.ts";
+import { checkFormat0Loops } from "./check-format0.ts";
 import { checkHeard } from "./check-heard.ts";
 import { checkOperations } from "./check-operations.ts";
 import { checkTurns } from "./check-turns.ts";
@@ -70,6 +71,7 @@ export function compile(file: SourceFile, taken: Set<string> = new Set()): Compi
       ...checkActions(each, file),
       ...locals.flatMap(checkTurns),
       ...checkHeard(each, locals),
+      ...checkFormat0Loops(each),
       ...checkOperations(each),
     ];
     return { problems: broken.length > 0 ? broken : read(), locals };

@@ -15,6 +15,8 @@ export interface CommonContext<Params, Who = Participants> {
   readonly session: string;
   /** Who plays what. */
   readonly participants: Who;
+  /** @deprecated Use `participants`. */
+  readonly cast: Who;
   /**
    * A UUID for this call of the action, to pass to services that deduplicate requests. A crash inside an action runs it
    * again with the same key. It differs by session, step, turn, role, device and receiver; at `everyone`, all devices get

@@ -40,8 +40,7 @@ export type { GroupEvent, GroupSigned } from "./event/group-signed.ts";
 export { sealingKeysFor } from "./session/offers.ts";
 export { runScript } from "./session/run.ts";
 
-export { childSession } from "./event/session.ts";
-export { openSession } from "./deprecated/open-session.ts";
+export { childSession, openSession } from "./deprecated/open-session.ts";
 export type { Participants } from "../dsl/role.ts";
 export type { Calling, Session, SessionOrigin, SessionSpec } from "./event/session.ts";
 export { sessionOutcome } from "./account/outcome.ts";

@@ -1,13 +1,23 @@
-/** The exported `openSession`, which also takes the participants under their format 0 name. */
-import { openSession as open } from "../event/session.ts";
-import type { Session, SessionSpec } from "../event/session.ts";
+/** The exported `openSession` and `childSession`, which also take the participants under their format 0 name. */
+import { childSession as call, openSession as open } from "../event/session.ts";
+import type { Calling, Session, SessionSpec } from "../event/session.ts";
 
 interface Format0Spec extends Omit<SessionSpec, "participants"> {
   readonly cast: SessionSpec["participants"];
 }
 
+interface Format0Calling extends Omit<Calling, "roles"> {
+  readonly cast: Calling["roles"];
+}
+
+type Format0Session = Session & { readonly cast: Session["participants"] };
+
+function withCast(session: Session): Format0Session {
+  return Object.freeze({ ...session, cast: session.participants });
+}
+
 /** @deprecated Rename `cast` to `participants`. */
-export function openSession(spec: Format0Spec): Session;
+export function openSession(spec: Format0Spec): Format0Session;
 /**
  * The session that `spec` describes. Every participating device makes it from the same values.
  *
@@ -15,5 +25,19 @@ export function openSession(spec: Format0Spec): Session;
  */
 export function openSession(spec: SessionSpec): Session;
 export function openSession(spec: SessionSpec | Format0Spec): Session {
-  return open("participants" in spec ? spec : { ...spec, participants: spec.cast });
+  return "participants" in spec ? open(spec) : withCast(open({ ...spec, participants: spec.cast }));
+}
+
+/** @deprecated Rename `cast` to `roles`. */
+export function childSession(parent: Session, calling: Format0Calling): Format0Session;
+/**
+ * The session of a nested choreography: one for each iteration of each step that calls it.
+ *
+ * @throws ProtocolError `InvalidState` if nobody plays a role, or a family plays a single-device role
+ */
+export function childSession(parent: Session, calling: Calling): Session;
+export function childSession(parent: Session, calling: Calling | Format0Calling): Session {
+  return "roles" in calling
+    ? call(parent, calling)
+    : withCast(call(parent, { ...calling, roles: calling.cast }));
 }

@@ -8,6 +8,7 @@
  */
 import { present } from "../../dsl/present.ts";
 import type { Script, ScriptNode } from "../../dsl/projection/script.ts";
+import { fromFormat0, latestAfterAgain } from "../format/format0-script.ts";
 import { detached } from "../event/detached.ts";
 import { membersOf } from "../event/session.ts";
 import { iterationOf, performance } from "./counts.ts";
@@ -26,7 +27,8 @@ import type {
 } from "./instruction.ts";
 
 /** Starts `script`: its first instruction. */
-export function start(script: Script, session: ScriptSession): Step {
+export function start(given: Script, session: ScriptSession): Step {
+  const script = fromFormat0(given);
   const nothing = Object.freeze({});
   const place = { frames: frameOf(script.steps), outer: Object.freeze([]), sent: 0 };
   const known = { facts: nothing, performed: nothing, turns: Object.freeze([]), latest: undefined };
@@ -110,7 +112,7 @@ function arrive(state: InterpreterState): Step {
     } else if (node.instruction === "Again") {
       const frames = goneBack ? undefined : backTo(at.frames, node.label);
       if (frames === undefined) return pend(at, failed(at, lost(node.label, goneBack)));
-      at = { ...at, frames };
+      at = { ...at, frames, latest: latestAfterAgain(at, node.label) };
       goneBack = true;
     } else {
       return comeTo(node, at);

@@ -1,6 +1,7 @@
 /** In which turn of which recursion a role is: told by its steps, as the choreography is written. */
 import type { Recursion, Script, ScriptNode } from "../../dsl/projection/script.ts";
 import { isStep } from "../../dsl/projection/turns.ts";
+import { isFormat0Loop } from "../format/format0-script.ts";
 import { amountsOf } from "./amount.ts";
 import type { AmountFault } from "./amount.ts";
 import { iterationOf } from "./counts.ts";
@@ -34,7 +35,7 @@ export function arrivalAt(state: InterpreterState, step: string): Arrival {
       // The recursions in it begin anew, and what the old turn made known ends with it.
       isNew = true;
       now.push(turnOf(recursion, before.turn + 1, facts));
-      known = without(known, recursion.steps);
+      if (!isFormat0Loop(recursion)) known = without(known, recursion.steps);
     } else {
       now.push(before);
     }

@@ -82,7 +82,14 @@ function uuidOf(...name: readonly string[]): string {
 
 function knownValues(session: Session, { facts, turns }: Knowledge): Facts {
   const { id, params, participants } = session;
-  return detached({ ...facts, params, session: id, participants, ...turnContext(turns) });
+  return detached({
+    ...facts,
+    params,
+    session: id,
+    participants,
+    cast: participants,
+    ...turnContext(turns),
+  });
 }
 
 /** The turn of the innermost recursion, and what the turns before made known; nothing outside of recursions. */

@@ -1,6 +1,7 @@
 /** Runs regenerated scripts in sessions that were opened under the digest of format 1. */
 import { changedBody } from "../../dsl/projection/script.ts";
 import type { Script } from "../../dsl/projection/script.ts";
+import { fromFormat0 } from "../format/format0-script.ts";
 import type { ScriptsByRole } from "../monitor/local-types.ts";
 
 interface WithScripts {
@@ -24,19 +25,19 @@ export function legacyVersionOf<Version extends WithScripts>(
   return version && { ...version, digest, scripts: scriptsUnder(version.scripts, digest) };
 }
 
-/** The scripts for a session with this digest: unchanged unless it is their legacy digest. */
+/** The scripts for a session with this digest: unchanged unless it is their legacy digest, or they are of format 0. */
 export function scriptsUnder<Scripts extends ScriptsByRole>(
   scripts: Scripts,
   digest: string,
 ): Scripts {
   const changed = Object.entries(scripts)
-    .filter(([, script]) => script.legacyDigest === digest)
-    .map(([role, script]) => [role, legacyScript(script)] as const);
+    .map(([role, script]) => [role, scriptUnder(script, digest)] as const)
+    .filter(([role, script]) => script !== scripts[role]);
   return changed.length === 0 ? scripts : { ...scripts, ...Object.fromEntries(changed) };
 }
 
 export function scriptUnder<S extends Script>(script: S, digest: string): S {
-  return script.legacyDigest === digest ? legacyScript(script) : script;
+  return script.legacyDigest === digest ? legacyScript(script) : fromFormat0(script);
 }
 
 /** Called scripts change too, because the id of a nested session depends on its digest. */

@@ -15,6 +15,7 @@ import {
 import { dkd } from "../../protocols/index.ts";
 import { signatures } from "../../runtime/crypto/signature.ts";
 import {
+  childSession,
   localAgents,
   openSession,
   sealEvent,
@@ -70,7 +71,13 @@ it("opens a session with a cast", () => {
     nonce: Uint8Array.of(1),
   };
   const cast = { host: "alice" };
-  expect(openSession({ ...spec, cast })).toEqual(openSession({ ...spec, participants: cast }));
+  const parent = openSession({ ...spec, participants: cast });
+  expect(openSession({ ...spec, cast })).toEqual({ ...parent, cast });
+  const [call, roles] = [{ ...spec, label: "Call", iteration: 0 }, { guest: "host" }];
+  expect(childSession(parent, { ...call, cast: roles })).toEqual({
+    ...childSession(parent, { ...call, roles }),
+    cast: { guest: "alice" },
+  });
 });
 
 it("watches a ledger, and counts no equivocator", () => {
