@@ -13,7 +13,8 @@ const frozen = new WeakSet<object>();
  */
 export function detached<T>(value: T): T;
 export function detached(value: unknown): unknown {
-  return new Copying().of(value);
+  const isShareable = typeof value !== "object" || value === null || frozen.has(value);
+  return isShareable ? value : new Copying().of(value);
 }
 
 class Copying {

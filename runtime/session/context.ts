@@ -450,7 +450,7 @@ export class ProtocolContext {
     const slot = { ledger, past: this.#past, counted, device, session, step, iteration };
     const nonce = ledger.nextNonce(device.id, session.id);
     const epoch = Math.max(this.options.time.epoch(), this.#lastEpoch);
-    const written = writeEvent({ ...slot, event, payload, epoch, place });
+    const written = writeEvent({ event, payload, epoch, place, ...slot });
     // One that was written before names nothing that was counted since.
     if (written.nonce >= nonce) this.#agreement.written();
     return written;

@@ -40,9 +40,9 @@ export function wirePayload(event: AnyEvent, payload: unknown, sender: Sender): 
   // The envelope takes one level, and the group's signature another.
   const maxDepth = EVENT_LIMITS.maxDepth - (event.authorization === "device" ? 1 : 2);
   const limits = isSealed ? SEALED_LIMITS : { ...EVENT_LIMITS, maxDepth };
-  const sending = { ...limits, schema: event.schema };
+  const sending = { schema: event.schema, ...limits };
   const format1 = script !== undefined && isFormat1(script);
-  const first = outgoing(payload, { ...sending, format1 });
+  const first = outgoing(payload, { format1, ...sending });
   if ("wire" in first) return first.wire;
   const result = format1 ? outgoing(payload, sending) : first;
   if ("wire" in result) {

@@ -84,8 +84,22 @@ export function lookingForAbort(wait: SessionWait): Looking<ProtocolError, never
   const late = (): never => {
     throw new TypeError("a wait without a deadline has come to it");
   };
-  const nobody = { missing: () => [], count: 0, deadline: Infinity };
-  return { ...wait, ...nobody, look, late, kind: "NewEvents", onWaiting: () => undefined };
+  // Runs for every action, and spreading `wait` is several times slower.
+  const { ledger, sessions, time, place } = wait;
+  return {
+    ledger,
+    sessions,
+    time,
+    place,
+    givenUp: wait.givenUp,
+    missing: () => [],
+    count: 0,
+    deadline: Infinity,
+    look,
+    late,
+    kind: "NewEvents",
+    onWaiting: () => undefined,
+  };
 }
 
 /** Waits until one of `members` gives the session up, which is an error as it is for every wait. */

@@ -150,7 +150,7 @@ export class Waits {
     count: number,
   ): QuorumWait {
     const { collectors } = this.#options;
-    const timed = this.#within({ ...wanted, within }, count, onTimeout !== undefined);
+    const timed = this.#within({ within, ...wanted }, count, onTimeout !== undefined);
     return {
       ...timed,
       deadline: this.#deadlines.get(slotOf(wanted)) ?? timed.deadline,
@@ -180,7 +180,7 @@ export class Waits {
     const { time, session, waitUntil = 0 } = this.#options;
     const deadline = Math.max(time.epoch() + within, isOptional ? 0 : waitUntil);
     const members = only === undefined ? membersOf(session.participants, from) : [only];
-    return { ...this.waiting(label, from), members, deadline, count };
+    return { members, deadline, count, ...this.waiting(label, from) };
   }
 }
 

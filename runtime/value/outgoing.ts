@@ -49,7 +49,7 @@ export function outgoing(value: unknown, sending: Sending): Outgoing {
 /** The wire form of `value`, if receivers read it as `output`. */
 function candidate(value: unknown, output: unknown, sending: Sending): Outgoing {
   for (const keepUndefined of [false, true]) {
-    const result = encoded(value, { ...sending, keepUndefined });
+    const result = encoded(value, { keepUndefined, ...sending });
     if ("issue" in result) return result;
     const read = parse(sending.schema, fromWire(result.wire));
     if ("issue" in read) continue;

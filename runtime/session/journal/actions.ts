@@ -55,9 +55,10 @@ export class Actions {
     const decided = firsts === undefined ? undefined : branchWritten(this.#options, firsts);
     const answer = decided === undefined ? yield* this.#answer(step, call) : { value: decided };
     if (answer === undefined) return { kind: "Overtaken" };
-    const { value, ...more } = answer;
+    const { value, diverged }: Answer = answer;
     if (isAgreed === true) results.note(call, value);
-    if (decided === undefined) notices.tell(label, { kind: "computed", ...more });
+    if (decided === undefined)
+      notices.tell(label, { kind: "computed", ...(diverged !== undefined && { diverged }) });
     return { kind: "Computed", value };
   }
 

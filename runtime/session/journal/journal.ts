@@ -10,7 +10,7 @@ import { isPromise, settled } from "../task.ts";
 import type { Task } from "../task.ts";
 
 /** A page with this many characters is full. */
-const PAGE_LENGTH = 8 * 1024;
+const PAGE_LENGTH = 4 * 1024;
 /** Longer entries are split, so that a page fits a key store's record at six bytes a character. */
 const PART_LENGTH = 128 * 1024;
 

@@ -134,13 +134,11 @@ it("neither nonces nor their commitment reach the journal", async () => {
   const commitment = twin.commit("twin", 0, secret);
   expect(written(at, "Commit").get("bob")).toEqual({ commitment });
   const nonces = found(await twin.spend("twin", 0, commitment));
-  const stored = Buffer.concat(save.mock.calls.map(([, bytes]) => bytes));
-  expect(stored.includes("value Approve")).toBe(true);
+  const stored = save.mock.calls.map(([, bytes]) => Buffer.from(bytes).toString("latin1")).join();
+  expect(stored).toContain("value Approve");
   for (const bytes of [nonces.slice(0, 32), nonces.slice(32), commitment])
-    expect([stored.includes(Buffer.from(bytes)), stored.includes(toHex(bytes))]).toEqual([
-      false,
-      false,
-    ]);
+    for (const form of ["latin1", "hex"] as const)
+      expect(stored).not.toContain(Buffer.from(bytes).toString(form));
 });
 
 describe("a device that restarts", () => {

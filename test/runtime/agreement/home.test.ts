@@ -45,7 +45,9 @@ it("orders the approved plan wherever the buyer crashes, and erases its journal"
     histories.add(history);
   }
   expect(histories).toContain("plan pay plan");
-  const files = [...world.backup("laptop").values()].flatMap((folder) => [...folder.keys()]);
+  const files = [...world.backup("laptop").folders.values()].flatMap((folder) => [
+    ...folder.keys(),
+  ]);
   expect(files.filter((name) => name.includes("session-"))).toEqual([]);
   expect(world.device("phone").errors).toEqual([]);
 });
