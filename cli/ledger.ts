@@ -5,6 +5,7 @@ import { counted, printable } from "../runtime/event/show.ts";
 import { inspectLedger } from "../runtime/node.ts";
 import type { LedgerInspection, SessionInspection } from "../runtime/node.ts";
 import { FORMAT_SESSION } from "../runtime/format/version.ts";
+import { keysOfLedger } from "./ledger-keys.ts";
 
 /** `inspect` exits with 1 where there is damage or evidence against a device, with 2 where no ledger. */
 export const addLedger: AddCommand = (program, host, exit) => {
@@ -15,7 +16,8 @@ export const addLedger: AddCommand = (program, host, exit) => {
     .argument("<folder>", "the ledger folder: .aura/<name>/ledger")
     .option("--json", "print one JSON object")
     .action((folder: string, { json = false }: { json?: boolean }) => {
-      const inspection = inspectLedger(resolve(host.cwd, folder));
+      const path = resolve(host.cwd, folder);
+      const inspection = inspectLedger(path, undefined, keysOfLedger(path));
       const lines = json ? [ledgerAsJson(inspection)] : ledgerAsText(inspection);
       for (const line of lines) host.out(line);
       const evidence = inspection.sessions.some(

@@ -11,6 +11,7 @@ import type { Ledger, Receipt } from "../runtime/index.ts";
 import { readLedger } from "../runtime/node.ts";
 import { forceFlag, writeOutput } from "./output.ts";
 import { pageOf } from "./page.ts";
+import { keysOfLedger } from "./ledger-keys.ts";
 
 interface ReceiptFlags {
   readonly check?: string;
@@ -43,7 +44,7 @@ export const addReceipt: AddCommand = (program, host, exit) => {
 };
 
 function write(folder: string, begins: string, flags: ReceiptFlags, host: CommandHost): void {
-  const { ledger } = readLedger(folder);
+  const { ledger } = readLedger(folder, undefined, keysOfLedger(folder));
   const ids = ledger.state.sessions().map(({ id }) => id);
   const [id, other] = ids.filter((each) => each.startsWith(begins));
   if (id === undefined || other !== undefined) {

@@ -53,6 +53,7 @@ import type {
 import { Reconciler } from "./reconcile.ts";
 import { statusOf } from "./status.ts";
 import type { AccountStatus } from "./status.ts";
+import { checkRetention, startRetention } from "./history/retention.ts";
 
 /** One for a device, for as long as the process lives: others may need its help at any time. */
 export class AccountDevice {
@@ -76,6 +77,7 @@ export class AccountDevice {
 
   constructor(options: AccountDeviceOptions) {
     const { device, ledger, time, onError } = options;
+    checkRetention(options.retention);
     const { signal } = this.#closing;
     const shares = new KeptShares(device.erasable);
     const nonces = new NonceVault({ marks: options.marks, random: device.random });
@@ -114,6 +116,7 @@ export class AccountDevice {
       });
     }
     keys.forgetPast(onError);
+    startRetention(context);
 
     this.#keyChanges = new KeyChanges(this.#context);
     this.#recoveries = new Recoveries(this.#context, this.#keyChanges.resharings);

@@ -61,6 +61,8 @@ export interface AccountDeviceOptions extends Omit<AgentOptions, "group"> {
   /** What was used up in signing: a `BurnFolder`, for a device that is there tomorrow. */
   readonly marks: BurnMarks;
   readonly policy: Policy;
+  /** As `OpenHomeOptions.retention`. */
+  readonly retention?: number;
   /** Ids of the members that this device is connected to. Without it, operations assume that all are online. */
   readonly connected?: () => readonly string[];
   /** Hears of what keeps the device from taking part: a disk that is full, a policy that throws. */

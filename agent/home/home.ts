@@ -264,9 +264,9 @@ export class Home {
 
   /** Sets or changes the passphrase, or removes it for `null`. Existing backups keep the one they had. */
   async setPassphrase(passphrase: string | null): Promise<void> {
-    const { store, disk } = this.#open.storage;
+    const { setPassphrase, disk } = this.#open.storage;
     this.#open.requireOpen();
-    store.setPassphrase(passphrase);
+    setPassphrase(passphrase);
     await disk.settle();
   }
 

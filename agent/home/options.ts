@@ -28,6 +28,11 @@ export interface OpenHomeOptions extends HomeFolder {
   readonly relay?: string | undefined;
   /** STUN and TURN servers for direct connections between browsers. Without any, only those on one network connect. */
   readonly iceServers?: readonly IceServer[];
+  /**
+   * Deletes finished sessions and superseded account events after so many epochs, at least 86,400. It takes effect once
+   * every voting device has set one, and the longest applies. By default nothing is deleted.
+   */
+  readonly retention?: number;
 }
 
 export interface HomeOptions extends OpenHomeOptions {

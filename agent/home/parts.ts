@@ -20,6 +20,9 @@ import { readAccount, saveAccount, storeOf, upgradeAccount } from "./folder.ts";
 import type { Belonging } from "./folder.ts";
 import type { HomeOptions } from "./options.ts";
 import { platformOf, relayAccess } from "./platform.ts";
+import { ledgerKeys, retireLedgerKeys } from "../disk/ledger-keys.ts";
+import { keptByDevice } from "../account/history/keep.ts";
+import { checkRetention } from "../account/history/retention.ts";
 
 /** In the order in which they are called: the part that opened last comes first. */
 export type Closers = (() => unknown)[];
@@ -30,6 +33,7 @@ export interface Storage {
   readonly device: Device;
   readonly ledger: MemoryLedger;
   readonly marks: BurnFolder;
+  readonly setPassphrase: (passphrase: string | null) => void;
   readonly saved: () => Belonging;
   readonly save: (change: Partial<Belonging>) => void;
 }
@@ -37,6 +41,7 @@ export interface Storage {
 /** @throws ProtocolError `Storage` if the folder has no device, is damaged, or is open in another process */
 export async function openStorage(options: HomeOptions, closers: Closers): Promise<Storage> {
   const { folder, onError } = options;
+  checkRetention(options.retention);
   const { openDisk, random } = platformOf(options);
   const url = options.relay === undefined ? undefined : readAddress(options.relay, options);
   const disk = await openDisk(folder, onError);
@@ -47,9 +52,19 @@ export async function openStorage(options: HomeOptions, closers: Closers): Promi
   const { id, roster } = account;
   const device = keptDevice(store, id, random);
   const marks = new BurnFolder(`${folder}/burnt`, files);
-  const { ledger, report, close } = openFolder(files, `${folder}/ledger`, { roster, device: id });
+  const { ledger, report, close, rekey } = openFolder(
+    files,
+    `${folder}/ledger`,
+    { roster, device: id },
+    {
+      keys: () => ledgerKeys(store, random, options.passphrase !== undefined),
+      beforeWriting: () => upgradeAccount(store, folder),
+      policy: (replica) =>
+        keptByDevice(replica, options.time.epoch(), id, (name) => store.has(name)),
+      onError,
+    },
+  );
   closers.unshift(close);
-  upgradeAccount(store, folder);
   reportDamage(`${folder}/ledger`, report, onError);
   reportMissingLedger(files, folder, report, onError);
   const save = (change: Partial<Belonging>): void => {
@@ -58,7 +73,12 @@ export async function openStorage(options: HomeOptions, closers: Closers): Promi
   };
   if (url !== undefined && url !== account.place?.url)
     save({ place: { ...(account.place ?? { roomKey: random(ROOM_KEY_BYTES), left: 0 }), url } });
-  return { disk, store, device, ledger, marks, saved: () => account, save };
+  const setPassphrase = (passphrase: string | null): void => {
+    retireLedgerKeys(store);
+    store.setPassphrase(passphrase);
+    rekey(ledgerKeys(store, random, passphrase !== null));
+  };
+  return { setPassphrase, disk, store, device, ledger, marks, saved: () => account, save };
 }
 
 export async function openNetwork(

@@ -8,6 +8,7 @@ import type { Receipt } from "../../runtime/index.ts";
 import { readLedger } from "../../runtime/node.ts";
 import type { Explored, ShownRun } from "./model.ts";
 import { runOfReceipt } from "./signed-run.ts";
+import { keysOfLedger } from "../ledger-keys.ts";
 
 /** The folder of the ledger, where `path` is that or its device's. */
 export function ledgerFolder(path: string): string | undefined {
@@ -41,7 +42,7 @@ export function signedRunIn(
 }
 
 function lastIn(folder: string, protocol: string): Receipt | undefined {
-  const { ledger } = readLedger(folder);
+  const { ledger } = readLedger(folder, undefined, keysOfLedger(folder));
   const begun = (id: string): number => ledger.events({ session: id })[0]?.epoch ?? -1;
   const ids = ledger.state
     .sessions()

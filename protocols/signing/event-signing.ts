@@ -52,6 +52,12 @@ export function askedBefore(ledger: Ledger, event: GroupEvent): ReadonlyMap<stri
   return new Map(asked);
 }
 
+/** The session whose event a session of this protocol signs. */
+export function signedForSession(protocol: string, paramsOf: () => unknown): string | undefined {
+  const given = protocol === name ? paramsOf() : undefined;
+  return fits(params, given) ? given.event.session : undefined;
+}
+
 function isSamePlace(a: GroupEvent, b: GroupEvent): boolean {
   return a.session === b.session && a.step === b.step && a.iteration === b.iteration;
 }

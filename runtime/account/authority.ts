@@ -85,9 +85,10 @@ export class Authority {
   /**
    * Takes in a vote, or takes it back.
    *
-   * @returns ids of those whose word counts otherwise than before, and hashes of constitutions that are new here
+   * @returns ids of those whose word counts otherwise than before, and hashes of constitutions that are new here;
+   *   nothing if the vote leaves its successor short of a quorum
    */
-  change({ on, successor, by }: SuccessorVote, isHere: boolean): readonly string[] {
+  change({ on, successor, by }: SuccessorVote, isHere: boolean): readonly string[] | undefined {
     const candidates = getOrMake(this.#candidacies, on, () => new Map<string, Candidacy>());
     const { votes } = getOrMake(candidates, successor.hash, () => ({
       successor,
@@ -97,6 +98,7 @@ export class Authority {
     if (left > 0) votes.set(by, left);
     else votes.delete(by);
     if (votes.size === 0) candidates.delete(successor.hash);
+    if (isHere && votes.size < (this.#known.get(on)?.quorum ?? 0)) return undefined;
     return this.#fold();
   }
 

@@ -35,7 +35,7 @@ export type CounterFact = Extract<
   { readonly type: "IncrementCounter" | "ReserveCounterRange" }
 >;
 
-const REMEMBERED = 64;
+export const REMEMBERED = 64;
 const START: Counter = Object.freeze({ value: 0, latest: Object.freeze([]) });
 
 export class CounterBook {

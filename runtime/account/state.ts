@@ -67,6 +67,11 @@ export interface AccountView {
   hash(): Uint8Array;
 }
 
+interface ArchivedSessions {
+  readonly ids: () => readonly string[];
+  readonly events: (session: string) => readonly SignedEvent[] | undefined;
+}
+
 export class AccountState implements AccountView {
   readonly authority: Authority;
   readonly #ballots: Ballots;
@@ -85,7 +90,10 @@ export class AccountState implements AccountView {
   /** Hex hash of each part that was not changed since. */
   readonly #hashes = new Map<string, string>();
 
-  constructor(roster: AccountRoster) {
+  readonly #archived: ArchivedSessions | undefined;
+
+  constructor(roster: AccountRoster, archived?: ArchivedSessions) {
+    this.#archived = archived;
     this.authority = new Authority(roster);
     this.#ballots = new Ballots(this.authority);
   }
@@ -142,11 +150,33 @@ export class AccountState implements AccountView {
   }
 
   session(id: string): SessionState | undefined {
-    return this.#sessions.get(id)?.at(this.epoch);
+    return this.#bookOf(id)?.at(this.epoch);
   }
 
   sessions(): readonly SessionState[] {
-    return [...this.#sessions.keys()].sort().flatMap((id) => this.session(id) ?? []);
+    return this.#sessionIds()
+      .sort()
+      .flatMap((id) => this.session(id) ?? []);
+  }
+
+  /** The sessions that are not archived. */
+  recentSessions(): readonly SessionState[] {
+    const { epoch } = this;
+    return [...this.#sessions.keys()]
+      .sort()
+      .flatMap((id) => this.#sessions.get(id)?.at(epoch) ?? []);
+  }
+
+  #sessionIds(): string[] {
+    return [...this.#sessions.keys(), ...(this.#archived?.ids() ?? [])];
+  }
+
+  #bookOf(id: string): SessionBook | undefined {
+    const events = this.#sessions.has(id) ? undefined : this.#archived?.events(id);
+    if (events === undefined) return this.#sessions.get(id);
+    const book = new SessionBook(id);
+    for (const event of events) book.change(event, true);
+    return book;
   }
 
   /** Of two snapshots that close one session differently, neither does. */
@@ -182,7 +212,8 @@ export class AccountState implements AccountView {
       by,
       successor: constitutionOf(fact.payload.constitution),
     };
-    return this.#recount(this.authority.change(vote, isHere));
+    const vouchers = this.authority.change(vote, isHere);
+    return vouchers === undefined ? { vouchers: [], closed: [] } : this.#recount(vouchers);
   }
 
   /** Starts from another roster. */
@@ -192,7 +223,11 @@ export class AccountState implements AccountView {
 
   #recount(vouchers: readonly string[]): AccountChange {
     this.#hashes.delete("constitution");
-    return { ...this.#record(this.#ballots.countAgain().map(this.#decided)), vouchers };
+    return {
+      ...this.#record(this.#ballots.countAgain().map(this.#decided)),
+      vouchers,
+      isRecounted: true,
+    };
   }
 
   hash(): Uint8Array {
@@ -205,8 +240,8 @@ export class AccountState implements AccountView {
       ...[...this.#locks].map(([id, book]) => [`lock ${id}`, () => book.latest ?? null] as const),
       ...[...this.#counters].map(([id, book]) => [`counter ${id}`, () => book.counter] as const),
       // A session's status depends on the epoch, which has a part of its own.
-      ...[...this.#sessions].map(
-        ([id, book]) => [`session ${id}`, () => book.at(0) ?? null] as const,
+      ...this.#sessionIds().map(
+        (id) => [`session ${id}`, () => this.#bookOf(id)?.at(0) ?? null] as const,
       ),
     ];
     this.#hashes.delete("epochs");
@@ -315,6 +350,8 @@ export interface AccountChange {
   readonly vouchers: readonly string[];
   /** Sessions of which the account says something else than before. */
   readonly closed: readonly string[];
+  /** Whether the lineage of constitutions may have changed, and with it which ballots are decided. */
+  readonly isRecounted?: true;
 }
 
 function latestTicket(): OrderedFold<Ticket, PresenceTicket | undefined> {
@@ -357,6 +394,7 @@ class EpochClock {
     const left = (epochs.get(epoch) ?? 0) - 1;
     if (left > 0) epochs.set(epoch, left);
     else epochs.delete(epoch);
+    if (left > 0 || epoch !== this.#latest.get(author)) return;
     const latest = [...epochs.keys()].reduce((a, b) => Math.max(a, b), 0);
     this.#latest.set(author, latest);
   }

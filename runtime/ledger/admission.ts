@@ -217,7 +217,7 @@ export class Resting {
 }
 
 /** Whose word an event is: its author's, and that of whoever had a vote under a constitution. */
-function vouchersOf({ author, authorization, type }: SignedEvent): readonly string[] {
+export function vouchersOf({ author, authorization, type }: SignedEvent): readonly string[] {
   if (authorization.kind !== "vote") return [author];
   const { constitution } = authorization;
   return type === "AdoptConstitution" ? [constitution] : [constitution, author];

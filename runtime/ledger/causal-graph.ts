@@ -22,6 +22,17 @@ export class CausalGraph {
   readonly #heads = new SortedSet();
   /** Those whose depth is to be found anew, and with it that of what follows them. */
   readonly #stale = new Set<Node>();
+  readonly #floors: ReadonlyMap<string, number> | undefined;
+
+  /** @param floors the depths that events had before their ancestors were archived */
+  constructor(floors?: ReadonlyMap<string, number>) {
+    this.#floors = floors;
+  }
+
+  depthOf(hash: string): number {
+    if (this.#stale.size > 0) this.#settle();
+    return this.#nodes.get(hash)?.depth ?? 0;
+  }
 
   add(event: SignedEvent): void {
     const node = this.#nodeOf(event.hash);
@@ -109,8 +120,8 @@ export class CausalGraph {
     }
   }
 
-  #depthBelow({ parents }: SignedEvent): number {
-    let depth = 0;
+  #depthBelow({ parents, hash: own }: SignedEvent): number {
+    let depth = this.#floors?.get(own) ?? 0;
     for (const hash of parents) {
       depth = Math.max(depth, 1 + (this.#nodes.get(hash)?.depth ?? ABSENT));
     }

@@ -12,6 +12,7 @@ import {
   Waiting,
   authorRefusal,
   objectionTo,
+  vouchersOf,
 } from "./admission.ts";
 import { Closing, type UnclosedSession } from "./closing.ts";
 import type { HashTree } from "./hash-tree.ts";
@@ -20,8 +21,13 @@ import { SessionIndex } from "./session-index.ts";
 import { SharedSet } from "./shared-set.ts";
 import { type ClosedSession, eventOfLeaf, keptOf, leafOf } from "./snapshot.ts";
 import type { Change } from "./topics.ts";
-import { type Before, Trails } from "./trails.ts";
+import { type Before, Trails, unknown } from "./trails.ts";
 import { FORMAT_SESSION } from "../format/version.ts";
+import { History, type Link } from "./archive/history.ts";
+import { grouped } from "./archive/finished.ts";
+import type { Checkpoint } from "./archive/checkpoint.ts";
+import type { EventFilter } from "./filter.ts";
+import type { FormerMember } from "../account/constitution.ts";
 
 const EMPTY_SESSION = new SessionIndex();
 
@@ -33,8 +39,9 @@ const EMPTY_SESSION = new SessionIndex();
 export class EventIndex {
   readonly quarantine = new Quarantine();
   readonly state: AccountState;
+  readonly history: History;
   readonly #account: string;
-  /** All that are here, by hash. */
+  /** The events in memory, by hash. */
   readonly #here = new Map<string, Candidate>();
   /** Those that their closed session did not have: they only tell what their author wrote before. */
   readonly #late = new Set<string>();
@@ -50,15 +57,33 @@ export class EventIndex {
   /** To be found out anew where absent. */
   #epoch: number | undefined = 0;
   #shared: SharedSet | undefined;
+  #mayAdmitFormer = false;
+  #isRecounted = false;
 
   constructor(roster: AccountRoster) {
     this.#account = roster.account;
-    this.state = new AccountState(roster);
+    this.state = new AccountState(roster, {
+      ids: () => this.history.archive.sessions.keys(""),
+      events: (session) => this.history.archive.session(session)?.candidates({ session }),
+    });
+    this.history = new History({
+      state: this.state,
+      events: () => this.inMemory(),
+      get: (hash) => this.#here.get(hash)?.event,
+      ends: (author) => this.#trails.endsOf(author),
+      isLinked: (event) => this.#isLinked(event),
+      load: (event) => {
+        this.#trails.succeeded.add(event.hash);
+        this.#load(event);
+      },
+      evict: (events) => this.#evict(events),
+    });
     this.#closing = new Closing(this.state);
     this.#trails = new Trails(
       this.#before,
-      (hash) => this.#here.has(hash) || this.#closing.hasDropped(hash),
+      (hash) => this.#has(hash),
       (author) => this.#resting.on(author).flatMap(({ event }) => this.find(event.hash) ?? []),
+      (hash) => this.#undropped(hash),
     );
   }
 
@@ -77,10 +102,10 @@ export class EventIndex {
 
   /** How many events there are. */
   get size(): number {
-    return this.#here.size - this.#late.size;
+    return this.#here.size - this.#late.size + this.history.archive.events.size;
   }
 
-  /** Ids of the sessions that have events. */
+  /** Ids of the sessions that have events in memory. */
   get sessions(): readonly string[] {
     return [...this.#sessions.keys()].sort();
   }
@@ -89,14 +114,14 @@ export class EventIndex {
   admit(bytes: Uint8Array): Admission {
     const hash = eventHash(bytes);
     if (this.#late.has(hash)) return this.#refuse(bytes, "Closed", hash);
-    const admitted = this.get(hash);
+    const admitted = this.#here.get(hash)?.event;
     if (admitted !== undefined) return { status: "known", event: admitted };
     const waiting = this.#waiting.get(hash)?.event;
     const reading = waiting === undefined ? readEvent(bytes, EVENT_LIMITS, hash) : undefined;
     if (reading?.ok === false) return this.#refuse(bytes, reading.fault, reading.detail);
     const event = reading?.event ?? waiting;
     if (event === undefined) throw new TypeError("an event that waits was not read");
-    if (this.#closing.hasDropped(hash)) return { status: "known", event };
+    if (this.#has(hash)) return { status: "known", event };
     return this.#weigh(event);
   }
 
@@ -115,7 +140,11 @@ export class EventIndex {
 
   /** Whether the event would be news: it is neither here, nor does it wait, nor was it dropped. */
   lacks(hash: string): boolean {
-    return !this.#here.has(hash) && !this.#waiting.has(hash) && !this.#closing.hasDropped(hash);
+    return !this.#has(hash) && !this.#waiting.has(hash);
+  }
+
+  #has(hash: string): boolean {
+    return this.#here.has(hash) || this.#closing.hasDropped(hash) || this.history.has(hash);
   }
 
   get(hash: string): SignedEvent | undefined {
@@ -124,7 +153,7 @@ export class EventIndex {
 
   /** As {@link get}, and those that came too late for their session. */
   find(hash: string): SignedEvent | undefined {
-    return this.#here.get(hash)?.event;
+    return this.#here.get(hash)?.event ?? this.history.archive.event(hash);
   }
 
   /** Those that may yet be admitted. Whoever drains the changes trims it when they are stored. */
@@ -134,7 +163,136 @@ export class EventIndex {
 
   /** The events of a session; an empty index for a session without events. */
   session(session: string): SessionIndex {
-    return this.#sessions.get(session) ?? EMPTY_SESSION;
+    return this.#sessions.get(session) ?? this.history.archive.session(session) ?? EMPTY_SESSION;
+  }
+
+  /** As {@link session}, with the archived account events that the filter may match. */
+  sessionFor(filter: EventFilter): SessionIndex {
+    const { session } = filter;
+    const archived = session === this.#account ? this.history.accountEvents(filter) : [];
+    if (archived.length === 0) return this.session(session);
+    return new SessionIndex([...archived, ...this.session(session).candidates({ session })]);
+  }
+
+  /** In order of admission. */
+  inMemory(): readonly SignedEvent[] {
+    return [...this.#here.values()].map(({ event }) => event);
+  }
+
+  checkpoint(): Checkpoint {
+    const tree = this.shared();
+    tree.digest();
+    // What is shared of a closed session depends on leaves that a restart may forget.
+    const hasClosed = this.sessions.some((id) => this.state.closedRoot(id) !== undefined);
+    return {
+      constitution: this.state.constitution.hash,
+      admitted: [...this.#here.keys()],
+      waiting: this.#waiting.events().map(({ hash }) => hash),
+      succeeded: [...this.#trails.succeeded],
+      lengths: [...this.#trails.lengths],
+      depths: [...this.session(this.#account).depths()],
+      digests: hasClosed ? [] : [...tree.digests].filter(([prefix]) => prefix.length <= 2),
+      segments: [...this.history.archive.segments.values()],
+      tables: this.history.tables.map(({ bytes }) => bytes),
+    };
+  }
+
+  /**
+   * Fills an empty index from a checkpoint.
+   *
+   * @returns false if an event is missing or the roster leads to another constitution; then discard the index
+   */
+  resume(checkpoint: Checkpoint, stored: (hash: string) => SignedEvent | undefined): boolean {
+    const { history } = this;
+    for (const [at, table] of history.tables.entries())
+      table.bytes = checkpoint.tables[at] ?? table.bytes;
+    for (const segment of checkpoint.segments) history.archive.segments.set(segment.id, segment);
+    for (const hash of checkpoint.succeeded) this.#trails.succeeded.add(hash);
+    if (checkpoint.depths.length > 0)
+      this.#sessions.set(this.#account, new SessionIndex([], new Map(checkpoint.depths)));
+    for (const event of checkpoint.admitted.map(stored)) {
+      if (event === undefined) return false;
+      this.#load(event);
+      this.#trails.add(event);
+    }
+    for (const event of checkpoint.waiting.map(stored))
+      if (event !== undefined) this.#wait(this.#candidateOf(event));
+    for (const [end, length] of checkpoint.lengths) this.#trails.lengths.set(end, length);
+    for (const [prefix, digest] of checkpoint.digests) this.shared().digests.set(prefix, digest);
+    return this.state.constitution.hash === checkpoint.constitution;
+  }
+
+  /** As {@link History.expire}. The new links may admit events of former members. */
+  expire(): boolean {
+    const hasChanged = this.history.expire() || this.#mayAdmitFormer;
+    if (hasChanged) this.#weighFormer();
+    this.#mayAdmitFormer = false;
+    return hasChanged;
+  }
+
+  #candidateOf(event: SignedEvent): Candidate {
+    const objection = objectionTo(event, this.#account);
+    return "reason" in objection ? { event } : { event, ...objection };
+  }
+
+  /** Puts an event into memory that was admitted before. */
+  #load(event: SignedEvent): void {
+    const candidate = this.#candidateOf(event);
+    this.#here.set(event.hash, candidate);
+    this.#resting.add(candidate);
+    this.#shared?.add(event.hash);
+    this.#index(event);
+    this.#apply(candidate, true);
+  }
+
+  #apply({ event, fact }: Candidate, isHere: boolean): void {
+    if (fact === undefined) this.state.changeSession(event, isHere);
+    else this.state.change(event, fact, isHere);
+  }
+
+  #evict(links: readonly Link[]): void {
+    const counted: SignedEvent[] = [];
+    const ends = new Set(
+      [...grouped(this.inMemory(), ({ author }) => author).keys()].flatMap((id) =>
+        this.#trails.endsOf(id),
+      ),
+    );
+    if (links.some(({ hash }) => ends.has(hash) || !this.#here.has(hash))) this.#trails.relink();
+    // Newest first: the folds of the state remove from their end cheaply.
+    for (const { hash, previous } of links.toReversed()) {
+      const before = previous && this.#undropped(previous);
+      if (before !== undefined && !this.history.has(before)) this.#trails.succeeded.add(before);
+      this.#trails.succeeded.delete(hash);
+      this.#shared?.delete(hash);
+      const candidate = this.#here.get(hash) ?? this.#waiting.get(hash);
+      if (candidate === undefined) continue;
+      this.#drop(candidate);
+      if (!this.#here.delete(hash) || this.#late.delete(hash)) continue;
+      this.#apply(candidate, false);
+      counted.push(candidate.event);
+    }
+    for (const [id, events] of grouped(counted, ({ session }) => session)) {
+      this.#sessions.set(id, this.session(id).without(events));
+      if (this.session(id).size === 0) this.#sessions.delete(id);
+      this.#lookAnew(id);
+    }
+  }
+
+  #isLinked({ author, previous, parents, session }: SignedEvent): boolean {
+    if (session !== this.#account && !parents.every((hash) => this.#has(hash))) return false;
+    const before = previous && this.#undropped(previous);
+    return (
+      before === undefined ||
+      this.#here.get(before)?.event.author === author ||
+      this.history.has(before)
+    );
+  }
+
+  #undropped(from: string): string | undefined {
+    let hash: string | undefined | typeof unknown = from;
+    while (typeof hash === "string" && this.#closing.hasDropped(hash) && !this.#here.has(hash))
+      hash = this.#closing.before(hash);
+    return hash === unknown ? undefined : hash;
   }
 
   /** What changed since this was last asked, in the order in which it did. */
@@ -147,6 +305,7 @@ export class EventIndex {
     this.#shared ??= new SharedSet(
       {
         hashes: this.#here.keys(),
+        tables: [this.history.archive.events, this.history.expired],
         eventsOf: (id) => this.session(id).candidates({ session: id }),
         keptOf: (id) => this.#closing.due(id, this.session(id))?.kept,
       },
@@ -224,7 +383,7 @@ export class EventIndex {
   }
 
   #dropRest(id: string): void {
-    this.#trails.settle();
+    this.#trails.relink();
     const events = this.session(id).candidates({ session: id });
     const kept = new Set(keptOf(events));
     const session = new SessionIndex();
@@ -270,13 +429,20 @@ export class EventIndex {
 
   #refusalOf(candidate: Candidate) {
     const { authority } = this.state;
-    return authorRefusal(candidate, authority, (member, hash) => this.#trails.counts(member, hash));
+    return authorRefusal(candidate, authority, (member) => this.#counts(member, candidate.event));
+  }
+
+  #counts(member: FormerMember, event: SignedEvent): boolean {
+    return this.history.isPermanent(event) || this.#trails.counts(member, event.hash);
   }
 
   /** What the author of an event wrote before it. */
   readonly #before: Before = (hash, author) => {
     const event = this.find(hash) ?? this.#waiting.get(hash)?.event;
-    if (event === undefined) return this.#closing.before(hash);
+    if (event === undefined)
+      return this.history.expired.has(hash)
+        ? this.history.before(hash)
+        : this.#closing.before(hash);
     // A trail that leads to another author's event ends there.
     return event.author === author ? event.previous : undefined;
   };
@@ -294,6 +460,7 @@ export class EventIndex {
 
   #add(candidate: Candidate): void {
     const { event } = candidate;
+    this.history.unarchiveFor(event);
     this.#here.set(event.hash, candidate);
     this.#waiting.delete(event.hash);
     this.#resting.add(candidate);
@@ -306,12 +473,19 @@ export class EventIndex {
     // Of somebody who has left, what came before this one counts too.
     const before = event.previous === undefined ? undefined : this.#waiting.get(event.previous);
     if (before !== undefined) this.#weighAgain([before]);
+    else if (this.history.bridges(event.previous) && this.state.member(event.author) === undefined)
+      this.#mayAdmitFormer = true;
   }
 
-  #count({ event, fact }: Candidate): void {
+  #index(event: SignedEvent): void {
     getOrMake(this.#sessions, event.session, () => new SessionIndex()).add(event);
     this.#lookAnew(event.session);
     if (this.#epoch !== undefined) this.#epoch = Math.max(this.#epoch, event.epoch);
+    this.history.note(event);
+  }
+
+  #count({ event, fact }: Candidate): void {
+    this.#index(event);
     this.#changes.push({ kind: "admitted", event });
     if (fact === undefined) this.state.changeSession(event, true);
     else this.#changeAccount(event, fact, true);
@@ -358,13 +532,42 @@ export class EventIndex {
 
   /** Starts from another roster of the same account. */
   adopt(roster: AccountRoster): void {
-    this.#reconsider(this.state.adopt(roster));
+    const before = this.state.constitution.members;
+    const change = this.state.adopt(roster);
+    // A roster from another branch can give a member's id to another key.
+    const replaced = before
+      .map(({ id }) => id)
+      .filter((id) => change.vouchers.includes(id) && this.state.member(id) !== undefined);
+    if (replaced.length > 0) this.history.unarchiveWhere(({ author }) => replaced.includes(author));
+    this.#reconsider(change);
   }
 
-  #reconsider({ vouchers, closed }: AccountChange): void {
+  /** Brings back the archived events that no longer count, so that they are retracted like any other. */
+  #unarchiveRefused(vouchers: readonly string[]): void {
+    const { state } = this;
+    const gone = vouchers.filter(
+      (id) => (state.member(id) ?? state.authority.known(id)) === undefined,
+    );
+    if (gone.length === 0) return;
+    this.history.unarchiveWhere((event) =>
+      vouchersOf(event)
+        .filter((id) => gone.includes(id))
+        .some((id) => {
+          const former = state.constitution.former.find((member) => member.id === id);
+          return former === undefined || !this.#counts(former, event);
+        }),
+    );
+  }
+
+  #reconsider({ vouchers, closed, isRecounted }: AccountChange): void {
+    this.#unarchiveRefused(vouchers);
+    if (isRecounted === true) this.#isRecounted = true;
     // The word of these counts otherwise than before: so does what rests on it.
     this.#weighAgain(vouchers.flatMap((voucher) => this.#resting.on(voucher)));
     for (const session of closed) {
+      this.history.unarchive(this.history.archive.segmentOf("sessions", session));
+      const manifest = this.#waiting.get(session);
+      if (manifest !== undefined) this.#weighAgain([manifest]);
       this.#closing.forget(session);
       this.#shared?.lookAnew(session);
       const late = [...this.#late].flatMap((hash) => this.#here.get(hash) ?? []);
@@ -377,10 +580,12 @@ export class EventIndex {
   /** One after the other: each may let another in, and so on through thousands. */
   #weighAgain(candidates: Iterable<Candidate>): void {
     const isBusy = this.#open.length > 0;
-    this.#open.push(...candidates);
+    for (const candidate of candidates) this.#open.push(candidate);
     if (isBusy) return;
     for (const candidate of this.#open) this.#weighOne(candidate);
     this.#open.length = 0;
+    if (this.#isRecounted) this.history.unarchiveNeededVotes();
+    this.#isRecounted = false;
   }
 
   #weighOne(candidate: Candidate): void {

@@ -6,12 +6,12 @@
  */
 
 import { labelled } from "../crypto/hash.ts";
+import type { SortedTable } from "./archive/table.ts";
 
 /** Members below a prefix, few enough to be hashed in one go. */
 interface Leaf {
   readonly kind: "leaf";
   readonly members: string[];
-  digest: Uint8Array | undefined;
 }
 
 /** More members than that, by their next digit. */
@@ -19,7 +19,6 @@ interface Branch {
   readonly kind: "branch";
   readonly children: Map<string, Subtree>;
   size: number;
-  digest: Uint8Array | undefined;
 }
 
 type Subtree = Leaf | Branch;
@@ -27,43 +26,81 @@ type Subtree = Leaf | Branch;
 const MAX_LEAF = 16;
 export const DIGITS: readonly string[] = "0123456789abcdef".split("");
 
+/** Digests are cached down to this prefix length, and the deep ones are dropped when there are too many. */
+const CACHED_DEPTH = 6;
+const MAX_CACHED = 1 << 15;
+
 export class HashTree {
   #root: Subtree = leafOf([]);
+  readonly #tables: readonly SortedTable[];
+  /** @internal By prefix. */
+  readonly digests = new Map<string, Uint8Array>();
 
-  /** @param hashes hex, all of one length */
-  constructor(hashes: Iterable<string> = []) {
+  /**
+   * @param hashes hex, all of one length
+   * @param tables whose keys are further members. Call `delete` for a key that enters one, and `add` for one that leaves
+   */
+  constructor(hashes: Iterable<string> = [], tables: readonly SortedTable[] = []) {
+    this.#tables = tables;
     for (const hash of hashes) this.add(hash);
   }
 
   /** How many members begin with the digits. */
   size(prefix = ""): number {
     const tree = this.#at(prefix);
-    return tree?.kind === "branch" ? tree.size : this.below(prefix).length;
+    const own = tree?.kind === "branch" ? tree.size : this.#own(prefix).length;
+    return this.#tables.reduce((sum, table) => sum + table.count(prefix), own);
   }
 
   has(hash: string): boolean {
-    return this.below(hash).length > 0;
+    return this.size(hash) > 0;
   }
 
   add(hash: string): void {
-    if (!this.has(hash)) this.#root = added(this.#root, hash, 0);
+    if (this.#own(hash).length === 0) this.#root = added(this.#root, hash, 0);
+    this.#invalidate(hash);
   }
 
   delete(hash: string): void {
-    if (this.has(hash)) this.#root = removed(this.#root, hash, 0);
+    if (this.#own(hash).length > 0) this.#root = removed(this.#root, hash, 0);
+    this.#invalidate(hash);
   }
 
   /** Hash of the set of members that begin with the digits; what has changed since is hashed anew. */
   digest(prefix = ""): Uint8Array {
-    const tree = this.#at(prefix);
-    const isWhole = tree?.kind === "branch" || prefix === "";
-    return Uint8Array.from(digestOf(tree && isWhole ? tree : leafOf(this.below(prefix))));
+    const digest = this.#part(prefix);
+    if (this.digests.size > MAX_CACHED)
+      for (const key of this.digests.keys()) if (key.length > 3) this.digests.delete(key);
+    return digest.length === 0 ? leafDigest([]) : Uint8Array.from(digest);
   }
 
   /** The members that begin with the digits. */
   below(prefix: string): readonly string[] {
+    return [...this.#own(prefix), ...this.#tables.flatMap((table) => table.keys(prefix))];
+  }
+
+  #own(prefix: string): readonly string[] {
     const tree = this.#at(prefix);
     return tree === undefined ? [] : membersOf(tree).filter((hash) => hash.startsWith(prefix));
+  }
+
+  /** Empty for a part without members. */
+  #part(prefix: string): Uint8Array {
+    const cached = this.digests.get(prefix);
+    if (cached !== undefined) return cached;
+    const size = this.size(prefix);
+    if (size === 0) return new Uint8Array();
+    const digest =
+      size <= MAX_LEAF
+        ? leafDigest(this.below(prefix))
+        : labelled("aura/set/branch/v1", ...DIGITS.map((digit) => this.#part(prefix + digit)));
+    if (prefix.length <= CACHED_DEPTH) this.digests.set(prefix, digest);
+    return digest;
+  }
+
+  #invalidate(hash: string): void {
+    for (let length = 0; length <= CACHED_DEPTH && this.digests.size > 0; length += 1)
+      this.digests.delete(hash.slice(0, length));
   }
 
   /** The smallest part of the tree that has all of them. */
@@ -77,11 +114,10 @@ export class HashTree {
 }
 
 function leafOf(members: readonly string[]): Leaf {
-  return { kind: "leaf", members: [...members], digest: undefined };
+  return { kind: "leaf", members: [...members] };
 }
 
 function added(tree: Subtree, hash: string, depth: number): Subtree {
-  tree.digest = undefined;
   if (tree.kind === "branch") {
     const digit = hash.charAt(depth);
     tree.size += 1;
@@ -90,13 +126,12 @@ function added(tree: Subtree, hash: string, depth: number): Subtree {
   }
   tree.members.push(hash);
   if (tree.members.length <= MAX_LEAF) return tree;
-  const branch: Branch = { kind: "branch", children: new Map(), size: 0, digest: undefined };
+  const branch: Branch = { kind: "branch", children: new Map(), size: 0 };
   for (const member of tree.members) added(branch, member, depth);
   return branch;
 }
 
 function removed(tree: Subtree, hash: string, depth: number): Subtree {
-  tree.digest = undefined;
   if (tree.kind === "leaf") {
     tree.members.splice(tree.members.indexOf(hash), 1);
     return tree;
@@ -108,24 +143,10 @@ function removed(tree: Subtree, hash: string, depth: number): Subtree {
   return tree.size > MAX_LEAF ? tree : leafOf(membersOf(tree));
 }
 
-function sizeOf(tree: Subtree): number {
-  return tree.kind === "leaf" ? tree.members.length : tree.size;
-}
-
 function membersOf(tree: Subtree): readonly string[] {
   return tree.kind === "leaf" ? tree.members : [...tree.children.values()].flatMap(membersOf);
 }
 
-function digestOf(tree: Subtree): Uint8Array {
-  tree.digest ??=
-    tree.kind === "leaf"
-      ? labelled("aura/set/leaf/v1", [...tree.members].sort().join(" "))
-      : labelled("aura/set/branch/v1", ...DIGITS.map((digit) => partOf(tree, digit)));
-  return tree.digest;
-}
-
-/** A child that lost its last member counts as one that never was. */
-function partOf({ children }: Branch, digit: string): Uint8Array {
-  const child = children.get(digit);
-  return child === undefined || sizeOf(child) === 0 ? new Uint8Array() : digestOf(child);
+function leafDigest(members: readonly string[]): Uint8Array {
+  return labelled("aura/set/leaf/v1", members.toSorted().join(" "));
 }

@@ -36,8 +36,8 @@ export interface Ledger {
   recentEvents?(filter: EventFilter): readonly SignedEvent[];
   /** @internal Use `recentSessions` of `live.ts`. */
   recentSessions?(): readonly SessionState[];
-  /** @internal Whether the event was deleted under the account's retention. */
-  hasExpired?(hash: string): boolean;
+  /** @internal Whether the event or session was deleted under the account's retention. */
+  hasExpired?(id: string): boolean;
   /** The same events of one session, in causal order, then by hash. */
   ordered(session: string, events: readonly SignedEvent[]): readonly SignedEvent[];
   /** Hex hashes that the next event of the session names as its parents, ascending. */

@@ -2,10 +2,10 @@
 
 import { ProtocolError } from "../../dsl/errors.ts";
 import type { AccountView } from "../account/state.ts";
-import type { SignedEvent } from "../event/envelope.ts";
+import { EVENT_LIMITS, type SignedEvent, readEvent } from "../event/envelope.ts";
 import type { AccountRoster } from "../account/authority.ts";
 import type { Constitution } from "../account/constitution.ts";
-import type { Fork, Slot } from "./session-index.ts";
+import type { Fork, SessionIndex, Slot } from "./session-index.ts";
 import type { UnclosedSession } from "./closing.ts";
 import type { Admission } from "./admission.ts";
 import { EventIndex } from "./event-index.ts";
@@ -15,6 +15,8 @@ import type { Ledger } from "./ledger.ts";
 import type { QuarantineReason, Quarantined } from "./quarantine.ts";
 import type { ClosedSession } from "./snapshot.ts";
 import { type Change, type EventListener, EventTopics, type Scope } from "./topics.ts";
+import type { History } from "./archive/history.ts";
+import type { SessionState } from "../account/sessions.ts";
 
 /** Stores events durably before it returns. Throws where it cannot: then they do not count. */
 export type WriteEvents = (events: readonly SignedEvent[]) => void;
@@ -70,12 +72,28 @@ export class MemoryLedger implements Ledger {
 
   /** Ids of the sessions that have events. */
   sessions(): readonly string[] {
-    return this.index.sessions;
+    return [...this.index.sessions, ...this.history.archive.sessions.keys("")].sort();
+  }
+
+  /** @internal */
+  get history(): History {
+    return this.index.history;
+  }
+
+  /** @internal */
+  recentSessions(): readonly SessionState[] {
+    return this.index.state.recentSessions().filter(({ id }) => !this.hasExpired(id));
+  }
+
+  /** @internal */
+  hasExpired(id: string): boolean {
+    return this.history.expiredIds.has(id) || this.history.expired.has(id);
   }
 
   /** @throws ProtocolError `Storage` where the event cannot be stored: then nothing has changed */
   append(bytes: Uint8Array): Admission {
     this.guard?.beforeAppend();
+    if (this.#continuesExpired(bytes)) return { status: "quarantined", reason: "Closed" };
     const admission = this.index.admit(bytes);
     this.#settle([admission], []);
     return admission;
@@ -112,6 +130,7 @@ export class MemoryLedger implements Ledger {
   /** Takes back an event that was stored, and tells nobody. */
   restore(bytes: Uint8Array): Admission {
     const admission = this.index.admit(bytes);
+    this.index.expire();
     this.index.drain();
     this.index.waiting.trim();
     return admission;
@@ -135,8 +154,12 @@ export class MemoryLedger implements Ledger {
 
   events(filter: EventFilter): readonly SignedEvent[] {
     checkFilter(filter);
-    const session = this.index.session(filter.session);
-    return session.ordered(session.candidates(filter).filter((event) => matches(filter, event)));
+    return select(this.index.sessionFor(filter), filter);
+  }
+
+  /** @internal */
+  recentEvents(filter: EventFilter): readonly SignedEvent[] {
+    return select(this.index.session(filter.session), filter);
   }
 
   ordered(session: string, events: readonly SignedEvent[]): readonly SignedEvent[] {
@@ -156,11 +179,13 @@ export class MemoryLedger implements Ledger {
   }
 
   equivocation(slot: Slot): readonly string[] {
-    return this.index.session(slot.session).equivocation(slot);
+    return this.index
+      .sessionFor({ session: slot.session, step: slot.step, iteration: slot.iteration })
+      .equivocation(slot);
   }
 
   forks(session: string): readonly Fork[] {
-    return this.index.session(session).forks();
+    return this.index.sessionFor({ session }).forks();
   }
 
   closed(session: string): ClosedSession | undefined {
@@ -238,6 +263,14 @@ export class MemoryLedger implements Ledger {
     }
     this.index.waiting.trim();
     this.publish(changes);
+    if (this.index.expire()) this.#settle([], []);
+  }
+
+  /** A device cannot know what it has signed in an expired session, so it could equivocate there. */
+  #continuesExpired(bytes: Uint8Array): boolean {
+    if (this.history.expiredIds.size === 0) return false;
+    const reading = readEvent(bytes, EVENT_LIMITS);
+    return reading.ok && this.hasExpired(reading.event.session) && this.lacks(reading.event.hash);
   }
 
   /** Tells the subscribers, in the order of the changes. */
@@ -293,6 +326,10 @@ export class MemoryLedger implements Ledger {
     const all = [...new Set([...peers.map(({ id }) => id), ...sentTo])];
     for (const { id, send } of peers) if (!sentTo.includes(id)) send(events, all);
   }
+}
+
+function select(session: SessionIndex, filter: EventFilter): readonly SignedEvent[] {
+  return session.ordered(session.candidates(filter).filter((event) => matches(filter, event)));
 }
 
 function unstored(cause: unknown): ProtocolError {

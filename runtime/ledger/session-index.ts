@@ -18,6 +18,25 @@ export class SessionIndex {
   readonly #events: SignedEvent[] = [];
   readonly #authors = new Map<string, AuthorLog>();
   #madeTables: SessionTables | undefined;
+  readonly #floors: ReadonlyMap<string, number> | undefined;
+
+  /** @param floors as in {@link CausalGraph} */
+  constructor(events: Events = [], floors?: ReadonlyMap<string, number>) {
+    this.#floors = floors;
+    for (const event of events) this.add(event);
+  }
+
+  /** The causal depth of each event. */
+  depths(events: Events = this.#events): ReadonlyMap<string, number> {
+    return new Map(events.map(({ hash }) => [hash, this.#tables.graph.depthOf(hash)]));
+  }
+
+  /** A copy without these events, in which the others keep their order. */
+  without(events: Events): SessionIndex {
+    const gone = new Set(events);
+    const rest = this.#events.filter((event) => !gone.has(event));
+    return new SessionIndex(rest, this.depths(rest));
+  }
 
   get size(): number {
     return this.#events.length;
@@ -85,7 +104,7 @@ export class SessionIndex {
   }
 
   get #tables(): SessionTables {
-    this.#madeTables ??= new SessionTables(this.#events);
+    this.#madeTables ??= new SessionTables(this.#events, new CausalGraph(this.#floors));
     return this.#madeTables;
   }
 
@@ -107,9 +126,10 @@ class SessionTables {
   readonly #steps = new Map<string, Map<number, SignedEvent[]>>();
   readonly #types = new Map<string, SignedEvent[]>();
   readonly slots = new Slots();
-  readonly graph = new CausalGraph();
+  readonly graph: CausalGraph;
 
-  constructor(events: Events) {
+  constructor(events: Events, graph: CausalGraph) {
+    this.graph = graph;
     for (const event of events) this.add(event);
   }
 

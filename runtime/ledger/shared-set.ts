@@ -5,10 +5,13 @@
 
 import type { SignedEvent } from "../event/envelope.ts";
 import { HashTree } from "./hash-tree.ts";
+import type { SortedTable } from "./archive/table.ts";
 
 interface SharedSetOptions {
-  /** Hashes of all events. */
+  /** Hashes of the events in memory. */
   readonly hashes: Iterable<string>;
+  /** The archived and the expired events. */
+  readonly tables: readonly SortedTable[];
   /** All events of a session. */
   readonly eventsOf: (session: string) => readonly SignedEvent[];
   /** Those of a session that stay when it is closed; nothing where the account has not closed it. */
@@ -24,7 +27,7 @@ export class SharedSet {
   /** @param closed sessions that the account has closed */
   constructor(options: SharedSetOptions, closed: Iterable<string>) {
     this.#options = options;
-    this.#tree = new HashTree(options.hashes);
+    this.#tree = new HashTree(options.hashes, options.tables);
     this.#stale = new Set(closed);
   }
 

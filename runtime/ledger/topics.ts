@@ -43,7 +43,7 @@ export class EventTopics {
    * thrown at the end.
    */
   publish(changes: readonly Change[]): void {
-    this.#queue.push(...changes);
+    for (const change of changes) this.#queue.push(change);
     if (this.#draining) return;
     this.#draining = true;
     const errors: unknown[] = [];

@@ -33,16 +33,24 @@ export class Trails {
   /** Authors of events that were taken back: thousands may go at once, and nobody asks meanwhile. */
   readonly #stale = new Set<string>();
   readonly #former = new Map<string, Trail>();
+  readonly #undropped: (hash: string) => string | undefined;
+  /** Events whose successor is archived or expired: they are not ends. */
+  readonly succeeded = new Set<string>();
+  /** The chain length at the ends of an author that has several. Counting it reads the author's whole history. */
+  readonly lengths = new Map<string, number>();
 
   /**
    * @param isHere whether the event of a hash counts here, or did before its session was closed
    * @param eventsOf those of an author's events that are here
+   * @param undropped the nearest event, going back from a hash, that no snapshot has dropped
    */
   constructor(
     before: Before,
     isHere: (hash: string) => boolean,
     eventsOf: (author: string) => readonly SignedEvent[],
+    undropped: (hash: string) => string | undefined = (hash) => hash,
   ) {
+    this.#undropped = undropped;
     this.#before = before;
     this.#isHere = isHere;
     this.#eventsOf = eventsOf;
@@ -50,16 +58,22 @@ export class Trails {
 
   /** The author's events that none of its own follows: the one that most came before is the first. */
   ends(author: string): readonly string[] {
-    this.settle();
-    const open = [...(this.#ends.get(author)?.open ?? [])].sort();
+    const open = this.endsOf(author).toSorted();
     if (open.length < 2) return open;
     const lengths = this.#lengthsOf(open, author);
+    for (const end of open) this.lengths.set(end, lengths.get(end) ?? 0);
     return open.toSorted((a, b) => (lengths.get(b) ?? 0) - (lengths.get(a) ?? 0));
+  }
+
+  /** As {@link ends}, in no order. */
+  endsOf(author: string): readonly string[] {
+    this.#settle();
+    return [...(this.#ends.get(author)?.open ?? [])];
   }
 
   /** How many events lead to each, itself among them. Where two ways meet, the rest is counted once. */
   #lengthsOf(ends: readonly string[], author: string): ReadonlyMap<string, number> {
-    const lengths = new Map<string, number>();
+    const lengths = new Map(this.lengths);
     for (const end of ends) {
       const way: string[] = [];
       let hash: string | undefined | Unknown = end;
@@ -74,25 +88,44 @@ export class Trails {
 
   add(event: SignedEvent): void {
     const { author, hash, previous } = event;
-    if (standsApart(event) || this.#stale.has(author)) return;
+    if (standsApart(event)) return;
+    if (this.#stale.has(author)) return this.lengths.clear();
     const { open, followed } = getOrMake(this.#ends, author, newEnds);
-    if (!followed.delete(hash)) open.add(hash);
-    if (previous === undefined || open.delete(previous)) return;
-    if (!this.#isHere(previous)) followed.add(previous);
+    if (!followed.delete(hash) && !this.succeeded.has(hash)) open.add(hash);
+    // It fills a gap, so the chain beyond it is longer than was counted.
+    else for (const end of open) this.lengths.delete(end);
+    const before = previous && this.#undropped(previous);
+    if (before === undefined) return;
+    if (open.delete(before)) {
+      const length = this.lengths.get(before);
+      this.lengths.delete(before);
+      if (length !== undefined && before === previous && open.has(hash))
+        this.lengths.set(hash, length + 1);
+    } else if (!this.#isHere(before)) followed.add(before);
+  }
+
+  /** Links are known that no event in memory has brought. */
+  relink(): void {
+    for (const author of this.#ends.keys()) this.takeBack(author);
   }
 
   /** An event of the author was taken back. */
   takeBack(author: string): void {
     this.#stale.add(author);
+    this.lengths.clear();
   }
 
-  /** Finds anew what was taken back from; before events are dropped that others follow. */
-  settle(): void {
+  /** Finds anew what was taken back from. */
+  #settle(): void {
     for (const author of this.#stale) {
       const own = this.#eventsOf(author).filter((event) => !standsApart(event));
-      const followed = new Set(own.flatMap(({ previous }) => previous ?? []));
+      const followed = new Set(
+        own.flatMap(({ previous }) => (previous && this.#undropped(previous)) ?? []),
+      );
       const hashes = own.map(({ hash }) => hash);
-      const open = new Set(hashes.filter((hash) => !followed.has(hash)));
+      const open = new Set(
+        hashes.filter((hash) => !followed.has(hash) && !this.succeeded.has(hash)),
+      );
       for (const hash of [...followed]) if (this.#isHere(hash)) followed.delete(hash);
       this.#ends.set(author, { open, followed });
     }

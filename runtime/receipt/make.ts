@@ -13,6 +13,11 @@ import type { Receipt } from "./receipt.ts";
  * @throws ProtocolError `InvalidInput` where the ledger has no such session, or has it no more
  */
 export function makeReceipt(ledger: Ledger, session: string): Receipt {
+  if (ledger.hasExpired?.(session) === true)
+    throw noReceipt(
+      "it was deleted under the account's retention",
+      "Make receipts within the retention, or raise `retention`",
+    );
   const state = ledger.state.session(session);
   if (state === undefined)
     throw noReceipt("this ledger lacks its opening event", "Name another session");

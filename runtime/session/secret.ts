@@ -232,3 +232,5 @@ function hasActed({ ledger, device, session, script }: Part): boolean {
 function nameOf(session: string, role: string): string {
   return `session-${toHex(labelled("aura/session/secret/v1", session, role))}`;
 }
+
+export { nameOf as roleSecretName };

@@ -5,15 +5,9 @@ import { EVENT_LIMITS, readEvent } from "../event/envelope.ts";
 import { beginsDocument, readDocument } from "../sync/document.ts";
 import type { Files } from "./files.ts";
 import { STATE_FILE, eventsFile, incarnationOf, kindOf, sessionOf } from "./names.ts";
-import {
-  type RecordReading,
-  type StoredRecord,
-  beginsRecord,
-  hasNewerRecord,
-  readRecords,
-} from "./record.ts";
+import { type RecordReading, type StoredRecord, beginsRecord } from "./record.ts";
 import { type Origin, type StoredState, readClosed, readLogOrigin, readState } from "./schema.ts";
-import { newerFormat } from "../format/version.ts";
+import { RecordCodec } from "./codec.ts";
 import { refuseNewerFolder } from "./folder-format.ts";
 import { unknownRecord } from "./other-formats.ts";
 
@@ -66,11 +60,15 @@ interface FileReading {
 }
 
 /** @throws ProtocolError `Outdated` for a folder of another format */
-export function readFolder(files: Files, folder: string): FolderContents {
+export function readFolder(
+  files: Files,
+  folder: string,
+  codec = new RecordCodec(),
+): FolderContents {
   refuseNewerFolder(files, folder);
   const names = [...files.list(folder)].sort();
   const problems: FileProblem[] = [];
-  const whole = new Map(names.map((file) => [file, readFile(files, folder, file)]));
+  const whole = new Map(names.map((file) => [file, readFile(files, folder, file, codec)]));
   const cuts = [...whole.values()].flatMap(({ events, state }) => [
     ...(events?.origin?.cut ?? []),
     ...(state?.cut ?? []),
@@ -78,7 +76,7 @@ export function readFolder(files: Files, folder: string): FolderContents {
   for (const { file, bytes } of cuts) {
     const reading = whole.get(file);
     if (reading?.events === undefined || reading.events.bytes <= bytes) continue;
-    whole.set(file, { ...readFile(files, folder, file, bytes), problem: FAILED_WRITE });
+    whole.set(file, { ...readFile(files, folder, file, codec, bytes), problem: FAILED_WRITE });
   }
   for (const [file, { problem }] of whole) if (problem) problems.push({ file, ...problem });
   const readings = [...whole.values()];
@@ -124,7 +122,13 @@ function missing(
   return first || names.includes(STATE_FILE) ? [] : [STATE_FILE];
 }
 
-function readFile(files: Files, folder: string, file: string, most?: number): FileReading {
+function readFile(
+  files: Files,
+  folder: string,
+  file: string,
+  codec: RecordCodec,
+  most?: number,
+): FileReading {
   const kind = kindOf(file);
   if (kind === "passed over") return {};
   if (kind === "stray") return { problem: { fault: "Stray", detail: "no file of a ledger" } };
@@ -136,9 +140,11 @@ function readFile(files: Files, folder: string, file: string, most?: number): Fi
     return { problem: { fault: "Unreadable", detail } };
   }
   const isDocument = kind === "document" ? !beginsRecord(bytes) : beginsDocument(bytes);
+  if (isDocument && codec.keyId !== "") codec.hasReadStale = true;
   if (isDocument) return documentIn(file, bytes);
-  const reading = readRecords(bytes);
-  if (reading.damaged > 0 && hasNewerRecord(bytes)) throw newerFormat(`${folder}/${file}`);
+  const reading = codec.read(`${folder}/${file}`, bytes);
+  const [copy] = payloads(reading.records, "copy");
+  if (copy !== undefined) return documentIn(file, copy);
   const content = contentOf(folder, file, reading, bytes.length);
   return { ...content, problem: damageOf(reading, bytes) ?? misplacementOf(file, content) };
 }

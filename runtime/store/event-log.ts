@@ -7,7 +7,7 @@ import type { Files } from "./files.ts";
 import { eventsFile } from "./names.ts";
 import { plainConstitution } from "../account/constitution.ts";
 import type { AccountRoster } from "../account/authority.ts";
-import { encodeRecord } from "./record.ts";
+import type { RecordCodec } from "./codec.ts";
 import { type FileLength, type Origin, encodeClosed, encodeOrigin } from "./schema.ts";
 
 /** Where a file of events ends and the next begins. */
@@ -21,6 +21,7 @@ interface LogOrigin extends AccountRoster {
 export class EventLog {
   readonly #files: Files;
   readonly #folder: string;
+  readonly #codec: RecordCodec;
   readonly #origin: Omit<Origin, "part" | "cut">;
   readonly #written = new Map<string, number>();
   #parts = 0;
@@ -31,7 +32,8 @@ export class EventLog {
   #closed = false;
 
   /** Never appends to files of another incarnation: their ends may be torn. */
-  constructor(files: Files, folder: string, origin: LogOrigin) {
+  constructor(files: Files, folder: string, origin: LogOrigin, codec: RecordCodec) {
+    this.#codec = codec;
     this.#files = files;
     this.#folder = folder;
     const { account, incarnation, device } = origin;
@@ -52,13 +54,23 @@ export class EventLog {
 
   /** Stores the events; when this returns, they survive a loss of power. Throws where it cannot. */
   append(events: readonly Uint8Array[]): void {
-    this.#append(joinBytes(events.map((event) => encodeRecord("event", event))));
+    this.#append(joinBytes(events.map((event) => this.#codec.encode("event", event))));
   }
 
   /** Stores what is left of sessions whose events were dropped. Throws where it cannot. */
   appendClosed(closed: readonly ClosedSession[]): void {
     if (closed.length === 0) return;
-    this.#append(joinBytes(closed.map((each) => encodeRecord("closed", encodeClosed(each)))));
+    this.#append(joinBytes(closed.map((each) => this.#codec.encode("closed", encodeClosed(each)))));
+  }
+
+  /** The next write begins a new file. */
+  rotate(): void {
+    this.#usable = false;
+  }
+
+  /** These files are about to be removed. */
+  forget(files: readonly string[]): void {
+    for (const file of files) this.#written.delete(file);
   }
 
   close(): void {
@@ -90,7 +102,7 @@ export class EventLog {
     const file = eventsFile(this.#origin.incarnation, this.#parts);
     const path = `${this.#folder}/${file}`;
     const origin = { ...this.#origin, part: this.#parts, cut: this.cut() };
-    const bytes = encodeRecord("origin", encodeOrigin(origin));
+    const bytes = this.#codec.encode("origin", encodeOrigin(origin));
     this.#parts += 1;
     this.#files.create(path, bytes);
     this.#files.sync(path);

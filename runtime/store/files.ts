@@ -10,6 +10,8 @@ export interface Files {
   /** Names of the files in a folder. */
   list(folder: string): readonly string[];
   read(path: string): Uint8Array;
+  /** As `read(path).subarray(from, to)`, without reading the rest. */
+  readRange?(path: string, from: number, to: number): Uint8Array;
   /** Writes a new file. Throws where there is one of this name. */
   create(path: string, bytes: Uint8Array): void;
   append(path: string, bytes: Uint8Array): void;

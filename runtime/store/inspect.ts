@@ -4,7 +4,7 @@ import { ProtocolError } from "../../dsl/errors.ts";
 import type { SessionStatus } from "../account/sessions.ts";
 import { toHex } from "../crypto/hash.ts";
 import type { UnclosedSession } from "../ledger/closing.ts";
-import { MemoryLedger } from "../ledger/memory.ts";
+import type { MemoryLedger } from "../ledger/memory.ts";
 import type { Fork } from "../ledger/session-index.ts";
 import type { Quarantined } from "../ledger/quarantine.ts";
 import { constitutionOf } from "../account/constitution.ts";
@@ -12,7 +12,9 @@ import type { AccountRoster } from "../account/authority.ts";
 import { type FileProblem, type FolderContents, readFolder } from "./contents.ts";
 import type { Files } from "./files.ts";
 import { nodeFiles } from "./node-files.ts";
-import { recover } from "./recover.ts";
+import { ArchiveFiles } from "./archive-files.ts";
+import { type LedgerKeys, RecordCodec } from "./codec.ts";
+import { loadLedger } from "./stored-ledger.ts";
 import type { Origin } from "./schema.ts";
 import { withFormat0Events } from "./format0-inspection.ts";
 import { format0LedgerIn, replayFormat0 } from "./format0-ledger.ts";
@@ -73,10 +75,14 @@ export interface LedgerInspection {
  *
  * @throws ProtocolError `Storage` where the folder cannot be read or holds no ledger; `Outdated` for a newer format
  */
-export function inspectLedger(folder: string, files: Files = nodeFiles): LedgerInspection {
+export function inspectLedger(
+  folder: string,
+  files: Files = nodeFiles,
+  keys?: LedgerKeys,
+): LedgerInspection {
   const old = readable(folder, () => format0LedgerIn(folder, files));
   if (old !== undefined) return withFormat0Events(inspectionOf(replayFormat0(old)), old);
-  return inspectionOf(replay(folder, files));
+  return inspectionOf(replay(folder, files, keys));
 }
 
 function inspectionOf({
@@ -94,7 +100,7 @@ function inspectionOf({
     incarnation,
     epoch: ledger.epoch,
     stateHash: toHex(ledger.state.hash()),
-    events: found.events,
+    events: found.events - ledger.history.expired.size,
     recovered: found.recovered.length,
     lost: Math.max(0, (state?.events ?? 0) - found.events),
     sessions: ledger
@@ -102,7 +108,7 @@ function inspectionOf({
       .toSorted()
       .map((session) => inspectSession(ledger, session)),
     unclosed: ledger.unclosed().filter(({ session }) => !closed.has(session)),
-    quarantine: [...(state?.refusals ?? []), ...ledger.quarantined()],
+    quarantine: ledger.quarantined(),
     problems,
   };
 }
@@ -112,17 +118,24 @@ function inspectionOf({
  *
  * @throws ProtocolError as {@link inspectLedger}
  */
-export function readLedger(folder: string, files: Files = nodeFiles) {
+export function readLedger(folder: string, files: Files = nodeFiles, keys?: LedgerKeys) {
   const old = readable(folder, () => format0LedgerIn(folder, files));
-  return old === undefined ? replay(folder, files) : replayFormat0(old);
+  return old === undefined ? replay(folder, files, keys) : replayFormat0(old);
 }
 
-function replay(folder: string, files: Files) {
-  const contents = readable(folder, () => readFolder(files, folder));
-  const { roster, device } = identity(folder, contents);
-  const ledger = new MemoryLedger(roster);
-  const found = recover(folder, contents, (bytes) => ledger.append(bytes));
-  return { ledger, contents, device, found };
+function replay(folder: string, files: Files, keys: LedgerKeys | undefined) {
+  return readable(folder, () => {
+    const codec = new RecordCodec(keys);
+    const read = readFolder(files, folder, codec);
+    const { roster, device } = identity(folder, read);
+    const archive = new ArchiveFiles(files, folder, codec);
+    // Read only to notice missing segments: an inspection verifies every event.
+    archive.checkpoint();
+    const loaded = loadLedger({ folder, contents: read, archive, roster });
+    const ledger: MemoryLedger = loaded.ledger;
+    const contents: FolderContents = { ...read, problems: [...read.problems, ...archive.problems] };
+    return { ledger, contents, device, found: loaded.found };
+  });
 }
 
 function inspectSession(ledger: MemoryLedger, session: string): SessionInspection {

@@ -5,6 +5,8 @@ import { FORMAT_FILE } from "./folder-format.ts";
 
 export const STATE_FILE = "state";
 
+export const CHECKPOINT_FILE = "checkpoint";
+
 export type FileKind = "state" | "events" | "document" | "passed over" | "stray";
 
 /** What a file is, by its name. Files that were set aside are not looked at again. */
@@ -13,6 +15,8 @@ export function kindOf(file: string): FileKind {
   if (/^events-\d{1,15}-\d{1,15}$/.test(file)) return "events";
   if (sessionOf(file) !== undefined) return "document";
   const known =
+    file === CHECKPOINT_FILE ||
+    segmentOf(file) !== undefined ||
     file === FORMAT_FILE ||
     file === "lock" ||
     file === "lock.db" ||
@@ -39,6 +43,16 @@ export function documentFile(session: string): string {
 /** The session in such a name. */
 export function sessionOf(file: string): string | undefined {
   return /^([0-9a-f]{1,64})\.automerge$/.exec(file)?.[1];
+}
+
+export function segmentFile(id: number): string {
+  return `archive-${id}`;
+}
+
+/** The id in the name of an archive segment. */
+export function segmentOf(file: string): number | undefined {
+  const id = /^archive-([1-9]\d{0,8})$/.exec(file)?.[1];
+  return id === undefined ? undefined : Number(id);
 }
 
 /** A name for a corrupt file that none of these has. */

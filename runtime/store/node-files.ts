@@ -15,6 +15,7 @@ export const nodeFiles: Files = Object.freeze({
       .filter((entry) => entry.isFile())
       .map(({ name }) => name),
   read: (path: string) => new Uint8Array(fs().readFileSync(path)),
+  readRange,
   create: (path: string, bytes: Uint8Array) =>
     fs().writeFileSync(path, bytes, { flag: "wx", mode: OWNER_ONLY }),
   append: (path: string, bytes: Uint8Array) => fs().writeFileSync(path, bytes, { flag: "a" }),
@@ -33,6 +34,16 @@ export const nodeFiles: Files = Object.freeze({
  */
 export function openLedger(folder: string, options: OpenLedgerOptions): OpenLedger {
   return openFolder(nodeFiles, folder, options);
+}
+
+function readRange(path: string, from: number, to: number): Uint8Array {
+  const file = fs().openSync(path, "r");
+  try {
+    const bytes = new Uint8Array(to - from);
+    return bytes.subarray(0, fs().readSync(file, bytes, 0, bytes.length, from));
+  } finally {
+    fs().closeSync(file);
+  }
 }
 
 function link(from: string, to: string): boolean {

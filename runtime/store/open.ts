@@ -3,15 +3,18 @@
 import { ProtocolError } from "../../dsl/errors.ts";
 import { DEVICE_ID, eventHash } from "../event/envelope.ts";
 import type { AccountRoster } from "../account/authority.ts";
-import { MemoryLedger } from "../ledger/memory.ts";
+import type { KeepPolicy } from "../ledger/archive/finished.ts";
+import type { MemoryLedger } from "../ledger/memory.ts";
 import { eventOfLeaf } from "../ledger/snapshot.ts";
 import { documentOf } from "../sync/document.ts";
 import { type FileProblem, type FolderContents, readFolder } from "./contents.ts";
 import { EventLog } from "./event-log.ts";
 import { type Files, TEMPORARY, writeWhole } from "./files.ts";
 import { STATE_FILE, asideName, documentFile, kindOf, sessionOf } from "./names.ts";
-import { encodeRecord } from "./record.ts";
-import { recover } from "./recover.ts";
+import { ArchiveFiles } from "./archive-files.ts";
+import { CheckpointSchedule } from "./checkpoint-schedule.ts";
+import { type LedgerKeys, RecordCodec } from "./codec.ts";
+import { type StoredLedger, loadLedger } from "./stored-ledger.ts";
 import { type FileLength, encodeState, storedRefusal } from "./schema.ts";
 import { refuseDowngrade } from "./other-formats.ts";
 
@@ -56,6 +59,25 @@ export interface OpenLedger {
   readonly close: () => void;
 }
 
+/** Turns on checkpoints, the archive and encryption. */
+interface Upkeep {
+  /** Called once the folder is locked. */
+  readonly keys: () => LedgerKeys;
+  /** Called once the folder is known to be readable. It must lock out releases that would take these files for damage. */
+  readonly beforeWriting: () => void;
+  readonly policy: (ledger: MemoryLedger) => KeepPolicy;
+  /** Receives a failed checkpoint, which loses nothing, and damage in the archive. */
+  readonly onError: (error: unknown) => void;
+}
+
+export interface OpenFolder extends OpenLedger {
+  /** Rewrites the whole folder under other keys. After a crash, opening it with them finishes that. */
+  readonly rekey: (keys: LedgerKeys) => void;
+}
+
+/** So many segments are in memory at once while they are encrypted again. */
+const REKEYED_AT_ONCE = 32;
+
 /** So many files of events are merged into one. */
 const MANY_FILES = 16;
 
@@ -67,7 +89,12 @@ const MANY_FILES = 16;
  *   account or device, or it cannot be read or written to; `InvalidInput` for a malformed device id;
  *   `Outdated` for a ledger of another format, which is left untouched
  */
-export function openFolder(files: Files, folder: string, options: OpenLedgerOptions): OpenLedger {
+export function openFolder(
+  files: Files,
+  folder: string,
+  options: OpenLedgerOptions,
+  upkeep?: Upkeep,
+): OpenFolder {
   const { device } = options;
   if (!DEVICE_ID.test(device)) {
     throw new ProtocolError({
@@ -80,14 +107,15 @@ export function openFolder(files: Files, folder: string, options: OpenLedgerOpti
   files.makeFolder(folder);
   const unlock = files.lock(folder);
   try {
-    const opened = new FolderLedger(folder, options, files, unlock);
+    const opened = new FolderLedger(folder, options, files, unlock, upkeep);
     const { ledger, report } = opened;
     // Its functions can be taken out of it.
     return Object.freeze({
       ledger,
       report,
       flush: () => opened.flush(),
-      compact: () => opened.compact(),
+      compact: () => ledger.compact(),
+      rekey: (keys: LedgerKeys) => opened.rekey(keys),
       close: () => opened.close(),
     });
   } catch (error) {
@@ -106,7 +134,7 @@ function unopened(folder: string, cause: unknown): ProtocolError {
 }
 
 class FolderLedger {
-  readonly ledger: MemoryLedger;
+  readonly ledger: StoredLedger;
   readonly report: OpenReport;
   readonly #folder: string;
   readonly #files: Files;
@@ -114,67 +142,200 @@ class FolderLedger {
   readonly #log: EventLog;
   readonly #device: string;
   /** Files of events of earlier incarnations that stay. */
-  readonly #kept: readonly FileLength[];
+  #kept: readonly FileLength[];
   /** Sessions whose copies are not as their events are. */
   readonly #uncopied = new Set<string>();
   /** Hashes of the events of closed sessions. */
   readonly #dropped: ReadonlySet<string>;
+  readonly #upkeep: Upkeep | undefined;
+  readonly #codec: RecordCodec;
+  readonly #archive: ArchiveFiles;
+  readonly #schedule: CheckpointSchedule;
+  /** Stored records that this release does not admit. Checkpoints carry them along. */
+  readonly #unadmitted: readonly Uint8Array[];
+  readonly #closedSessions: string[];
   #closed = false;
 
-  constructor(folder: string, options: OpenLedgerOptions, files: Files, unlock: () => void) {
+  constructor(
+    folder: string,
+    options: OpenLedgerOptions,
+    files: Files,
+    unlock: () => void,
+    upkeep?: Upkeep,
+  ) {
     const { roster, device } = options;
     [this.#folder, this.#files, this.#unlock, this.#device] = [folder, files, unlock, device];
-    const contents = ownContents(folder, options, readFolder(files, folder));
+    this.#upkeep = upkeep;
+    const codec = (this.#codec = new RecordCodec(upkeep?.keys()));
+    const contents = ownContents(folder, options, readFolder(files, folder, codec));
     const incarnation = contents.incarnation + 1;
-    this.#log = new EventLog(files, folder, { ...roster, incarnation, device });
-    this.ledger = new MemoryLedger(roster, (events) => {
-      this.#log.append(events.map(({ bytes }) => bytes));
-      for (const { session } of events) this.#uncopied.add(session);
+    this.#log = new EventLog(files, folder, { ...roster, incarnation, device }, codec);
+    const archive = (this.#archive = new ArchiveFiles(files, folder, codec));
+    const { ledger, found, resumed } = loadLedger({
+      folder,
+      contents,
+      archive,
+      roster,
+      checkpoint: archive.checkpoint(),
+      store: (events) => {
+        this.#log.append(events.map(({ bytes }) => bytes));
+        for (const { session } of events) this.#uncopied.add(session);
+        if (upkeep !== undefined) this.#later(() => this.#checkpointIfDue(false));
+      },
     });
-    this.ledger.onRetract(({ session }) => void this.#uncopied.add(session));
-    for (const { reason, detail, bytes } of contents.state?.refusals ?? []) {
-      this.ledger.refuse(reason, detail, bytes);
-    }
-    const found = recover(folder, contents, (bytes) => this.ledger.restore(bytes));
+    this.ledger = ledger;
+    this.#unadmitted = found.unadmitted ?? [];
+    this.#schedule = new CheckpointSchedule(ledger, resumed);
+    ledger.onRetract(({ session }) => void this.#uncopied.add(session));
+    ledger.onCompact = (ids) => this.#compacted(ids);
     refuseDowngrade(folder, this.ledger, device);
     const closed = contents.events.flatMap((file) => file.closed);
     for (const session of closed) this.ledger.restoreClosed(session);
+    this.#closedSessions = [...new Set(closed.map(({ session }) => session))];
     this.#dropped = new Set(
       closed.flatMap(({ leaves }) => leaves.map((leaf) => eventOfLeaf(leaf).hash)),
     );
     this.report = Object.freeze({
       incarnation,
-      events: found.events,
+      events: found.events - ledger.history.expired.size,
       recovered: found.recovered.length,
       refused: found.refused,
       lost: Math.max(0, (contents.state?.events ?? 0) - found.events),
-      problems: contents.problems,
+      problems: [...contents.problems, ...archive.problems],
     });
+    upkeep?.beforeWriting();
     this.#kept = this.#tidy(contents, [...found.recovered, ...found.admitted]);
+    archive.onDamage = (error) =>
+      this.#later(() => {
+        upkeep?.onError(error);
+        archive.discardCheckpoint();
+      });
+    const isUntidy =
+      codec.hasReadStale ||
+      this.#staleSegments().length > 0 ||
+      archive.problems.length > 0 ||
+      (ledger.history.expired.size > 0 &&
+        contents.events.some(({ events }) =>
+          events.some(
+            (bytes) => ledger.hasExpired(eventHash(bytes)) && !ledger.find(eventHash(bytes)),
+          ),
+        )) ||
+      archive.ids().length !== ledger.history.archive.segments.size;
+    this.#reporting(() => (isUntidy ? this.#rewrite() : this.#checkpointIfDue(false)));
+  }
+
+  rekey(keys: LedgerKeys): void {
+    this.#codec.use(keys);
+    this.#rewrite();
   }
 
   flush(): void {
     for (const session of this.#uncopied) {
-      const events = this.ledger.events({ session });
+      const events = this.ledger.recentEvents({ session });
       const file = documentFile(session);
-      if (events.length > 0) writeWhole(this.#files, this.#folder, file, documentOf(events));
+      const copy = (): Uint8Array =>
+        this.#codec.keyId === ""
+          ? documentOf(events)
+          : this.#codec.encode("copy", documentOf(events));
+      if (events.length > 0) writeWhole(this.#files, this.#folder, file, copy());
       else if (this.#has(file)) this.#files.remove(`${this.#folder}/${file}`);
       this.#uncopied.delete(session);
     }
     this.#writeState(this.#kept);
   }
 
-  compact(): readonly string[] {
-    const ids = this.ledger.compact();
+  #compacted(ids: readonly string[]): void {
     this.#log.appendClosed(ids.flatMap((id) => this.ledger.closed(id) ?? []));
     for (const id of ids) this.#uncopied.add(id);
-    return ids;
+    this.#closedSessions.push(...ids);
+    if (ids.length > 0) this.#later(() => this.#checkpoint());
+  }
+
+  /** Runs once the ledger has finished its current change. */
+  #later(work: () => void): void {
+    void Promise.resolve().then(() => this.#closed || this.#reporting(work));
+  }
+
+  #reporting(work: () => void): void {
+    try {
+      work();
+    } catch (error) {
+      this.#upkeep?.onError(error);
+    }
+  }
+
+  #checkpointIfDue(isClosing: boolean): void {
+    if (this.#archive.damage === undefined && this.#schedule.isDue(isClosing)) this.#checkpoint();
+  }
+
+  #staleSegments() {
+    const from = this.#archive.keyFrom();
+    return [...this.ledger.history.archive.segments.values()].filter(({ id }) => id < from);
+  }
+
+  /** Leaves nothing under an earlier key. */
+  #rewrite(): void {
+    if (this.#upkeep === undefined) return;
+    for (const id of this.ledger.sessionsInMemory()) this.#uncopied.add(id);
+    do {
+      for (const segment of this.#staleSegments().slice(0, REKEYED_AT_ONCE))
+        this.ledger.history.unarchive(segment);
+      this.#checkpoint();
+    } while (this.#staleSegments().length > 0);
+  }
+
+  #checkpoint(): void {
+    if (this.#upkeep === undefined) return;
+    try {
+      this.ledger.history.archiveFinished(this.#upkeep.policy(this.ledger));
+      if (this.#archive.damage !== undefined) throw this.#archive.damage;
+      this.#replaceLog();
+    } catch (cause) {
+      throw cause instanceof ProtocolError
+        ? cause
+        : new ProtocolError({
+            code: "Storage",
+            what: `the ledger in ${this.#folder} could not be rewritten (${cause instanceof Error ? cause.message : "unknown"})`,
+            todo: "Free space or repair the disk, then reopen the device: nothing is lost",
+            cause,
+          });
+    } finally {
+      this.#schedule.reset();
+    }
+  }
+
+  /** Starts a log of the events in memory. Each file is removed only after what replaces it is durable. */
+  #replaceLog(): void {
+    const { ledger } = this;
+    const names = this.#files.list(this.#folder);
+    const live = new Set(ledger.sessionsInMemory());
+    for (const id of this.#uncopied) if (!live.has(id)) this.#uncopied.delete(id);
+    // A copy may hold events that have expired since.
+    for (const id of live)
+      if (id === ledger.account || ledger.hasExpired(id)) this.#uncopied.add(id);
+    const isOutdated = (id: string | undefined): boolean =>
+      id !== undefined && (!live.has(id) || this.#uncopied.has(id));
+    const going = names.filter((file) => kindOf(file) === "events" || isOutdated(sessionOf(file)));
+    this.#log.rotate();
+    this.#log.appendClosed(this.#closedSessions.flatMap((id) => ledger.closed(id) ?? []));
+    this.#log.append([
+      ...ledger.inMemory().map(({ bytes }) => bytes),
+      ...this.#unadmitted.filter((bytes) => ledger.lacks(eventHash(bytes))),
+    ]);
+    this.#log.forget(going);
+    this.#kept = [];
+    this.#writeState([], new Set(going));
+    this.#archive.commit(ledger.checkpoint());
+    for (const file of going) this.#files.remove(`${this.#folder}/${file}`);
+    this.#files.syncFolder(this.#folder);
   }
 
   close(): void {
     if (this.#closed) return;
     this.#closed = true;
     try {
+      if (this.#archive.damage !== undefined) this.#archive.discardCheckpoint();
+      this.#reporting(() => this.#checkpointIfDue(true));
       this.flush();
     } finally {
       this.#log.close();
@@ -224,7 +385,7 @@ class FolderLedger {
       .filter((file) => !going.includes(file))
       .map(({ file, bytes }) => ({ file, bytes }));
     const copied = new Set(files.list(this.#folder).map(sessionOf));
-    for (const id of this.ledger.sessions()) if (!copied.has(id)) this.#uncopied.add(id);
+    for (const id of this.ledger.sessionsInMemory()) if (!copied.has(id)) this.#uncopied.add(id);
     this.#writeState(kept);
     return kept;
   }
@@ -239,19 +400,21 @@ class FolderLedger {
     return this.#dropped.has(hash) && this.ledger.get(hash) === undefined;
   }
 
-  #writeState(kept: readonly FileLength[]): void {
-    const copies = this.#files.list(this.#folder).filter((file) => kindOf(file) === "document");
+  #writeState(kept: readonly FileLength[], going: ReadonlySet<string> = new Set()): void {
+    const copies = this.#files
+      .list(this.#folder)
+      .filter((file) => kindOf(file) === "document" && !going.has(file));
     const state = encodeState({
       account: this.ledger.account,
       device: this.#device,
       incarnation: this.report.incarnation,
-      events: this.ledger.size,
+      events: this.ledger.total,
       files: [...kept, ...this.#log.written(), ...copies.map((file) => ({ file, bytes: 0 }))],
       cut: this.#log.cut(),
       waiting: this.ledger.waiting().map(({ bytes }) => bytes),
       refusals: this.ledger.quarantined().map(storedRefusal),
     });
-    writeWhole(this.#files, this.#folder, STATE_FILE, encodeRecord("state", state));
+    writeWhole(this.#files, this.#folder, STATE_FILE, this.#codec.encode("state", state));
   }
 }
 

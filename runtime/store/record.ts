@@ -6,7 +6,16 @@ import { equalBytes, labelled } from "../crypto/hash.ts";
  * What a record holds. A file has the place in this list as a number, so none may change: "document" is
  * written no more, and keeps its own.
  */
-const RECORD_KINDS = ["origin", "event", "state", "document", "closed"] as const;
+export const RECORD_KINDS = [
+  "origin",
+  "event",
+  "state",
+  "document",
+  "closed",
+  "checkpoint",
+  "encrypted",
+  "copy",
+] as const;
 
 type RecordKind = (typeof RECORD_KINDS)[number];
 

@@ -64,6 +64,11 @@ class TabFiles implements Files {
     return concatBytes(...this.#parts(path));
   }
 
+  readRange(path: string, from: number, to: number): Uint8Array {
+    const [first] = this.#parts(path);
+    return (first !== undefined && to <= first.length ? first : this.read(path)).slice(from, to);
+  }
+
   create(path: string, bytes: Uint8Array): void {
     if (this.#files.has(path)) throw new Error(`there is a file ${path}`);
     this.#put(path, [bytes.slice()]);

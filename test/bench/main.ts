@@ -3,6 +3,7 @@
  * --budgets` compares what has a budget with it, and fails where one is exceeded; `--update` lowers
  * the budgets to what was measured.
  */
+import { benchAgeing } from "./ageing/index.ts";
 import { benchDkd } from "./dkd.ts";
 import { benchEditor } from "./editor.ts";
 import { benchLedger } from "./ledger.ts";
@@ -18,6 +19,7 @@ import { checkTypeBudgets } from "./type-budgets.ts";
 import { benchTypes } from "./types.ts";
 
 const benches: Readonly<Record<string, (print: (line: string) => void) => void | Promise<void>>> = {
+  ageing: benchAgeing,
   dkd: benchDkd,
   editor: benchEditor,
   ledger: benchLedger,

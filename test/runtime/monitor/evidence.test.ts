@@ -209,7 +209,7 @@ describe("evidence that was tampered with", () => {
       (evidence: object) => ({ ...evidence, event: new Uint8Array(65_537) }),
     ],
     [
-      "too long a past",
+      "too long an ancestor",
       (evidence: object) => ({
         ...evidence,
         past: [new Uint8Array(64 * 1024 + 1)],

@@ -1,0 +1,163 @@
+/** Deletes old history once every voting device has chosen a retention. See `runtime/ledger/archive/expiry.ts`. */
+import { ProtocolError } from "../../../dsl/errors.ts";
+import { present } from "../../../dsl/present.ts";
+import { toHex } from "../../../runtime/crypto/hash.ts";
+import { signEvent } from "../../../runtime/event/envelope.ts";
+import type { EventBody, SignedEvent } from "../../../runtime/event/envelope.ts";
+import { formatOf } from "../../../runtime/format/support.ts";
+import { MemoryLedger } from "../../../runtime/index.ts";
+import {
+  MANIFEST,
+  MAX_LEAVES,
+  expiryVote,
+  manifestFor,
+} from "../../../runtime/ledger/archive/expiry.ts";
+import type { History } from "../../../runtime/ledger/archive/history.ts";
+import { recentEvents } from "../../../runtime/ledger/live.ts";
+import { noteType } from "../../../runtime/ledger/notes.ts";
+import { requireAdmitted } from "../../../runtime/membership/cast-vote.ts";
+import { integer, record } from "../../../runtime/schema.ts";
+import { type AccountContext, onClose, onlineMembers } from "../context.ts";
+import type { DueWork } from "../reconcile.ts";
+import { keptByAccount } from "./keep.ts";
+
+const [HOUR, DAY] = [3600, 86_400];
+
+/** 0 keeps everything. */
+const choices = noteType(
+  "retention",
+  "ChooseRetention",
+  record<{ readonly epochs: number }>({ epochs: integer({ min: 0 }) }),
+);
+
+/** @throws ProtocolError `InvalidInput` */
+export function checkRetention(retention: number | undefined): void {
+  if (
+    retention === undefined ||
+    retention === Infinity ||
+    (Number.isSafeInteger(retention) && retention >= DAY)
+  )
+    return;
+  throw new ProtocolError({
+    code: "InvalidInput",
+    what: `the retention is ${retention}`,
+    todo: "Pass a whole number of epochs, at least 86,400 (a day on the default clock), or omit it to keep everything",
+  });
+}
+
+export function startRetention(context: AccountContext): void {
+  const { ledger, reconciler, signal, retention = Infinity } = context;
+  if (!(ledger instanceof MemoryLedger)) return;
+  const work = new Retention(context, ledger.history, retention === Infinity ? 0 : retention);
+  reconciler.add({ kind: "retention", due: () => work.due() });
+  onClose(
+    signal,
+    ledger.subscribe(
+      ({ type, session }) =>
+        (type === MANIFEST || session === choices.session) && reconciler.wake(),
+    ),
+  );
+}
+
+class Retention {
+  readonly #context: AccountContext;
+  readonly #history: History;
+  readonly #epochs: number;
+  #nextProposal = 0;
+  #cancelTimer = (): void => undefined;
+
+  constructor(context: AccountContext, history: History, epochs: number) {
+    [this.#context, this.#history, this.#epochs] = [context, history, epochs];
+    onClose(context.signal, () => this.#cancelTimer());
+  }
+
+  due(): readonly DueWork[] {
+    const { ledger, device, time } = this.#context;
+    const { members, voters, quorum } = ledger.state.constitution;
+    const ids = voters.map(({ id }) => id);
+    if (!ids.includes(device.id)) return [];
+    if (this.#choiceOf(device.id) !== this.#epochs)
+      return [
+        {
+          subject: "choice",
+          waitingFor: [],
+          run: async () => choices.write(this.#context, { epochs: this.#epochs }),
+        },
+      ];
+    if (this.#epochs === 0) return [];
+    const waitingFor = members
+      .map(({ id }) => id)
+      .filter((id) => formatOf(ledger, id) < 2 || (ids.includes(id) && this.#choiceOf(id) === 0));
+    if (waitingFor.length > 0) return [{ subject: "choice", waitingFor }];
+    const before = time.epoch() - Math.max(...ids.map((id) => this.#choiceOf(id)));
+    const open = this.#history
+      .manifests()
+      .filter(({ author, epoch }) => ids.includes(author) && Math.abs(time.epoch() - epoch) < DAY);
+    if (open.length > 0)
+      return open
+        .filter((manifest) => !this.#hasVotedAt(manifest))
+        .map((manifest) => ({
+          subject: manifest.hash,
+          waitingFor: [],
+          run: () => this.#vote(manifest, before),
+        }));
+    const online = onlineMembers(this.#context).filter((id) => ids.includes(id));
+    if (online.length < quorum || online[0] !== device.id || time.epoch() < this.#nextProposal)
+      return [];
+    // The margin lets a voter with a slower clock agree.
+    return [{ subject: "history", waitingFor: [], run: async () => this.#propose(before - HOUR) }];
+  }
+
+  #choiceOf(id: string): number {
+    const own = choices.read(this.#context.ledger).filter(({ author }) => author === id);
+    return own.toSorted((a, b) => b.nonce - a.nonce)[0]?.payload.epochs ?? 0;
+  }
+
+  #ownVotes(): readonly SignedEvent[] {
+    const { ledger, device } = this.#context;
+    return recentEvents(ledger, {
+      session: ledger.account,
+      step: "CommitSnapshot",
+      authors: [device.id],
+    });
+  }
+
+  #hasVotedAt({ iteration }: SignedEvent): boolean {
+    return this.#ownVotes().some((vote) => vote.iteration === iteration);
+  }
+
+  async #vote(manifest: SignedEvent, before: number): Promise<void> {
+    const { ledger, time, keeper } = this.#context;
+    await keeper.vote(() =>
+      this.#history.canExpire(manifest, before, keptByAccount(ledger, time.epoch()))
+        ? { type: "CommitSnapshot", payload: expiryVote(manifest) }
+        : undefined,
+    );
+  }
+
+  #propose(before: number): void {
+    const { ledger, device, time, reconciler } = this.#context;
+    const events = this.#history.expirable(before, keptByAccount(ledger, time.epoch()));
+    // A backlog is worked off at once.
+    this.#nextProposal = time.epoch() + (events.length > MAX_LEAVES / 2 ? 1 : DAY);
+    this.#cancelTimer();
+    this.#cancelTimer = time.at(this.#nextProposal, () => reconciler.wake());
+    if (events.length === 0) return;
+    const body: EventBody = {
+      version: 1,
+      account: ledger.account,
+      session: toHex(device.random(32)),
+      step: MANIFEST,
+      iteration: before,
+      author: device.id,
+      nonce: 0,
+      ...present({ previous: ledger.ends(device.id)[0] }),
+      parents: [],
+      epoch: time.epoch(),
+      type: MANIFEST,
+      payload: manifestFor(events),
+      authorization: { kind: "device" },
+    };
+    requireAdmitted(ledger, signEvent(body, device.signing.secretKey, device.signing));
+  }
+}

@@ -1,0 +1,173 @@
+/** Admitted events that live in immutable segments on disk. Only their index is in memory. */
+import { fromHex } from "../../crypto/hash.ts";
+import { boundedCache } from "../../crypto/signature.ts";
+import { EVENT_LIMITS, type SignedEvent, readEvent } from "../../event/envelope.ts";
+import { getOrMake } from "../../event/get-or-make.ts";
+import type { EventFilter } from "../filter.ts";
+import { SessionIndex } from "../session-index.ts";
+import type { Unit } from "./finished.ts";
+import { KEY_BYTES, SortedTable } from "./table.ts";
+
+export interface SegmentStore {
+  /** Stores the events durably. `offsets` has the start of each, and then the file's length. */
+  write(events: readonly Uint8Array[]): {
+    readonly id: number;
+    readonly offsets: readonly number[];
+  };
+  /** The intact events in a byte range. Reports damage instead of throwing. */
+  read(id: number, from: number, to: number): readonly Uint8Array[];
+}
+
+/** The iterations of one account step in a segment. */
+interface StepRange {
+  readonly step: string;
+  readonly type: string;
+  first: number;
+  last: number;
+  /** The last iteration with a quorum of votes, or 0. */
+  decided: number;
+}
+
+export interface Segment {
+  readonly id: number;
+  readonly bytes: number;
+  /** The epoch of its oldest unit that can expire. */
+  readonly oldest: number;
+  readonly steps: readonly StepRange[];
+}
+
+/** A key, then a segment id and a byte range. */
+const ROW_BYTES = KEY_BYTES + 12;
+const SEGMENT_EVENTS = 1024;
+const CACHED_SESSIONS = 32;
+
+export class Archive {
+  readonly events = new SortedTable(ROW_BYTES);
+  readonly sessions = new SortedTable(ROW_BYTES);
+  readonly segments = new Map<number, Segment>();
+  /** Absent in a ledger that is only in memory, whose archive stays empty. */
+  store: SegmentStore | undefined;
+  #loaded = boundedCache<SessionIndex>(CACHED_SESSIONS);
+
+  event(hash: string): SignedEvent | undefined {
+    return this.#at(this.events.get(hash)).find((event) => event.hash === hash);
+  }
+
+  session(id: string): SessionIndex | undefined {
+    const place = this.sessions.get(id);
+    return place && this.#loaded.getOrMake(id, () => new SessionIndex(this.#at(place)));
+  }
+
+  /** The segment that holds an event or a session. */
+  segmentOf(table: "events" | "sessions", key: string): Segment | undefined {
+    const place = this[table].get(key);
+    return place && this.segments.get(viewOf(place).getUint32(0));
+  }
+
+  /** The segments that may hold such account events. */
+  matching({
+    step,
+    type,
+    iteration,
+  }: Pick<EventFilter, "step" | "type" | "iteration">): readonly Segment[] {
+    const types = typeof type === "string" ? [type] : type;
+    const fits = (range: StepRange): boolean =>
+      (iteration === undefined || (range.first <= iteration && iteration <= range.last)) &&
+      (step === undefined || step === range.step) &&
+      (types?.includes(range.type) ?? true);
+    return [...this.segments.values()].filter(({ steps }) => steps.some(fits));
+  }
+
+  read({ id, bytes }: Segment): readonly SignedEvent[] {
+    return this.#read(id, 0, bytes);
+  }
+
+  /** Changes nothing in memory if a write fails. */
+  add(units: readonly Unit[]): void {
+    const written = inSegments(units).map((batch) => this.#write(batch));
+    this.events.insert(written.flatMap(({ events }) => events));
+    this.sessions.insert(written.flatMap(({ sessions }) => sessions));
+    for (const { segment } of written) this.segments.set(segment.id, segment);
+  }
+
+  /** Removes a segment from the index. Its file stays until the next checkpoint. */
+  take(segment: Segment): readonly SignedEvent[] {
+    if (!this.segments.delete(segment.id)) return [];
+    const events = this.read(segment).filter(({ hash }) => this.events.has(hash));
+    this.events.delete(events.map(({ hash }) => hash));
+    this.sessions.delete(events.map(({ session }) => session));
+    this.#loaded = boundedCache(CACHED_SESSIONS);
+    return events;
+  }
+
+  #write(units: readonly Unit[]) {
+    if (this.store === undefined) throw new TypeError("this ledger has no archive storage");
+    const all = units.flatMap(({ events }) => events);
+    const { id, offsets } = this.store.write(all.map(({ bytes }) => bytes));
+    const row = (key: string, from: number, to: number): Uint8Array => {
+      const bytes = new Uint8Array(ROW_BYTES);
+      bytes.set(fromHex(key));
+      for (const [at, value] of [id, offsets[from], offsets[to]].entries())
+        viewOf(bytes).setUint32(KEY_BYTES + 4 * at, value ?? 0);
+      return bytes;
+    };
+    let end = 0;
+    const sessions = units.flatMap(({ session, events }) => {
+      end += events.length;
+      return session === undefined ? [] : [row(session, end - events.length, end)];
+    });
+    const oldest = Math.min(...units.map(({ epoch }) => epoch));
+    const segment: Segment = { id, bytes: offsets.at(-1) ?? 0, oldest, steps: rangesOf(units) };
+    return { segment, sessions, events: all.map(({ hash }, at) => row(hash, at, at + 1)) };
+  }
+
+  #at(place: Uint8Array | undefined): readonly SignedEvent[] {
+    if (place === undefined) return [];
+    const view = viewOf(place);
+    return this.#read(view.getUint32(0), view.getUint32(4), view.getUint32(8));
+  }
+
+  #read(id: number, from: number, to: number): readonly SignedEvent[] {
+    return (this.store?.read(id, from, to) ?? []).flatMap((bytes) => {
+      const reading = readEvent(bytes, EVENT_LIMITS);
+      return reading.ok ? [reading.event] : [];
+    });
+  }
+}
+
+function inSegments(units: readonly Unit[]): readonly Unit[][] {
+  const batches: Unit[][] = [];
+  let size = Infinity;
+  for (const unit of units) {
+    if (size >= SEGMENT_EVENTS) {
+      batches.push([]);
+      size = 0;
+    }
+    batches.at(-1)?.push(unit);
+    size += unit.events.length;
+  }
+  return batches;
+}
+
+function rangesOf(units: readonly Unit[]): readonly StepRange[] {
+  const ranges = new Map<string, StepRange>();
+  for (const { events, hasQuorum } of units.filter(({ session }) => session === undefined)) {
+    for (const { step, type, iteration } of events) {
+      const range = getOrMake(ranges, `${step} ${type}`, () => ({
+        step,
+        type,
+        first: iteration,
+        last: 0,
+        decided: 0,
+      }));
+      range.first = Math.min(range.first, iteration);
+      range.last = Math.max(range.last, iteration);
+      if (hasQuorum === true) range.decided = Math.max(range.decided, iteration);
+    }
+  }
+  return [...ranges.values()];
+}
+
+function viewOf({ buffer, byteOffset, length }: Uint8Array): DataView {
+  return new DataView(buffer, byteOffset, length);
+}

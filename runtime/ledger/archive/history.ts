@@ -1,0 +1,211 @@
+/**
+ * Moves events between memory, the archive and expiry. An event is in exactly one of the three. Nothing changes in the
+ * archive: a segment that a new event or a removal affects first returns to memory, where the ordinary rules apply.
+ */
+import { fromHex, toHex } from "../../crypto/hash.ts";
+import type { SignedEvent } from "../../event/envelope.ts";
+import type { EventFilter } from "../filter.ts";
+import { eventOfLeaf, leafOf } from "../snapshot.ts";
+import { unknown } from "../trails.ts";
+import { Archive, type Segment } from "./archive.ts";
+import {
+  LEAF_BYTES,
+  MANIFEST,
+  MAX_LEAVES,
+  isExpiryRoot,
+  manifestVotedFor,
+  readManifest,
+} from "./expiry.ts";
+import {
+  type KeepPolicy,
+  type Replica,
+  type Unit,
+  finishedUnits,
+  firstNeeded,
+  stepsWith,
+} from "./finished.ts";
+import { KEY_BYTES, SortedTable } from "./table.ts";
+
+export type Link = Pick<SignedEvent, "hash" | "previous">;
+
+/** The events in memory. None of these calls notifies a subscriber. */
+interface Memory extends Pick<Replica, "state" | "ends" | "isLinked"> {
+  /** In order of arrival. */
+  readonly events: () => readonly SignedEvent[];
+  readonly get: (hash: string) => SignedEvent | undefined;
+  readonly load: (event: SignedEvent) => void;
+  /** Called once the events are archived or expired. Some may never have arrived. */
+  readonly evict: (events: readonly Link[]) => void;
+}
+
+/** The latest arrivals stay in memory: more events of their sessions are probably on the way. */
+const RECENT = 64;
+
+export class History {
+  readonly archive = new Archive();
+  /** The leaves of expired events. */
+  readonly expired = new SortedTable(LEAF_BYTES);
+  /** The ids of expired sessions, and the hashes of applied manifests. */
+  readonly expiredIds = new SortedTable(KEY_BYTES);
+  /** In the order of a checkpoint. */
+  readonly tables = [this.archive.events, this.archive.sessions, this.expired, this.expiredIds];
+  /** Manifests in memory that are not applied, by hash. */
+  readonly #manifests = new Map<string, SignedEvent>();
+  readonly #memory: Memory;
+  #mayExpire = false;
+
+  constructor(memory: Memory) {
+    this.#memory = memory;
+  }
+
+  has(hash: string): boolean {
+    return this.archive.events.has(hash) || this.expired.has(hash);
+  }
+
+  /** The predecessor of an expired event. */
+  before(hash: string): string | undefined | typeof unknown {
+    const previous = this.expired.get(hash);
+    return previous === undefined ? unknown : eventOfLeaf(hash + toHex(previous)).previous;
+  }
+
+  /** The archived account events that a query needs: those near its slot, or else all, for their causal order. */
+  accountEvents(filter: EventFilter): readonly SignedEvent[] {
+    const { archive } = this;
+    const near = archive.matching(filter);
+    const segments =
+      near.length === 0 || filter.iteration !== undefined ? near : archive.matching({});
+    return segments.flatMap((segment) =>
+      archive.read(segment).filter(({ session, account }) => session === account),
+    );
+  }
+
+  /** @throws what the store throws; then nothing has moved */
+  archiveFinished(policy: KeepPolicy): void {
+    const recent = new Set(this.#memory.events().slice(-RECENT));
+    const units = this.#finished(policy).filter(
+      ({ events }) => !events.some((event) => recent.has(event)),
+    );
+    this.archive.add(units);
+    this.#memory.evict(units.flatMap(({ events }) => events));
+  }
+
+  unarchive(segment: Segment | undefined): void {
+    if (segment !== undefined)
+      for (const event of this.archive.take(segment)) this.#memory.load(event);
+  }
+
+  /** Brings back the unit that a new event belongs to. */
+  unarchiveFor({ account, session, step: own, iteration }: SignedEvent): void {
+    if (this.archive.segments.size === 0) return;
+    if (session !== account) return this.unarchive(this.archive.segmentOf("sessions", session));
+    for (const step of stepsWith(own))
+      for (const segment of this.archive.matching({ step, iteration })) this.unarchive(segment);
+  }
+
+  /** Reads the whole archive. */
+  unarchiveWhere(isAffected: (event: SignedEvent) => boolean): void {
+    for (const segment of this.archive.segments.values())
+      if (this.archive.read(segment).some(isAffected)) this.unarchive(segment);
+  }
+
+  /** After votes were retracted or recounted, earlier ones may determine a lock or a counter again. */
+  unarchiveNeededVotes(): void {
+    const ranges = [...this.archive.segments.values()].flatMap((segment) =>
+      segment.steps.map((range) => ({ ...range, segment })),
+    );
+    for (const { step, decided, segment } of ranges.sort((a, b) => b.decided - a.decided))
+      if (decided >= firstNeeded(this.#memory.state, step)) this.unarchive(segment);
+  }
+
+  /** The oldest finished events from before the epoch, as many as fit a manifest. */
+  expirable(before: number, policy: KeepPolicy): readonly SignedEvent[] {
+    const segments = [...this.archive.segments.values()]
+      .filter(({ oldest }) => oldest < before)
+      .sort((a, b) => b.oldest - a.oldest);
+    const old = (): readonly Unit[] => this.#finished(policy).filter(({ epoch }) => epoch < before);
+    let units = old();
+    for (
+      ;
+      segments.length > 0 && units.flatMap(({ events }) => events).length < MAX_LEAVES;
+      units = old()
+    )
+      this.unarchive(segments.pop());
+    const chosen: SignedEvent[] = [];
+    for (const { session, events } of units) {
+      if (chosen.length + events.length <= MAX_LEAVES) chosen.push(...events);
+      // A long session takes several manifests.
+      else if (chosen.length === 0 && session !== undefined) return events.slice(0, MAX_LEAVES);
+    }
+    return chosen;
+  }
+
+  /** Whether this replica holds all that the manifest lists, finished before the epoch. */
+  canExpire(manifest: SignedEvent, before: number, policy: KeepPolicy): boolean {
+    const { leaves, sessions } = readManifest(manifest);
+    const listed = new Set(leaves);
+    const isListed = (event: SignedEvent): boolean => listed.has(leafOf(event));
+    this.#unarchiveLeaves(leaves);
+    const units = this.#finished(policy).filter(
+      ({ epoch, events }) => epoch < before && events.some(isListed),
+    );
+    const ids = units.flatMap(({ session }) => session ?? []);
+    return (
+      listed.size > 0 &&
+      units.flatMap(({ events }) => events.filter(isListed)).length === leaves.length &&
+      units.every(({ session, events }) => session !== undefined || events.every(isListed)) &&
+      ids.sort().join() === sessions.toSorted().join()
+    );
+  }
+
+  /** Admitted manifests that have no quorum yet. */
+  manifests(): readonly SignedEvent[] {
+    return [...this.#manifests.values()].filter(({ hash }) => this.#memory.get(hash) !== undefined);
+  }
+
+  /** A deletion cannot be undone, so its manifest and votes count even if their authors are removed. */
+  isPermanent(event: SignedEvent): boolean {
+    if (event.type !== MANIFEST) return manifestVotedFor(event) !== undefined;
+    return (
+      this.expiredIds.has(event.hash) || isExpiryRoot(this.#memory.state.closedRoot(event.hash))
+    );
+  }
+
+  /** Whether a former member's chain can lead through this event to others that still wait. */
+  bridges(hash = ""): boolean {
+    const event = this.#memory.get(hash);
+    return event === undefined ? this.has(hash) : this.isPermanent(event);
+  }
+
+  /** Called for each event that enters memory. */
+  note(event: SignedEvent): void {
+    if (event.type === MANIFEST && !this.expiredIds.has(event.hash))
+      this.#manifests.set(event.hash, event);
+    if (event.type === MANIFEST || event.authorization.kind === "vote") this.#mayExpire = true;
+  }
+
+  /** Applies the manifests that have a quorum. Call it only once their votes are stored. Returns whether there were any. */
+  expire(): boolean {
+    if (!this.#mayExpire) return false;
+    this.#mayExpire = false;
+    const approved = this.manifests().filter((manifest) => this.isPermanent(manifest));
+    for (const manifest of approved) {
+      const { leaves, sessions } = readManifest(manifest);
+      this.#unarchiveLeaves(leaves);
+      this.#manifests.delete(manifest.hash);
+      this.expired.insert(leaves.map(fromHex));
+      this.expiredIds.insert([...sessions, manifest.hash].map(fromHex));
+      this.#memory.evict(leaves.map(eventOfLeaf));
+    }
+    return approved.length > 0;
+  }
+
+  #unarchiveLeaves(leaves: readonly string[]): void {
+    for (const leaf of leaves)
+      this.unarchive(this.archive.segmentOf("events", eventOfLeaf(leaf).hash));
+  }
+
+  #finished(policy: KeepPolicy): readonly Unit[] {
+    const isExpired = (id: string): boolean => this.expiredIds.has(id);
+    return finishedUnits({ ...this.#memory, events: this.#memory.events(), isExpired }, policy);
+  }
+}

@@ -1,0 +1,84 @@
+/** Builds a ledger from a folder's contents: from its checkpoint if that fits, and otherwise by verifying every event. */
+import type { AccountRoster } from "../account/authority.ts";
+import { EVENT_LIMITS, type SignedEvent, eventHash, readEvent } from "../event/envelope.ts";
+import type { Checkpoint } from "../ledger/archive/checkpoint.ts";
+import { MemoryLedger, type WriteEvents } from "../ledger/memory.ts";
+import type { ArchiveFiles } from "./archive-files.ts";
+import type { FolderContents } from "./contents.ts";
+import { type Recovered, recover } from "./recover.ts";
+
+export class StoredLedger extends MemoryLedger {
+  onCompact: ((sessions: readonly string[]) => void) | undefined;
+
+  /** Events in memory, archived and expired. */
+  get total(): number {
+    return this.size + this.history.expired.size;
+  }
+
+  override compact(): readonly string[] {
+    const sessions = super.compact();
+    this.onCompact?.(sessions);
+    return sessions;
+  }
+
+  inMemory(): readonly SignedEvent[] {
+    return this.index.inMemory();
+  }
+
+  sessionsInMemory(): readonly string[] {
+    return this.index.sessions;
+  }
+
+  checkpoint(): Checkpoint {
+    return this.index.checkpoint();
+  }
+
+  resume(checkpoint: Checkpoint, { events, state }: FolderContents): boolean {
+    const all = [...events.flatMap((file) => file.events), ...(state?.waiting ?? [])];
+    const byHash = new Map(all.map((bytes) => [eventHash(bytes), bytes]));
+    return this.index.resume(checkpoint, (hash) => {
+      const bytes = byHash.get(hash);
+      const reading = bytes && readEvent(bytes, EVENT_LIMITS, hash);
+      return reading?.ok === true ? reading.event : undefined;
+    });
+  }
+}
+
+interface Loading {
+  readonly folder: string;
+  readonly contents: FolderContents;
+  readonly archive: ArchiveFiles;
+  readonly roster: AccountRoster;
+  readonly checkpoint?: Checkpoint | undefined;
+  readonly store?: WriteEvents;
+}
+
+interface Loaded {
+  readonly ledger: StoredLedger;
+  readonly found: Recovered;
+  /** The checkpoint, if it was used. */
+  readonly resumed: Checkpoint | undefined;
+}
+
+export function loadLedger(loading: Loading): Loaded {
+  const { folder, contents, archive, roster, checkpoint, store } = loading;
+  const ledger = new StoredLedger(roster, store);
+  ledger.history.archive.store = archive;
+  const again = (): Loaded => loadLedger({ ...loading, checkpoint: undefined });
+  if (checkpoint !== undefined && !ledger.resume(checkpoint, contents)) return again();
+  for (const { reason, detail, bytes } of contents.state?.refusals ?? [])
+    ledger.refuse(reason, detail, bytes);
+  const uncovered = archive.ids().filter((id) => !ledger.history.archive.segments.has(id));
+  // Newest first: an event of a former member waits in a bounded queue until its successor is admitted.
+  const archived = uncovered.flatMap((id) => archive.salvage(id)).toReversed();
+  // Weighing such an event again would read its author's whole history.
+  const waiting = new Set(ledger.waiting().map(({ hash }) => hash));
+  const state = contents.state && {
+    ...contents.state,
+    waiting: contents.state.waiting.filter((bytes) => !waiting.has(eventHash(bytes))),
+  };
+  const found = recover(folder, { ...contents, state }, archived, ledger);
+  if (archive.damage === undefined) return { ledger, found, resumed: checkpoint };
+  archive.damage = undefined;
+  return again();
+}
