@@ -1,8 +1,8 @@
 /** A device stays with the constitution that it has adopted, and reports rivals. */
-import { constitutionOf } from "../../runtime/account/constitution.ts";
 import { isPayloadOf } from "../../runtime/account/events.ts";
 import type { AccountRoster, Constitution, MemoryLedger } from "../../runtime/index.ts";
 import type { OpenDevice } from "./lifecycle.ts";
+import { successorIn } from "../../runtime/account/successor.ts";
 
 export interface AccountFork {
   /** A constitution that a quorum voted for, in place of the one that this device adopted at that height. */
@@ -18,7 +18,8 @@ export function forksIn(ledger: MemoryLedger): readonly AccountFork[] {
     const votes = ledger.events({ session: ledger.account, type, iteration: rival.height });
     const forRival = votes.filter(
       ({ payload }) =>
-        isPayloadOf(type, payload) && constitutionOf(payload.constitution).hash === rival.hash,
+        isPayloadOf(type, payload) &&
+        successorIn(payload, (hash) => ledger.state.past(hash)).hash === rival.hash,
     );
     return {
       rival,

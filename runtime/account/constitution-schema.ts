@@ -4,7 +4,7 @@ import { DEVICE_ID, EVENT_HASH, MAX_COUNT } from "../event/envelope.ts";
 import type { ConstitutionDocument } from "./constitution.ts";
 
 const MAX_MEMBERS = 64;
-const MAX_FORMER = 256;
+export const MAX_FORMER = 1024;
 /** An honest device has one; more where it ran from several states. */
 export const MAX_ENDS = 8;
 
@@ -34,7 +34,7 @@ export const constitutionDocument: v.GenericSchema<unknown, ConstitutionDocument
       ]),
     ),
     v.minLength(1),
-    v.maxLength(MAX_MEMBERS),
+    v.maxLength(MAX_MEMBERS, `an account has at most ${MAX_MEMBERS} members`),
   ),
   former: v.pipe(
     v.array(
@@ -57,7 +57,7 @@ export const constitutionDocument: v.GenericSchema<unknown, ConstitutionDocument
         token: count,
       }),
     ),
-    v.maxLength(16),
+    v.maxLength(16, "an account has at most 16 keys"),
   ),
 });
 

@@ -9,7 +9,7 @@ import type { VotingKey } from "../crypto/voting-key.ts";
 import { encode } from "../event/cbor.ts";
 import { detached } from "../event/detached.ts";
 import { show } from "../event/show.ts";
-import { MAX_ENDS, misshapen } from "./constitution-schema.ts";
+import { MAX_ENDS, MAX_FORMER, misshapen } from "./constitution-schema.ts";
 
 /** A device that belongs to the account. */
 export interface DeviceMember {
@@ -131,6 +131,9 @@ export function faultOf(document: ConstitutionDocument): string | undefined {
   if (!isAscending(former.map((member) => member.id))) return "its former members are out of order";
   if (!isAscending(keys.map(({ keyset }) => keyset))) return "its keys are out of order";
   const people = [...members, ...former];
+  // Counted on joining, so that a member can always be removed.
+  if (people.length > MAX_FORMER)
+    return `an account admits at most ${MAX_FORMER} members in its lifetime`;
   // One key under two names would let one device count twice.
   const signing = people.map(({ signingKey }) => toHex(signingKey));
   if (new Set(signing).size < signing.length) return "two of its members share a signing key";
@@ -272,7 +275,9 @@ function checked(document: ConstitutionDocument, fault: string | undefined): Con
   throw new ProtocolError({
     code: "InvalidInput",
     what: `invalid membership configuration: ${issue}`,
-    todo: "Give each member a unique id and keys, and remove only current members",
+    todo: issue.includes(" at most ")
+      ? "See docs/limits.md; the account is unchanged"
+      : "Give each member a unique id and keys, and remove only current members",
   });
 }
 

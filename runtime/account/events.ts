@@ -11,7 +11,7 @@ import type { EventAuthorization } from "../event/envelope.ts";
 import { MAX_COUNT, SESSION_ID } from "../event/envelope.ts";
 import { constitutionOf } from "./constitution.ts";
 import { bytes32, constitutionDocument, count, hexHash, memberId } from "./constitution-schema.ts";
-import type { ConstitutionDocument } from "./constitution.ts";
+import { MAX_LISTED_FORMER, type SuccessorPayload } from "./successor.ts";
 
 /** Most epochs that a lock or a reservation is given for. */
 const MAX_LEASE = 2 ** 20;
@@ -23,6 +23,13 @@ const positive = v.pipe(count, v.minValue(1));
 const sessionId = v.pipe(v.string(), v.regex(SESSION_ID));
 const operation = v.pipe(v.string(), v.regex(/^[A-Za-z][A-Za-z0-9_-]{0,63}$/));
 const lease = v.pipe(positive, v.maxValue(MAX_LEASE));
+const successor = v.strictObject({
+  constitution: v.pipe(
+    constitutionDocument,
+    v.check(({ former }) => former.length <= MAX_LISTED_FORMER, "too many former members"),
+  ),
+  inherits: v.exactOptional(v.literal(true)),
+});
 
 export interface ConstitutionSupport {
   /** Hex hash of the constitution that holds. */
@@ -39,11 +46,11 @@ export interface ConstitutionSupport {
 
 interface AccountPayloads {
   /** Puts a constitution up for approval. */
-  readonly ProposeConstitution: { readonly constitution: ConstitutionDocument };
+  readonly ProposeConstitution: SuccessorPayload;
   /** What a device holds of the proposals for what comes after a constitution, before it votes. */
   readonly SupportConstitution: ConstitutionSupport;
   /** Votes for what comes next. */
-  readonly AdoptConstitution: { readonly constitution: ConstitutionDocument };
+  readonly AdoptConstitution: SuccessorPayload;
   readonly BumpSessionEpoch: { readonly to: number };
   readonly CachePresenceTicket: {
     readonly serial: number;
@@ -95,14 +102,14 @@ export type AccountPayload<Name extends AccountEventName> = AccountPayloads[Name
 const accountPayloads: {
   readonly [Name in AccountEventName]: v.GenericSchema<unknown, AccountPayloads[Name]>;
 } = {
-  ProposeConstitution: v.strictObject({ constitution: constitutionDocument }),
+  ProposeConstitution: successor,
   SupportConstitution: v.strictObject({
     on: hexHash,
     round: count,
     stage: v.picklist(["wanted", "approved", "ready"]),
     choice: v.exactOptional(hexHash),
   }),
-  AdoptConstitution: v.strictObject({ constitution: constitutionDocument }),
+  AdoptConstitution: successor,
   BumpSessionEpoch: v.strictObject({ to: positive }),
   CachePresenceTicket: v.strictObject({
     serial: count,

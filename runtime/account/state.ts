@@ -10,7 +10,7 @@ import { Authority } from "./authority.ts";
 import type { AccountRoster } from "./authority.ts";
 import { Ballots } from "./ballots.ts";
 import type { Ballot } from "./ballots.ts";
-import { constitutionOf, plainConstitution, quorumOf } from "./constitution.ts";
+import { plainConstitution, quorumOf } from "./constitution.ts";
 import type { Constitution, Member } from "./constitution.ts";
 import { type Counter, CounterBook } from "./counters.ts";
 import type { AccountFact, AccountPayload } from "./events.ts";
@@ -18,6 +18,7 @@ import { LockBook, type OperationLock } from "./locks.ts";
 import { OrderedFold } from "./ordered-fold.ts";
 import type { Ordered } from "./ordered-fold.ts";
 import { SessionBook, type SessionState } from "./sessions.ts";
+import { successorIn } from "./successor.ts";
 
 /** A short-lived proof that a device is there, as its peers cached it. */
 export interface PresenceTicket {
@@ -210,7 +211,7 @@ export class AccountState implements AccountView {
     const vote = {
       on: authorization.constitution,
       by,
-      successor: constitutionOf(fact.payload.constitution),
+      successor: successorIn(fact.payload, (hash) => this.authority.known(hash)),
     };
     const vouchers = this.authority.change(vote, isHere);
     return vouchers === undefined ? { vouchers: [], closed: [] } : this.#recount(vouchers);

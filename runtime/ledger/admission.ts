@@ -4,7 +4,7 @@
  */
 
 import type { Authority } from "../account/authority.ts";
-import { constitutionOf, successionFault } from "../account/constitution.ts";
+import { successionFault } from "../account/constitution.ts";
 import type { Constitution, FormerMember } from "../account/constitution.ts";
 import { authorizationOf, isAccountEvent, readFact, slotOf } from "../account/events.ts";
 import type { AccountFact } from "../account/events.ts";
@@ -12,6 +12,7 @@ import { isHeightKey } from "../crypto/voting-key.ts";
 import { type SignedEvent, isSignedBy } from "../event/envelope.ts";
 import { getOrMake } from "../event/get-or-make.ts";
 import type { QuarantineReason } from "./quarantine.ts";
+import { successorIn } from "../account/successor.ts";
 
 /** What became of bytes that were offered to the ledger. */
 export type Admission =
@@ -133,7 +134,10 @@ export function voteFault(event: SignedEvent, constitution: Constitution): Refus
 
 function successorFault(fact: AccountFact | undefined, on: Constitution): Refusal | undefined {
   if (fact?.type !== "AdoptConstitution") return undefined;
-  const fault = successionFault(on, constitutionOf(fact.payload.constitution));
+  const fault = successionFault(
+    on,
+    successorIn(fact.payload, () => on),
+  );
   return fault === undefined ? undefined : { reason: "BadPayload", detail: fault };
 }
 

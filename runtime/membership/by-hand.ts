@@ -79,7 +79,7 @@ export function encodeRoster({ constitution, earlier }: AccountRoster): Uint8Arr
  * @throws ProtocolError `NotAdmitted` for other bytes
  */
 export function readRoster(bytes: Uint8Array): AccountRoster {
-  const reading = readCbor(bytes, { maxBytes: 1 << 20, maxDepth: 8 });
+  const reading = readCbor(bytes, { maxBytes: 1 << 28, maxDepth: 8 });
   const parsed = v.safeParse(plain, reading.ok ? reading.value : undefined);
   if (parsed.success) {
     const constitution = constitutionOf(parsed.output.constitution);

@@ -1,7 +1,7 @@
 /** One device's part in keeping the account: it proposes, asks its holder, and votes with the others; in sessions, too. */
 import { ProtocolError } from "../../dsl/errors.ts";
 import type { Awaitable } from "../../dsl/action.ts";
-import { amended, plainConstitution } from "../account/constitution.ts";
+import { amended } from "../account/constitution.ts";
 import type { Constitution, ConstitutionChange } from "../account/constitution.ts";
 import type { Device } from "../event/device.ts";
 import type { VotingSecret } from "../crypto/voting-key.ts";
@@ -26,6 +26,8 @@ import { castVote, forgetful, knowsItself, requireAdmitted } from "./cast-vote.t
 import type { Motion } from "./cast-vote.ts";
 import { lossesIn } from "./loss.ts";
 import { VotingMemory } from "./voting-memory.ts";
+import { successorPayload } from "../account/successor.ts";
+import { requireSuccessorSupport } from "../format/format1-limits.ts";
 
 export interface KeeperOptions {
   /** With a voting key; see `makeMember`. */
@@ -91,8 +93,9 @@ export class AccountKeeper {
     if (before.voters.length === 0) throw voteless();
     const next = amended(before, change, (id) => ledger.ends(id));
     if (options.signal?.aborted === true) throw withdrawn([]);
+    const proposal = successorPayload(before, next);
+    requireSuccessorSupport(ledger, proposal);
     this.#wanted.add(next.hash);
-    const proposal = { constitution: plainConstitution(next) };
     const { device, time } = this.#options;
     const event = factEvent(ledger, device, "ProposeConstitution", proposal, time.epoch());
     requireAdmitted(ledger, event);
@@ -279,7 +282,8 @@ export class AccountKeeper {
       return;
     }
     const voter = { id: device.id, voting: kept.secret };
-    const payload = { constitution: plainConstitution(move.successor) };
+    const payload = successorPayload(on, move.successor);
+    requireSuccessorSupport(ledger, payload);
     const vote = voteEvent(ledger, voter, "AdoptConstitution", payload, now);
     await this.#memory.keepVote(kept, on.height, vote.bytes);
     ledger.append(vote.bytes);

@@ -1,5 +1,5 @@
 /** What stands on the ledger of the question what comes after a constitution. */
-import { constitutionOf, successionFault } from "../account/constitution.ts";
+import { successionFault } from "../account/constitution.ts";
 import type { Constitution, FormerMember, GroupKey, Member } from "../account/constitution.ts";
 import { isPayloadOf } from "../account/events.ts";
 import type { SignedEvent } from "../event/envelope.ts";
@@ -9,6 +9,7 @@ import type { Ledger } from "../ledger/ledger.ts";
 import { factsIn } from "../ledger/propose.ts";
 import { nextSaying } from "./deliberation.ts";
 import type { Saying } from "./deliberation.ts";
+import { successorIn } from "../account/successor.ts";
 
 /** What somebody wants to change, for the holder of each device to read. */
 export interface Proposal {
@@ -56,14 +57,14 @@ export function proposalEventsIn(ledger: Ledger): readonly ProposalEvent[] {
 /** The successors of the current constitution that a device has voted for: at most one, if it is honest. */
 export function votedBy(ledger: Ledger, voter: string): readonly Constitution[] {
   return factsIn(ledger, "AdoptConstitution", voter)
-    .map(({ payload }) => constitutionOf(payload.constitution))
+    .map(({ payload }) => successorIn(payload, (hash) => ledger.state.past(hash)))
     .filter(({ previous }) => previous === ledger.state.constitution.hash);
 }
 
 /** The event's proposal, where it can come after that constitution. */
 function proposalIn({ author, payload }: SignedEvent, on: Constitution): readonly Proposal[] {
   if (!isPayloadOf(type, payload)) return [];
-  const next = constitutionOf(payload.constitution);
+  const next = successorIn(payload, () => on);
   return successionFault(on, next) === undefined ? [proposalOf(author, on, next)] : [];
 }
 

@@ -17,6 +17,7 @@ import type { Rule } from "./rules.ts";
 import { slotKey } from "./seen.ts";
 import { newerMessage } from "../format/encoded.ts";
 
+const LONG_PAST = 4096;
 const limits = Object.freeze({ maxBytes: 256 * 1024 * 1024, maxDepth: 4 });
 
 const anyBytes = v.custom<Uint8Array>((value) => value instanceof Uint8Array, "not bytes");
@@ -91,7 +92,10 @@ export function readEvidence(input: Uint8Array): EvidenceReading {
   return { ok: false, fault: "Malformed", detail };
 }
 
-/** All that the ledger proves against anyone in a session. */
+/**
+ * All that the ledger proves against anyone in a session. Beyond 4,096 ancestors, a device's repeated breaches of one
+ * rule are proved once, since each proof carries its whole past.
+ */
 export function evidenceOn(
   ledger: Ledger,
   session: Session,
@@ -111,13 +115,16 @@ export function evidenceOn(
     return [{ version: 1, kind, events: [first.bytes, second.bytes] }];
   });
   const monitor = new SessionMonitor({ session, scripts, get: (hash) => ledger.get(hash) });
+  const proved = new Set<string>();
   const orders = events.flatMap((event): readonly Evidence[] => {
     const verdict = monitor.judge(event);
     if (verdict.status !== "violates") return [];
-    const past = pastOf(event, (hash) => ledger.get(hash));
-    if (past === undefined) return [];
-    const { origin } = session;
     const { code } = verdict.violation;
+    const fault = `${event.author} ${code}`;
+    const past = proved.has(fault) ? undefined : pastOf(event, (hash) => ledger.get(hash));
+    if (past === undefined) return [];
+    if (past.length > LONG_PAST) proved.add(fault);
+    const { origin } = session;
     const said = { event: event.bytes, past: past.map((each) => each.bytes) };
     return [{ version: 1, kind: "order", code, origin, ...said }];
   });

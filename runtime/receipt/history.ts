@@ -2,7 +2,7 @@
  * How an account came to have the devices of a session: from its first constitution, of which its id is the hash, on
  * by the votes of its devices. So whoever knows the account's id need not take anybody's word for their keys.
  */
-import { constitutionOf, successionFault } from "../account/constitution.ts";
+import { successionFault } from "../account/constitution.ts";
 import type { Constitution } from "../account/constitution.ts";
 import type { AccountRoster } from "../account/authority.ts";
 import { endorsements, endorsingQuorum } from "../account/endorsement.ts";
@@ -11,6 +11,7 @@ import type { SignedEvent } from "../event/envelope.ts";
 import { objectionTo, voteFault } from "../ledger/admission.ts";
 import type { Ledger } from "../ledger/ledger.ts";
 import { lossProof, lossReports } from "../membership/loss.ts";
+import { successorIn } from "../account/successor.ts";
 
 /** The account's constitutions up to one, and the votes for each that there were votes for. */
 export interface History {
@@ -154,7 +155,7 @@ function isVoteFor(vote: SignedEvent, before: Constitution, next: Constitution):
   return (
     authorization.kind === "vote" &&
     authorization.constitution === before.hash &&
-    constitutionOf(objection.fact.payload.constitution).hash === next.hash &&
+    successorIn(objection.fact.payload, () => before).hash === next.hash &&
     voteFault(vote, before) === undefined
   );
 }

@@ -5,7 +5,7 @@ import { toHex } from "../../../runtime/crypto/hash.ts";
 import { signEvent } from "../../../runtime/event/envelope.ts";
 import type { EventBody, SignedEvent } from "../../../runtime/event/envelope.ts";
 import { formatOf } from "../../../runtime/format/support.ts";
-import { MemoryLedger } from "../../../runtime/index.ts";
+import { MemoryLedger } from "../../../runtime/ledger/memory.ts";
 import {
   MANIFEST,
   MAX_LEAVES,

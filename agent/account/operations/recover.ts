@@ -12,7 +12,7 @@ import {
 } from "../../../protocols/index.ts";
 import type { KeyShare, RecoveryDevice } from "../../../protocols/index.ts";
 import { membersOf } from "../../../runtime/event/session.ts";
-import { amended, constitutionOf } from "../../../runtime/account/constitution.ts";
+import { amended } from "../../../runtime/account/constitution.ts";
 import { factsIn } from "../../../runtime/ledger/propose.ts";
 import { changedBack, votingKeyMade } from "../../../runtime/index.ts";
 import type { AccountRoster, Invitation, SessionRun } from "../../../runtime/index.ts";
@@ -28,6 +28,7 @@ import { confirmRecovery } from "../recovery/release.ts";
 import { abortedBy, authorsOf } from "../session-log.ts";
 import { guardiansOf, idsOf, withoutFormer } from "../sharing.ts";
 import type { Resharings } from "./reshare.ts";
+import { successorIn } from "../../../runtime/account/successor.ts";
 
 type RecoveryInvitation =
   typeof recoveryProtocol extends Protocol<infer Params, infer Who, infer Inputs, infer Result>
@@ -151,7 +152,8 @@ export class Recoveries {
       ({ id, votingKey }) => !known.has(id) && votingKey === undefined,
     );
     const isVoted = factsIn(ledger, "AdoptConstitution").some(
-      ({ payload }) => constitutionOf(payload.constitution).hash === constitution.hash,
+      ({ payload }) =>
+        successorIn(payload, (hash) => ledger.state.past(hash)).hash === constitution.hash,
     );
     const isAdmission =
       add.length > 0 &&

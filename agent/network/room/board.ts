@@ -18,6 +18,7 @@ import type { NoticeReader, RoomNotice } from "./notice.ts";
 import { ROOM_KEY_BYTES } from "../place.ts";
 import type { RoomSecret } from "../place.ts";
 import { Room } from "./room.ts";
+import { recentEvents } from "../../../runtime/ledger/live.ts";
 
 export interface BoardOptions {
   readonly relay: RelayClient;
@@ -136,9 +137,11 @@ export class Board {
 
   #lastOffer(id: string): readonly SignedEvent[] {
     const { ledger } = this.#reader;
-    return ledger
-      .events({ session: ledger.account, type: "OfferSealingKey", authors: [id] })
-      .slice(-1);
+    return recentEvents(ledger, {
+      session: ledger.account,
+      type: "OfferSealingKey",
+      authors: [id],
+    }).slice(-1);
   }
 
   /** The latest of the latest departure that this device has heard of: all members see the same one there. */

@@ -121,7 +121,10 @@ export class LogMailbox {
     const events = ledger
       .shared()
       .below("")
-      .flatMap((hash) => ledger.find(hash) ?? [])
+      .flatMap((hash) => {
+        const event = ledger.find(hash);
+        return event === undefined ? [] : [{ hash, author: event.author, epoch: event.epoch }];
+      })
       .toSorted((a, b) => a.epoch - b.epoch);
     for (const { hash, author } of events)
       this.#outbox.due.set(hash, now + (author === device ? 1 : OTHERS_AFTER));

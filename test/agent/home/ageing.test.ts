@@ -7,7 +7,7 @@ const world = new World("ageing", { cooldown: 60 });
 const members = ["laptop", "phone"];
 const mail = { application: "mail", context: "inbox" };
 const ledgerOf = (id: string) => world.home(id).account.agent.ledger;
-const stores = (id: string, text: string): boolean =>
+const stores = (id: string, text: string | Uint8Array): boolean =>
   [...world.backup(id).folders.values()]
     .flatMap((files) => [...files.values()])
     .some((bytes) => Buffer.from(bytes).includes(text));
@@ -36,6 +36,9 @@ it("archives, expires and encrypts history, and the account stays recoverable", 
   await nextToken("phone");
   const session = ledgerOf("phone").state.lock("backup")?.session ?? "";
   await world.settle();
+  const events = ledgerOf("phone").events({ session });
+  const storesSession = (id: string): boolean => events.some(({ bytes }) => stores(id, bytes));
+  expect(storesSession("bob")).toBe(true);
   const backup = world.backup("phone");
   await world.close("bob");
   for (let left = 14; left > 0; left -= 1) await nextToken("laptop");
@@ -58,7 +61,7 @@ it("archives, expires and encrypts history, and the account stays recoverable", 
   await world.settle();
   for (const id of [...members, "bob"]) {
     expect(() => makeReceipt(ledgerOf(id), session)).toThrow("retention");
-    expect(stores(id, session)).toBe(false);
+    expect(storesSession(id)).toBe(false);
   }
 
   world.restore("phone", backup);

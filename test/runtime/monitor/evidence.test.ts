@@ -62,6 +62,21 @@ function order(changes: Partial<Extract<Evidence, { kind: "order" }>> = {}): Evi
 }
 
 describe("what a ledger proves", () => {
+  it("includes a fault with more than 4,096 ancestors", () => {
+    const court = courtOf({ leader: "alice", crowd }, [leader, member]);
+    let last = court.sign("alice", "Ask");
+    for (let at = 0; at < 4096; at += 1)
+      last = court.sign("alice", "opened", {
+        type: "SessionOpened",
+        payload: court.session.origin,
+        parents: [last.hash],
+      });
+    const commit = court.sign("bob", "Commit", { parents: [last.hash] });
+    court.sign("bob", "Reveal", { parents: [commit.hash] });
+    const evidence = found(evidenceOn(court.ledger, court.session, court.scripts).at(-1));
+    expect(reasonOf(verifyEvidence(writeEvidence(evidence), judging))).toBe("bob TooSoon");
+  });
+
   it("is each fault once, and checked by its bytes alone", () => {
     const verdicts = all.map((each) => verifyEvidence(writeEvidence(each), judging));
     expect(verdicts.map(reasonOf).toSorted()).toEqual([
