@@ -66,6 +66,14 @@ export class Signing {
         "purpose" in params && params.purpose === SEALED.purpose && params.until === SEALED.until;
       const unsealed = isSealed ? await this.#unseal(params.message) : undefined;
       if (signal.aborted) return;
+      // A device that was offline does not ask its user about a statement that is already signed.
+      const signed = {
+        session: invitation.session.id,
+        step: "Finalize",
+        authors: [participants.coordinator],
+      };
+      if (participants.coordinator !== agent.device.id && agent.ledger.events(signed).length > 0)
+        return agent.decline(invitation, "the statement was signed without this device");
       if (key === undefined)
         return agent.decline(invitation, "this device has no share of the key");
       if (isSealed && unsealed === undefined)

@@ -73,12 +73,13 @@ export function readRecords<Type extends keyof SecretRecords>(
 ): readonly (SecretRecords[Type] & Origin)[] {
   const { ledger } = context;
   const voters = voterIds(context);
-  const authors = [...voters, ...ledger.state.constitution.former.map((member) => member.id)];
+  const authors = new Set([
+    ...voters,
+    ...ledger.state.constitution.former.map((member) => member.id),
+  ]);
   return notes(type)
     .read(ledger)
-    .filter(
-      ({ author, authorization }) => authors.includes(author) && authorization.kind === "device",
-    )
+    .filter(({ author, authorization }) => authors.has(author) && authorization.kind === "device")
     .map(({ author, hash, payload }) => ({
       ...payload,
       author,

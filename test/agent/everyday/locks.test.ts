@@ -1,4 +1,4 @@
-import { afterEach, expect, it } from "vitest";
+import { afterEach, assert, expect, it } from "vitest";
 import type { OwnLock, OwnLockOptions } from "../../../agent/index.ts";
 import { changedByHand } from "../../../runtime/index.ts";
 import { World } from "../world/world.ts";
@@ -8,7 +8,7 @@ await world.account(["laptop", "phone", "tablet"]);
 const lock = (id: string, name: string, options?: OwnLockOptions): Promise<OwnLock> =>
   world.run(world.home(id).account.lock(name, options));
 
-afterEach(() => expect(world.errors).toEqual([]));
+afterEach(() => assert.deepEqual(world.errors, []));
 
 it("names the holder, and fires the signal when the lease expires", async () => {
   const { signal } = await lock("laptop", "held", { lease: 100 });

@@ -1,8 +1,13 @@
-import { afterEach, expect, it } from "vitest";
+import { afterEach, assert, expect, it } from "vitest";
 import type { AccountDevice } from "../../../agent/index.ts";
-import { verifyStatement } from "../../../protocols/index.ts";
-import { toHex, utf8ToBytes } from "../../../runtime/crypto/hash.ts";
+import { Keyring, rewrapProtocol, verifyStatement } from "../../../protocols/index.ts";
+import { memorySecrets } from "../../../runtime/event/erasable.ts";
+import { labelled, toHex, utf8ToBytes } from "../../../runtime/crypto/hash.ts";
 import { SECRETS_SESSION } from "../../../agent/account/secrets/records.ts";
+import { escrowOf } from "../../../agent/account/secrets/escrow.ts";
+import { noteType } from "../../../runtime/ledger/notes.ts";
+import { anything } from "../../../runtime/schema.ts";
+import { found } from "../../runtime/stage.ts";
 import { World } from "../world/world.ts";
 
 const world = new World("secrets", { cooldown: 60 });
@@ -14,7 +19,7 @@ await world.account(members, ["bob"]);
 for (const keyset of ["dkd", "sig", "link"])
   await world.run(on("laptop").makeKey(keyset, { members, threshold: 2 }));
 
-afterEach(() => expect(world.errors).toEqual([]));
+afterEach(() => assert.deepEqual(world.errors, []));
 
 it("derives at once on any device, and tells the helper that it learns the key", async () => {
   const before = world.clock.now;
@@ -24,6 +29,19 @@ it("derives at once on any device, and tells the helper that it learns the key",
   expect(world.device("laptop").questions.at(-1)).toMatchObject({
     about: { devices: expect.arrayContaining(members) },
   });
+});
+
+it("derives right after reconnecting, when its peer's one-time key is out of date", async () => {
+  world.offline("phone");
+  await world.run(
+    on("laptop").agent.start(rewrapProtocol, {
+      participants: { keeper: "laptop", member: ["laptop"] },
+      params: { constitution: on("laptop").constitution.hash },
+      inputs: { ring: new Keyring(memorySecrets()) },
+    }).result,
+  );
+  void world.sleep(2).then(() => world.online("phone"));
+  expect((await world.run(on("phone").derive(mail))).secretKey).toHaveLength(32);
 });
 
 it("hides the statement and the signature from a guardian", async () => {
@@ -90,6 +108,25 @@ it("encrypts offline, and rejects changed input and guardians", async () => {
   await expect(world.run(on("bob").decrypt(sealed, options))).rejects.toThrow("bob is a guardian");
   world.online(...members);
   await world.settle();
+});
+
+it("opens an escrow with two shares, but not one without a valid proof", async () => {
+  const { groupKey } = found(on("laptop").constitution.keys[0]);
+  const { agent } = on("laptop");
+  const [valid, forged] = [1, 2].map((byte) => {
+    const key = new Uint8Array(32).fill(byte);
+    return escrowOf(toHex(labelled("aura/data-key/id/v1", key).subarray(0, 16)), key, groupKey);
+  });
+  const escrows = noteType("secrets", "EscrowedDataKey", anything());
+  const written = (type: string): number =>
+    agent.ledger.events({ session: SECRETS_SESSION, type }).length;
+  const wrapped = written("WrappedDataKey");
+  escrows.write(agent, { ...forged, proof: valid?.proof });
+  await world.settle();
+  expect(written("DecryptionShare")).toBe(0);
+  escrows.write(agent, valid);
+  await world.settle();
+  expect(written("WrappedDataKey")).toBeGreaterThanOrEqual(wrapped + members.length);
 });
 
 it("gives a new device the old keys, and a removed device no new ones", async () => {

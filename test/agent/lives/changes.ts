@@ -1,7 +1,9 @@
 /** Planned changes of members and keys. */
 import assert from "node:assert/strict";
 import type { HomeStatus, KeyStatus, Sharing } from "../../../agent/index.ts";
+import { accepted } from "../../../dsl/index.ts";
 import type { Member } from "../../../runtime/index.ts";
+import { DAY } from "../world/world.ts";
 import type { Life, Operation } from "./life.ts";
 
 /** Usually all candidates, with threshold 2. */
@@ -86,7 +88,55 @@ function remove(life: Life, status: HomeStatus): ReturnType<Operation["plan"]> {
   };
 }
 
+/** Two holders reshare at once. At least one succeeds. */
+function race(life: Life, { keys }: HomeStatus): ReturnType<Operation["plan"]> {
+  const key = keys.findLast(({ usable, members }) => usable && members.length > 1);
+  if (key === undefined) return undefined;
+  const rivals = key.members.slice(-2);
+  return async () => {
+    await life.call(
+      life.reference.id,
+      `${rivals.join(" and ")} reshare ${key.keyset}`,
+      async () => {
+        const outcomes = await Promise.allSettled(
+          rivals.map((id) => life.home(id).reshare(key.keyset)),
+        );
+        const failures = outcomes.filter((outcome) => outcome.status === "rejected");
+        if (failures.length === rivals.length) throw failures[0]?.reason;
+      },
+    );
+  };
+}
+
+/** Every user takes two days to answer. That is no fault: `status()` shows the change, and then it succeeds. */
+function reshareSlowly(life: Life, { keys }: HomeStatus): ReturnType<Operation["plan"]> {
+  const { world } = life;
+  const key = keys.find(({ usable, members }) => usable && members.length > 1);
+  if (key === undefined || life.repairs.length > 0) return undefined;
+  return async () => {
+    await life.repair();
+    const answer = world.sleep(2 * DAY).then(() => accepted);
+    for (const id of life.devices) world.device(id).policy = { reshare: () => answer };
+    await life.call(
+      life.pick(key.members),
+      `reshare ${key.keyset}, approved two days later`,
+      async (home) => {
+        const [, { pending }] = await Promise.all([
+          home.reshare(key.keyset),
+          world.sleep(DAY).then(() => home.status()),
+        ]);
+        assert(
+          pending.some(({ kind }) => kind === "key-change"),
+          "status() does not show the change",
+        );
+      },
+    );
+  };
+}
+
 export const changes = {
+  race: { weight: 1, plan: race },
+  reshareSlowly: { weight: 1, plan: reshareSlowly },
   addDevice: {
     weight: 3,
     plan: (life) => (life.devices.length < 4 ? () => invite(life, "device") : undefined),

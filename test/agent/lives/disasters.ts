@@ -1,7 +1,7 @@
 /** Lost devices and restored backups. If a fault defeats the first attempt, the second, without faults, must succeed. */
 import assert from "node:assert/strict";
 import type { HomeStatus } from "../../../agent/index.ts";
-import { changedByHand } from "../../../runtime/index.ts";
+import { changedByHand, checkReceipt, makeReceipt } from "../../../runtime/index.ts";
 import { DAY } from "../world/world.ts";
 import { derive, sign } from "./everyday.ts";
 import { checkSecrets } from "./invariants.ts";
@@ -24,6 +24,7 @@ async function adopt(life: Life): Promise<void> {
   await life.repair();
   const gone = life.pick(life.devices);
   life.lose(gone);
+  life.model.hasOverridden = true;
   const roster = changedByHand(life.reference.account.agent.ledger, { remove: [gone] });
   for (const id of life.homes.keys())
     await life.call(id, `adopt a roster without ${gone}`, (home) => home.adopt(roster));
@@ -81,14 +82,47 @@ async function recover(life: Life, status: HomeStatus, gone: readonly string[]):
   }
 }
 
+/** The guardians are never online together. A receipt verifies as soon as the recovery is complete. */
+async function recoverInTurns(life: Life, { keys }: HomeStatus): Promise<void> {
+  const { world, model, guardians, devices } = life;
+  await life.repair();
+  const sponsor = life.pick(keys.find(({ recoverable }) => recoverable)?.guardians?.members ?? []);
+  const id = life.newName("new");
+  life.log.push(`${sponsor}: recover on ${id}, with one guardian online at a time`);
+  for (const { keyset } of keys) model.allowThreshold(keyset, "devices", 1);
+  for (const device of devices) life.lose(device);
+  world.offline(...guardians.filter((guardian) => guardian !== sponsor));
+  const { code, recovered } = await world.run(life.home(sponsor).recover());
+  await world.run(world.join(id, code).then(() => life.open(id)));
+  const settled: unknown[] = [];
+  void Promise.allSettled([recovered]).then((outcome) => settled.push(outcome));
+  for (let turn = 0; settled.length === 0 && turn < 60; turn += 1) {
+    world.offline(...guardians);
+    world.online(...guardians.filter((_, index) => index === turn % guardians.length));
+    await world.pass(DAY / 2);
+  }
+  await world.run(recovered, 1);
+  await world.run(life.home(id).count("receipts"));
+  const { ledger } = life.home(id).account.agent;
+  const session = ledger.state
+    .sessions()
+    .find(({ participants }) => participants["counter"] === id);
+  const { unproved } = checkReceipt(JSON.stringify(makeReceipt(ledger, session?.id ?? "")));
+  assert(model.hasOverridden || unproved.length === 0, "a receipt does not prove the recovery");
+  world.online(...guardians);
+  for (const { keyset } of keys.filter(({ recoverable }) => recoverable))
+    assert(await life.home(id).account.key(keyset), `${keyset} was not recovered`);
+}
+
 /** A backup lacks the shares made after it, so the other holders must be enough to deal new ones. */
 function restore(life: Life, { keys }: HomeStatus): ReturnType<Operation["plan"]> {
-  const needed = keys.flatMap(({ members, threshold, usable, guardians }) =>
-    usable ? (members.length > threshold ? [] : members) : (guardians?.members ?? []),
+  const needed = new Set(
+    keys.flatMap(({ members, threshold, usable, guardians }) =>
+      usable ? (members.length > threshold ? [] : members) : (guardians?.members ?? []),
+    ),
   );
   const backups = [...life.backups].filter(
-    ([id]) =>
-      life.homes.has(id) && !needed.includes(id) && life.devices.some((other) => other !== id),
+    ([id]) => life.homes.has(id) && !needed.has(id) && life.devices.some((other) => other !== id),
   );
   if (backups.length === 0) return undefined;
   const [id, backup] = life.pick(backups);
@@ -108,13 +142,13 @@ function restore(life: Life, { keys }: HomeStatus): ReturnType<Operation["plan"]
   };
 }
 
-async function backup(life: Life): Promise<void> {
+async function backUpAll(life: Life): Promise<void> {
   life.log.push("back up every folder");
   for (const id of life.homes.keys()) life.backups.set(id, life.world.backup(id));
 }
 
 export const disasters = {
-  backup: { weight: 2, plan: (life) => () => backup(life) },
+  backup: { weight: 2, plan: (life) => () => backUpAll(life) },
   restore: { weight: 4, isDisaster: true, plan: restore },
   lost: {
     weight: 3,
@@ -131,6 +165,14 @@ export const disasters = {
     isDisaster: true,
     plan: (life, status) =>
       status.recoverable ? () => recover(life, status, [life.pick(life.devices)]) : undefined,
+  },
+  recoverInTurns: {
+    weight: 1,
+    isDisaster: true,
+    plan: (life, status) =>
+      status.recoverable && life.guardians.length > 1
+        ? () => recoverInTurns(life, status)
+        : undefined,
   },
   recoverAll: {
     weight: 1,

@@ -38,7 +38,7 @@ async function divergence(life: Life): Promise<string | undefined> {
   const { former, hash } = reference.constitution;
   for (const { id } of former) if (life.homes.has(id)) life.lose(id);
   const keysIn = ({ keys }: HomeStatus): string =>
-    JSON.stringify(keys.map(({ hasShare: _, ...key }) => key));
+    JSON.stringify(keys.map((key) => ({ ...key, hasShare: undefined })));
   const expected = keysIn(await reference.status());
   for (const [id, home] of life.homes) {
     const status = await home.status();

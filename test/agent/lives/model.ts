@@ -18,6 +18,8 @@ export class Model {
   lastCount = 0;
   /** Once a user has refused something, guardians may lag behind: the account does not ask twice. */
   hasRefused = false;
+  /** A receipt cannot prove a manual override. */
+  hasOverridden = false;
   readonly #results = new Map<string, Uint8Array>();
 
   allowThreshold(keyset: string, holders: "devices" | "guardians", threshold: number): void {

@@ -1,0 +1,48 @@
+/** Tests the invariants themselves: without any one follow-up of the reconciler, a life must fail. */
+import { afterEach, expect, it, vi } from "vitest";
+import { Reconciler } from "../../../agent/account/reconcile.ts";
+import type { FollowUp } from "../../../agent/account/reconcile.ts";
+import { sized } from "../../seed.ts";
+import { scriptedLife } from "./run.ts";
+import type { OperationName } from "./run.ts";
+
+const entrusted = ["addGuardian", "makeKey", "entrust"] as const;
+
+/** A short life that depends on each kind of follow-up. */
+const scripts: Readonly<Record<string, readonly OperationName[]>> = {
+  rewrap: ["encrypt", "addDevice"],
+  "revoke-tickets": ["addDevice", "tickets"],
+  consent: ["addDevice", "makeKey"],
+  "key-change": ["addDevice", "makeKey", "reshareSlowly"],
+  reshare: ["addDevice", "addDevice", "makeKey", "lost"],
+  guardians: [...entrusted, "replaceKey"],
+  erase: [...entrusted, "replaceKey"],
+  record: [...entrusted, "replaceKey"],
+  recovery: [...entrusted, "recoverAll"],
+  "session-epoch": [...entrusted, "recoverAll"],
+  restore: [...entrusted, "makeKey", "recoverAll"],
+  endorse: ["addGuardian", ...entrusted, "recoverInTurns"],
+};
+
+afterEach(() => void vi.restoreAllMocks());
+
+it("has a life for every follow-up", async () => {
+  const add = vi.spyOn(Reconciler.prototype, "add");
+  await scriptedLife(1, []);
+  expect(new Set(add.mock.calls.map(([{ kind }]) => kind))).toEqual(new Set(Object.keys(scripts)));
+});
+
+it.each(Object.entries(scripts).slice(0, sized(2, Infinity)))(
+  "fails a life without %s",
+  async (kind, script) => {
+    await scriptedLife(1, script);
+    const add: Reconciler["add"] = Reflect.get(Reconciler.prototype, "add");
+    vi.spyOn(Reconciler.prototype, "add").mockImplementation(function (
+      this: Reconciler,
+      followUp: FollowUp,
+    ) {
+      if (followUp.kind !== kind) add.call(this, followUp);
+    });
+    await expect(scriptedLife(1, script)).rejects.toThrow(/^life 1: /);
+  },
+);
