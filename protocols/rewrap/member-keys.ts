@@ -12,7 +12,7 @@ export interface MemberKeys {
   readonly earlier: readonly Uint8Array[];
 }
 
-/** So many fit into one event; the voting keys of an account last for fewer changes. */
+/** So many fit into one event. Beyond that, the oldest are forgotten. */
 export const MAX_EARLIER = 1200;
 
 export const memberKeys: Schema<MemberKeys> = record<MemberKeys>({

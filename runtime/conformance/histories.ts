@@ -51,8 +51,10 @@ export function causalHistory(random: Random, length: number): readonly SignedEv
 /** The whole account: members, locks, counters, tickets, sessions, and noise. */
 export function accountHistory(random: Random, length: number): readonly Uint8Array[] {
   const made = Array.from({ length }, () => oneOf(random, makers)(random));
+  // One rival stays short of a quorum: of two that are elected, a replica keeps the one that it adopted first.
+  const withheld = new Set(ways[random.of(1, 4)]?.votes.slice(1).map(({ bytes }) => bytes));
   // Without some of these the account stays as it is, and little else happens.
-  return random.shuffled([...begun, ...made]);
+  return random.shuffled([...begun, ...made.filter((bytes) => !withheld.has(bytes))]);
 }
 
 /** Rival ways for the account to go on, three constitutions long; half of what is voted for has a quorum. */

@@ -8,7 +8,8 @@ import { HkdfSha256Native, toArrayBuffer, toUint8Array } from "@hpke/common";
 import { XWing } from "@hpke/hybridkem-x-wing";
 import { expand, extract } from "@noble/hashes/hkdf.js";
 import { sha256 } from "@noble/hashes/sha2.js";
-import { AeadId, CipherSuite } from "hpke-js";
+import { Chacha20Poly1305 } from "@hpke/chacha20poly1305";
+import { CipherSuite } from "@hpke/core";
 
 type Bytes = ArrayBufferLike | ArrayBufferView;
 
@@ -30,4 +31,4 @@ class Hkdf extends HkdfSha256Native {
 }
 
 export const kem = new XWing();
-export const suite = new CipherSuite({ kem, kdf: new Hkdf(), aead: AeadId.Chacha20Poly1305 });
+export const suite = new CipherSuite({ kem, kdf: new Hkdf(), aead: new Chacha20Poly1305() });

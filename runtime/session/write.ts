@@ -22,6 +22,7 @@ import type { SessionWait } from "./wait.ts";
 import type { RoleSecret } from "./secret.ts";
 import { wirePayload } from "./payload.ts";
 import { recentEvents } from "../ledger/live.ts";
+import { latestIterations, noteWritten } from "./own-progress.ts";
 
 /** The epoch of the device's last event in a session; 0 where it has written none. */
 export function lastEpoch(ledger: Ledger, author: string, session: string): number {
@@ -91,6 +92,7 @@ export function writeEvent(writing: Writing): SignedEvent {
     device.signing,
   );
   const admission = ledger.append(signed.bytes);
+  if (admission.status === "admitted") noteWritten(ledger, session, signed);
   if (admission.status !== "quarantined") return signed;
   const advice: Readonly<Record<string, string>> = {
     TooManyEvents:
@@ -201,14 +203,14 @@ export function standingOf(
   { ledger, session, device, script }: Pick<Acting, "ledger" | "session" | "device" | "script">,
   { step: slot, iteration: turn, later }: OpenStep,
 ): "open" | "written" | "passed" {
-  const own = ledger.events({ session: session.id, authors: [device.id] });
-  const isIn = ({ step, iteration }: SignedEvent): boolean => step === slot && iteration === turn;
-  if (own.some(isIn)) return "written";
-  const ends = new Set([completedStep(script.role), confirmedStep(script.role)]);
-  const isLater = (event: SignedEvent): boolean =>
-    ends.has(event.step) ||
-    later.some(
-      ({ step, iteration }) => event.step.split(".", 1)[0] === step && event.iteration >= iteration,
-    );
-  return own.some(isLater) ? "passed" : "open";
+  if (
+    ledger.events({ session: session.id, step: slot, iteration: turn, authors: [device.id] })
+      .length > 0
+  )
+    return "written";
+  const latest = latestIterations(ledger, session, device.id);
+  const hasEnded = latest.has(completedStep(script.role)) || latest.has(confirmedStep(script.role));
+  return hasEnded || later.some(({ step, iteration }) => (latest.get(step) ?? -1) >= iteration)
+    ? "passed"
+    : "open";
 }

@@ -412,7 +412,10 @@ class FolderLedger {
       files: [...kept, ...this.#log.written(), ...copies.map((file) => ({ file, bytes: 0 }))],
       cut: this.#log.cut(),
       waiting: this.ledger.waiting().map(({ bytes }) => bytes),
-      refusals: this.ledger.quarantined().map(storedRefusal),
+      refusals: this.ledger
+        .quarantined()
+        .filter(({ bytes }) => !this.ledger.hasExpired(eventHash(bytes)))
+        .map(storedRefusal),
     });
     writeWhole(this.#files, this.#folder, STATE_FILE, this.#codec.encode("state", state));
   }

@@ -28,6 +28,7 @@ import {
   unpackLeaves,
 } from "./frames.ts";
 import { newerMessage } from "../format/encoded.ts";
+import { getOrMake } from "../event/get-or-make.ts";
 
 export interface ReplicatorOptions {
   /** Repeats the comparison, which is what finds events that were lost on the way. */
@@ -71,12 +72,21 @@ const MAX_BATCH_BYTES = 256 * 1024;
 /** So many are remembered as asked for: a peer can speak of any number. */
 const MAX_WANTED = 1 << 16;
 
+/** A replica that has asked for more events than this is catching up. */
+const CATCHING_UP = 256;
+
+/** The replicators of each ledger that repeat their comparison, and so can leave work to a later round. */
+const repeating = new WeakMap<MemoryLedger, Set<PeerReplicator>>();
+
 class PeerReplicator implements Replicator {
   readonly #ledger: MemoryLedger;
   readonly #channel: Channel;
   readonly #peer: string;
   /** What the peer was asked for since the sets were last compared from the top. */
   readonly #wanted = new Set<string>();
+  /** Events that were left to another peer once, and will not be again. */
+  readonly #deferred = new Set<string>();
+  readonly #group: Set<PeerReplicator>;
   readonly #stops: (() => void)[];
   #cancelTimer: () => void = () => undefined;
 
@@ -89,7 +99,10 @@ class PeerReplicator implements Replicator {
     this.#ledger = ledger;
     this.#channel = channel;
     this.#peer = peer;
+    this.#group =
+      every === undefined ? new Set() : getOrMake(repeating, ledger, () => new Set()).add(this);
     this.#stops = [
+      () => this.#group.delete(this),
       channel.onMessage((bytes) => this.#receive(bytes)),
       ledger.connect({ id: peer, send: (events, sentTo) => this.#sendEvents(events, sentTo) }),
     ];
@@ -104,6 +117,7 @@ class PeerReplicator implements Replicator {
     for (const sessions of batches(unknown, MAX_SESSIONS))
       this.#send({ kind: "unclosed", sessions });
     this.#wanted.clear();
+    for (const hash of this.#deferred) if (!ledger.lacks(hash)) this.#deferred.delete(hash);
     this.#sendDigests([""]);
   }
 
@@ -153,13 +167,29 @@ class PeerReplicator implements Replicator {
           [],
         );
       case "events":
-        return this.#ledger.receive(frame.events, [this.#peer, ...frame.sentTo]);
+        return this.#take(frame);
       case "unclosed":
         for (const session of new Set(frame.sessions)) this.#sendClosed(session);
         return;
       case "closed":
         return this.#learnClosed(frame);
     }
+  }
+
+  /** History that a new device downloads is not pushed to its other peers, who almost always have it. */
+  #take({ events, sentTo }: Extract<Frame, { readonly kind: "events" }>): void {
+    const isHistory = sentTo.length === 0 && this.#wanted.size > CATCHING_UP;
+    const skipped = isHistory ? [...this.#group].map((other) => other.#peer) : [];
+    this.#ledger.receive(events, [this.#peer, ...sentTo, ...skipped]);
+  }
+
+  #leavesToOther(hash: string): boolean {
+    if (this.#deferred.delete(hash) || this.#deferred.size >= MAX_WANTED) return false;
+    const isComing = [...this.#group].some(
+      (other) => other.#wanted.size > CATCHING_UP && other.#wanted.has(hash),
+    );
+    if (isComing) this.#deferred.add(hash);
+    return isComing;
   }
 
   #sendDigests(prefixes: readonly string[]): void {
@@ -200,9 +230,10 @@ class PeerReplicator implements Replicator {
     const ledger = this.#ledger;
     const theirs = new Set(lists.flatMap(({ hashes }) => unpackHashes(hashes)));
     const missing = [...theirs].filter((hash) => ledger.lacks(hash) && !this.#wanted.has(hash));
+    const asked = missing.filter((hash) => !this.#leavesToOther(hash));
     if (this.#wanted.size > MAX_WANTED) this.#wanted.clear();
     for (const hash of missing) this.#wanted.add(hash);
-    for (const some of batches(missing, MAX_HASHES)) {
+    for (const some of batches(asked, MAX_HASHES)) {
       this.#send({ kind: "want", hashes: packHashes(some) });
     }
     if (isAnswer) return;
