@@ -196,6 +196,18 @@ function requireFreeName(
     fail(`the name ${id} is taken; choose another name`);
 }
 
+/** Checked before admission: a member that never receives the roster would block the quorum. */
+function requireRoom(roster: AccountRoster): void {
+  // Admission can add the current constitution to the earlier ones, and one member.
+  const grown = encodeRoster({ ...roster, earlier: [...roster.earlier, roster.constitution] });
+  if (grown.length + 512 <= MAX_ROSTER_BYTES) return;
+  throw new ProtocolError({
+    code: "NotAdmitted",
+    what: "the account's membership history exceeds the 256 KiB that an invitation carries",
+    todo: "Invite from the account's oldest device, whose roster is the smallest",
+  });
+}
+
 interface Receiving extends Pick<Inviting, "device" | "relay" | "roster" | "time"> {
   readonly key: Uint8Array;
   /** The secret of the key. */
@@ -220,6 +232,7 @@ async function receive(channel: Channel, receiving: Receiving): Promise<string> 
   const gone = new AbortController();
   channel.onClose(() => gone.abort());
   try {
+    requireRoom(roster());
     await take(card, gone);
   } catch (error) {
     say({
