@@ -24,7 +24,7 @@ import { proposalEventsIn, sayingIn, votedBy } from "./proceedings.ts";
 import type { Proposal, ProposalEvent } from "./proceedings.ts";
 import { castVote, forgetful, knowsItself, requireAdmitted } from "./cast-vote.ts";
 import type { Motion } from "./cast-vote.ts";
-import { lossesIn } from "./loss.ts";
+import { awaitsReporter, lossReports, lossesIn } from "./loss.ts";
 import { VotingMemory } from "./voting-memory.ts";
 import { successorPayload } from "../account/successor.ts";
 import { requireSuccessorSupport } from "../format/format1-limits.ts";
@@ -192,7 +192,7 @@ export class AccountKeeper {
 
   #subscribe(listener: () => void): () => void {
     const { ledger } = this.#options;
-    const stops = [ledger.account, refusals.session].map((session) =>
+    const stops = [ledger.account, refusals.session, lossReports.session].map((session) =>
       ledger.subscribe(listener, { session }),
     );
     return () => stops.forEach((stop) => stop());
@@ -281,6 +281,7 @@ export class AccountKeeper {
       ledger.append(factEvent(ledger, device, "SupportConstitution", move.support, now).bytes);
       return;
     }
+    if (awaitsReporter(ledger, device.id)) return;
     const voter = { id: device.id, voting: kept.secret };
     const payload = successorPayload(on, move.successor);
     requireSuccessorSupport(ledger, payload);

@@ -99,6 +99,20 @@ export function lossesIn(ledger: Ledger): readonly Loss[] {
   });
 }
 
+/**
+ * Whether the device is a witness whose reporter may still sign. It must not vote until then: its vote and the lost
+ * device's would pass for a change that was interrupted by the loss of the reporter.
+ */
+export function awaitsReporter(ledger: Ledger, device: string): boolean {
+  return lossesIn(ledger).some(
+    ({ witness, witnessed, isWithdrawn, reporter }) =>
+      witness === device &&
+      witnessed !== undefined &&
+      !isWithdrawn &&
+      votedBy(ledger, reporter).length === 0,
+  );
+}
+
 /** Signs `next`, which removes the lost device. */
 export function signLoss(
   { report, lost }: Pick<Loss, "report" | "lost">,

@@ -1,5 +1,12 @@
 /** Devices that keep their account: they grow, remove one another, disagree, and lose each other. */
 import { expect, test } from "vitest";
+import { virtualClock } from "../../../runtime/index.ts";
+import {
+  lossCancellations,
+  lossReports,
+  lossSignatures,
+  signLoss,
+} from "../../../runtime/membership/loss.ts";
 import {
   changedByHand,
   codeOf,
@@ -7,7 +14,7 @@ import {
   readRoster,
 } from "../../../runtime/membership/by-hand.ts";
 import { factEvent } from "../../../runtime/ledger/propose.ts";
-import { proposalsIn } from "../../../runtime/membership/proceedings.ts";
+import { proposalsIn, votedBy } from "../../../runtime/membership/proceedings.ts";
 import { found } from "../stage.ts";
 import { Phone, accountOf, quiet } from "./phones.ts";
 
@@ -226,4 +233,28 @@ test("one that proposes hundreds of changes keeps no holder busy, and is removed
   const askers = bob.asked.map(({ from }) => from);
   expect(askers.filter((from) => from === "mallory")).toHaveLength(64);
   expect(askers.filter((from) => from === "alice")).toHaveLength(1);
+});
+
+test("the witness of a loss does not vote while the reporter can still sign", async () => {
+  const phones = await accountOf("alice", "bob", "carol");
+  const [alice, bob, carol] = phones;
+  await quiet(phones);
+  const as = ({ ledger, device }: typeof alice) => ({ ledger, device, time: virtualClock() });
+  const loss = { on: alice.ledger.state.constitution.hash, lost: "carol" };
+  const report = lossReports.write(as(alice), loss).hash;
+  const next = changedByHand(bob.ledger, { remove: ["carol"] }).constitution;
+  await bob.keeper.attest(
+    (secret) => lossSignatures.sign(as(bob), signLoss({ ...loss, report }, next, secret)),
+    false,
+  );
+  alice.ledger.subscribe(({ author, step }) => {
+    if (author === "alice" && step.includes(".ready.")) alice.keeper.close();
+  });
+  carol.keeper.change({}).catch(() => undefined);
+  await quiet(phones);
+  const votes = (): number[] => ["bob", "carol"].map((id) => votedBy(bob.ledger, id).length);
+  expect(votes()).toEqual([0, 1]);
+  lossCancellations.write(as(alice), { report });
+  await quiet(phones);
+  expect(votes()).toEqual([1, 1]);
 });

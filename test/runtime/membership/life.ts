@@ -84,6 +84,7 @@ export class Life {
       byVotes.learn(said.filter((one) => one.kind === "vote" && one.on === on));
       const successors = [
         byVotes.constitution,
+        ...reports.flatMap((report) => (report.on === on ? (byVotes.afterLoss(report) ?? []) : [])),
         ...reports.flatMap((report) => bySignatures.afterLoss(report) ?? []),
       ];
       return new Set(successors.filter(({ previous }) => previous === on.hash)).size > 1;
@@ -189,7 +190,7 @@ export class Life {
   #signLoss(device: Device, report: LossReport): void {
     const { id: by, log, replica } = device;
     const { on, reporter, witness, lost } = report;
-    const { rules, wanted } = this.world;
+    const { rules, wanted, withdrawn } = this.world;
     const signatures = log.flatMap((one) =>
       one.kind === "loss" && one.report.on === on ? one : [],
     );
@@ -200,13 +201,23 @@ export class Life {
     if (on !== replica.constitution || by === lost || own.some((one) => one.report === report))
       return;
     if (this.#loot.has(by)) return sign(removal());
-    if (device.key > on.height || (rules.once && own.length > 0)) return;
+    if (device.key > on.height || (rules.once && own.some((one) => !withdrawn.has(one.report))))
+      return;
+    if (by === reporter && this.#dice.chance(0.1)) this.#withdraw(report);
+    if (by === reporter && withdrawn.has(report)) return;
     const witnessed = signatures.find((one) => one.report === report && one.by === witness);
     if (by === witness && this.#reports.get(report) === true) sign(removal());
     if (by !== reporter || witnessed === undefined) return;
     wanted.add(witnessed.next.hash);
     if (rules.spend) device.key = on.height + 1;
     sign(witnessed.next);
+  }
+
+  #withdraw(report: LossReport): void {
+    const isSigned = [...this.world.said].some(
+      (one) => one.kind === "loss" && one.report === report && one.by === report.reporter,
+    );
+    if (!isSigned) this.world.withdrawn.add(report);
   }
 
   /** A survivor adopts the outcome, not necessarily at once: it may crash first. */
@@ -349,6 +360,8 @@ export class Life {
   /** Those who are here meet, and nobody else. Can they change the account, if they are a quorum? */
   #meet(isHere: (device: Device) => boolean): Meeting {
     const here = (): readonly Device[] => this.#members().filter(isHere);
+    // Unfinished reports expire.
+    for (const report of this.#reports.keys()) this.#withdraw(report);
     this.#talk(here, isHere);
     const [latest] = here().toSorted(byHeight);
     // The same members again: whatever the account goes on to after this comes after it.

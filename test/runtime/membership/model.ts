@@ -8,7 +8,7 @@ import type { Kind, LossReport, LossSignature, Note, Replica, Statement } from "
 export const RULES = [
   ...(["quorum", "overlap", "members", "forget", "backup", "separate"] as const),
   ...(["start", "seen", "approve", "ready", "carry", "proof"] as const),
-  ...(["fork", "both", "once", "spend"] as const),
+  ...(["fork", "both", "once", "spend", "defer"] as const),
 ] as const;
 
 export type Rules = Readonly<Record<(typeof RULES)[number], boolean>>;

@@ -1,7 +1,7 @@
 /** The devices of one account, whoever holds them, and what they hear of each other. */
 import type { Constitution } from "../../../runtime/account/constitution.ts";
 import { constitution } from "./statements.ts";
-import type { Kind, Note, Replica, Statement } from "./statements.ts";
+import type { Kind, LossReport, Note, Replica, Statement } from "./statements.ts";
 import type { Rules } from "./model.ts";
 
 /** Numbers that a seed fixes. */
@@ -52,6 +52,8 @@ export class World {
   readonly wanted = new Set<string>();
   /** Who says no to something that another wants. */
   readonly refused = new Map<string, ReadonlySet<string>>();
+  /** Reports that their reporter will never sign. */
+  readonly withdrawn = new Set<LossReport>();
   readonly #kind: Kind;
   /** How much of another device's log a device has read. */
   readonly #read = new WeakMap<Device, WeakMap<Device, number>>();
@@ -114,6 +116,21 @@ export class World {
     return other.log.slice(from);
   }
 
+  /** A witness that has signed a loss votes only once the reporter can no longer complete it. */
+  #awaitsReporter({ id, log, replica: { constitution: on } }: Device): boolean {
+    return log.some(
+      (one) =>
+        one.kind === "loss" &&
+        one.by === id &&
+        one.report.on === on &&
+        one.report.witness === id &&
+        !this.withdrawn.has(one.report) &&
+        !log.some(
+          (vote) => vote.kind === "vote" && vote.on === on && vote.by === one.report.reporter,
+        ),
+    );
+  }
+
   /** One step towards one mind; a device says each thing once. */
   step(device: Device): void {
     const { id, replica } = device;
@@ -129,7 +146,7 @@ export class World {
     if (move?.kind === "support") {
       this.tell(device, [{ kind: "support", by: id, support: move.support }]);
     }
-    if (move?.kind !== "vote") return;
+    if (move?.kind !== "vote" || (this.rules.defer && this.#awaitsReporter(device))) return;
     // In one write with the vote, before anybody hears of it.
     if (this.rules.forget) device.key = on.height + 1;
     this.tell(device, [{ kind: "vote", by: id, on, next: move.successor }]);
