@@ -28,7 +28,12 @@ export class AbandonedLocks {
 
   /** Gives back what is left from before the device started, and then what each of its sessions leaves. */
   watch(signal: AbortSignal, onError: (error: unknown) => void): void {
-    this.#sweep(true);
+    try {
+      this.#sweep(true);
+    } catch (error) {
+      // The device must open even if it cannot write. A restored one starts again once it has caught up.
+      onError(error);
+    }
     const stop = this.#keeper.ledger.subscribe(({ author, step }) => {
       if (author !== this.#device || recordStep(step) === undefined) return;
       // Not while the ledger tells of an event.

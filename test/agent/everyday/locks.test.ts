@@ -88,3 +88,10 @@ it("keeps a survivor's lock through adopt, and frees the lock of the lost device
   kept.release();
   await lock("phone", "kept");
 });
+
+it("opens a backup that was made while a lock was held, and releases the lock", async () => {
+  const { token } = await lock("laptop", "restored");
+  world.restore("laptop", world.backup("laptop"));
+  await world.open("laptop");
+  expect((await lock("phone", "restored")).token).toBeGreaterThan(token);
+});
