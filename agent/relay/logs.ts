@@ -55,6 +55,8 @@ export class Logs {
   async truncate(account: string, channel: string, cursor: string): Promise<Outcome> {
     try {
       await truncate(this.#context.database, account, channel, cursor);
+      for (const reader of this.readers.of(account, channel)) reader.wake();
+      await this.#context.database.wake(account, channel);
       return "done";
     } catch (error) {
       this.#context.report(error);

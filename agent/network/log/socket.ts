@@ -99,12 +99,9 @@ export class LogSocket {
     if (frame === undefined) return;
     this.#unanswered = 0;
     if (this.state === "open") {
-      // Only a connection that has lasted until a ping resets the back-off.
-      if (frame.type === "pong")
-        [this.#retryMs, this.#patience] = [
-          MIN_RETRY_MS,
-          Math.max(MIN_PATIENCE, this.#patience - 1),
-        ];
+      // A greeting alone does not reset the back-off: the relay may close the connection right after it.
+      if (frame.type === "pong" || frame.type === "result") this.#retryMs = MIN_RETRY_MS;
+      if (frame.type === "pong") this.#patience = Math.max(MIN_PATIENCE, this.#patience - 1);
       this.#listener.onFrame(frame);
     } else if (frame.type === "peer") {
       this.close();

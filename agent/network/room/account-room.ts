@@ -56,7 +56,7 @@ const NEXT_AFTER = 3;
 
 /** Everything that uses the current channel key. */
 interface Parts {
-  readonly meeting: Meeting;
+  readonly meeting: Pick<Meeting, "close">;
   readonly moves: Moves;
   readonly mailboxes: Mailboxes;
 }
@@ -112,10 +112,15 @@ export class AccountRoom {
   #enter(): Parts {
     const { device } = this.#options;
     const room = new Room(this.#kept.roomKey, device.random);
+    let meeting: Meeting | undefined;
+    // Peers that were met earlier would send the events of the mailbox a second time.
+    const onLoaded = (): void => {
+      meeting ??= new Meeting({ ...this.#options, room, random: device.random });
+    };
     return {
-      meeting: new Meeting({ ...this.#options, room, random: device.random }),
+      meeting: { close: () => meeting?.close() },
       moves: new Moves({ ...this.#options, room }, () => this.refresh()),
-      mailboxes: new Mailboxes({ ...this.#options, room, device: device.id }),
+      mailboxes: new Mailboxes({ ...this.#options, room, device: device.id, onLoaded }),
     };
   }
 

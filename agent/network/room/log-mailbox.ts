@@ -28,6 +28,8 @@ export interface LogMailboxOptions {
   readonly positions?: PositionStore;
   /** A restored device only reads: a mailbox that it refilled from its backup would look complete. */
   readonly isRestoring?: () => boolean;
+  /** Called whenever the mailbox has been read as far as it can be. */
+  readonly onLoaded: () => void;
   readonly onError: (error: unknown) => void;
 }
 
@@ -141,6 +143,8 @@ export class LogMailbox {
         this.#wake();
         if (!(error instanceof ProtocolError) || error.code !== "Storage") throw error;
         this.#options.ledger.refuse("NotStored", error.message);
+      } finally {
+        if (this.#isCurrent || this.#stopReading === undefined) this.#options.onLoaded();
       }
     });
   }

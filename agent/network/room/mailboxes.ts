@@ -63,9 +63,9 @@ export class Mailboxes {
   async retireAutomerge(): Promise<void> {
     const logs = this.#options.relay.logs?.();
     if (logs === undefined || this.#automerge === undefined) return;
-    await logs.truncate(this.#marker, this.#markerCursor);
-    this.#automerge?.close();
+    this.#automerge.close();
     this.#automerge = undefined;
+    await logs.truncate(this.#marker, this.#markerCursor);
   }
 
   flush(): void {
@@ -81,5 +81,6 @@ export class Mailboxes {
 
   #openAutomerge(): void {
     this.#automerge ??= new Mailbox(this.#options, this.#log?.fresh);
+    this.#options.onLoaded();
   }
 }

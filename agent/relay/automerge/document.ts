@@ -20,6 +20,7 @@ export class ChannelDocument {
   readonly #id: string;
   readonly #send: (data: Uint8Array) => void;
   readonly #reading: Reading;
+  readonly #marker: Reading;
   /** Hashes of the committed changes. Only these are announced as heads. */
   readonly #stored = new Set<string>();
   #theirs = new Set<string>();
@@ -34,7 +35,12 @@ export class ChannelDocument {
     this.#id = id;
     this.#send = send;
     this.#reading = channels.read(id, "", (page) => this.#deliver(page));
-    channels.append(automergeMarker(id), new Uint8Array(), "until-truncated", this.#onOutcome);
+    // The marker is restored for as long as this client needs the document.
+    const marker = automergeMarker(id);
+    this.#marker = channels.read(marker, "", ({ cursor }) => {
+      if (cursor === "")
+        channels.append(marker, new Uint8Array(), "until-truncated", this.#onOutcome);
+    });
   }
 
   readonly #onOutcome = (outcome: Outcome): void => {
@@ -56,6 +62,7 @@ export class ChannelDocument {
 
   close(): void {
     this.#reading.close();
+    this.#marker.close();
   }
 
   #deliver({ messages, isCurrent }: LogPage): void {

@@ -42,6 +42,8 @@ export interface Database {
   /** One durable transaction. `messages` are sorted by account. An account's sequence numbers become visible in order. */
   readonly append: (messages: readonly NewMessage[], now: number) => Promise<readonly Appended[]>;
   readonly listen: (listener: PeerListener) => Promise<void>;
+  /** Wakes the readers of a channel in the other processes. `append` does so by itself. */
+  readonly wake: (account: string, channel: string) => Promise<void>;
   /** Sends ASCII text to the other processes, in order and at most once. */
   readonly broadcast: (text: string) => void;
   readonly close: () => Promise<void>;

@@ -82,6 +82,11 @@ export async function openPostgres(connectionString: string, time: TimeSource): 
       return (await pool.query<Appended>({ name: "append", text: APPEND, values })).rows;
     },
     listen: (listener) => notifications.listen(listener),
+    wake: async (account, channel) => {
+      await pool.query("SELECT pg_notify('aura_append', $1)", [
+        `${notifications.process} ${account} ${channel}`,
+      ]);
+    },
     broadcast: (text) => notifications.broadcast(text),
     close: async () => void (await Promise.all([notifications.close(), pool.end()])),
   };

@@ -93,6 +93,7 @@ export function openSqlite(path: string): Database {
     query: async (sql, parameters = []) => prepared(sql).all([...parameters]),
     append: async (messages, now) => transaction(() => messages.map((each) => append(each, now))),
     listen: async () => undefined,
+    wake: async () => undefined,
     broadcast: () => undefined,
     close: async () => {
       statements.clear();

@@ -76,9 +76,10 @@ it.each([
 });
 
 it("fills the Automerge mailbox for a peer that needs it, until it is retired", async () => {
-  const { url } = await relayWith();
+  const { url, get } = await relayWith();
   const [alice, bob] = await exchange(url, { relayAdapter });
   await bob.relay.leave();
+  await eventually(async () => (await get("/metrics")).text()).toContain('"automerge"} 0');
   await alice.relay.room.mailboxes.retireAutomerge();
   const { relay } = await arrive("bob", url);
   await eventually(() => relay.state()).toBe("loaded");

@@ -163,7 +163,7 @@ it("takes a message again that it could not store", async () => {
   const url = await issue("ada", 1);
   const alice = visit(url);
   for (const digit of "12345") alice.leave(digit.repeat(250_000));
-  await eventually(async () => (await get("/metrics")).text()).toContain('status="quota"} 3');
+  await eventually(async () => (await get("/metrics")).text()).toMatch(/status="quota"} [3-9]/);
   await credentials.setQuota("ada", Infinity);
   time.advance(10);
   const bob = visit(url);

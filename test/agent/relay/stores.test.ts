@@ -1,5 +1,6 @@
 /** One suite for both databases. With PostgreSQL, the two URLs of a test lead to different relays. */
 import { afterAll, describe, expect, test } from "vitest";
+import { automergeMarker } from "../../../agent/network/log/log-client.ts";
 import type { RelayServerOptions } from "../../../agent/relay/index.ts";
 import { openDatabase } from "../../../agent/relay/store/open.ts";
 import { virtualClock } from "../../../runtime/index.ts";
@@ -124,6 +125,10 @@ describe.each(stores)("forwarding on %s", (store, it) => {
     await old.hears("reply");
     old.leave("second");
     await eventually(() => seen).toEqual(expect.arrayContaining(["first", "second"]));
+    const marker = automergeMarker(about.documentId);
+    const marks = follow(bob, marker);
+    await bob.truncate(marker, (await readAll(bob, marker)).cursor);
+    await eventually(() => marks).toHaveLength(2);
   });
 });
 
