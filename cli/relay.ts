@@ -73,7 +73,11 @@ function addCredentialCommands(relay: Command, host: CommandHost): void {
         "Pass the relay's --folder or --database, or run `aura relay` first",
       );
     const database = await openDatabase(folder, flags.database, wallClock({ epochMs: 1000 }));
-    return work(credentialsIn(database)).finally(database.close);
+    try {
+      return await work(credentialsIn(database));
+    } finally {
+      await database.close();
+    }
   };
   relay
     .command("issue <name>")

@@ -105,18 +105,17 @@ class RelayMove {
       onError: (error: unknown): void => void errors.push(error),
     };
     const [writer, reader] = [await connectClient(url, access), await connectClient(url, access)];
-    let isStored = false;
+    const seen: Uint8Array[] = [];
+    const isStored = (): boolean => seen.some((each) => equalBytes(each, message));
     try {
-      reader
-        .log(channel)
-        .read((messages) => (isStored ||= messages.some((each) => equalBytes(each, message))));
+      reader.log(channel).read((messages) => seen.push(...messages));
       writer.log(channel).append(message);
       await this.#wait(
-        () => isStored || errors.length > 0,
+        () => isStored() || errors.length > 0,
         `the ${which} relay did not confirm the move`,
         "Check that it is running, and call moveRelay again",
       );
-      if (!isStored) throw errors[0];
+      if (!isStored()) throw errors[0];
     } finally {
       await Promise.all([writer.close(), reader.close()]);
     }

@@ -39,17 +39,19 @@ export class Channels {
     channel: string,
     body: Uint8Array,
     lifetime: Lifetime,
-    done: (outcome: Outcome) => void,
+    onOutcome: (outcome: Outcome) => void,
   ): void {
     this.connection.track(
       body.length,
-      this.#services.logs.append(newMessage(this.#account, channel, body, lifetime)).then(done),
+      this.#services.logs
+        .append(newMessage(this.#account, channel, body, lifetime))
+        .then(onOutcome),
     );
   }
 
-  truncate(channel: string, cursor: string, done: (outcome: Outcome) => void): void {
+  truncate(channel: string, cursor: string, onOutcome: (outcome: Outcome) => void): void {
     this.connection.whenWritable(() =>
-      this.#services.logs.truncate(this.#account, channel, cursor).then(done),
+      this.#services.logs.truncate(this.#account, channel, cursor).then(onOutcome),
     );
   }
 

@@ -53,7 +53,8 @@ async function twoDevices([first, second]: readonly string[]) {
   await createAccount({ folder: join(root, "a") }, "a", first);
   const buyer = await open("a");
   const { code, withdraw } = await buyer.invite();
-  await joinAccount({ folder: join(root, "b") }, "b", code).finally(withdraw);
+  await joinAccount({ folder: join(root, "b") }, "b", code);
+  await withdraw();
   const inputs = {
     title: "Dune",
     address: "Home",

@@ -72,7 +72,7 @@ export class LogMailbox {
     });
     const position = positions?.load();
     const unposted = position && unpostedSince(ledger, position);
-    this.#safeCursor = this.#cursor = (unposted && position?.cursor) ?? "";
+    this.#safeCursor = this.#cursor = (unposted && position.cursor) ?? "";
     if (unposted === undefined) this.#startOver();
     for (const hash of unposted ?? []) this.#expect(hash, ledger.find(hash)?.author === device);
     this.#unsubscribe = ledger.subscribe(({ hash, author }) => {

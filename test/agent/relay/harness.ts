@@ -12,7 +12,10 @@ import { wallClock } from "../../../runtime/index.ts";
 
 export const bytesOf = (text: string): Uint8Array => new TextEncoder().encode(text);
 export const textOf = (bytes: Uint8Array): string => new TextDecoder().decode(bytes);
-export const eventually = <T>(read: () => T) => expect.poll(read, { interval: 5 });
+
+export function eventually<T>(read: () => T) {
+  return expect.poll(read, { interval: 5 });
+}
 
 export function temporaryFolder(): string {
   const folder = mkdtempSync(join(tmpdir(), "aura-relay-"));

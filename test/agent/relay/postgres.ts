@@ -84,7 +84,11 @@ export class Postgres {
   async #query(sql: string): Promise<void> {
     const client = new Client(this.#url);
     await client.connect();
-    await client.query(sql).finally(() => client.end());
+    try {
+      await client.query(sql);
+    } finally {
+      await client.end();
+    }
   }
 }
 

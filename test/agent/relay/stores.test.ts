@@ -183,7 +183,8 @@ describe.each(stores)("operating on %s", (store, it) => {
     const appended = alice.append("c", bytesOf("kept")).then(() => (isAcknowledged = true));
     await eventually(async () => (await one.get("/health")).status).toBe(503);
     expect([isAcknowledged, one.errors]).toMatchObject([false, [{ code: "Storage" }]]);
-    await admin.query("ALTER TABLE away RENAME TO aura_messages").finally(admin.close);
+    await admin.query("ALTER TABLE away RENAME TO aura_messages");
+    await admin.close();
     await appended;
     expect((await one.get("/health")).status).toBe(200);
     expect(await (await one.get("/metrics")).text()).toContain(
@@ -194,9 +195,8 @@ describe.each(stores)("operating on %s", (store, it) => {
   it("refuses the database of a newer release", async () => {
     const { one, database } = await deploy(store);
     const admin = await openDatabase(one.folder, database, virtualClock());
-    await admin
-      .query("UPDATE aura_settings SET value = '3' WHERE name = 'version'")
-      .finally(admin.close);
+    await admin.query("UPDATE aura_settings SET value = '3' WHERE name = 'version'");
+    await admin.close();
     await expect(relayWith({ folder: one.folder, database })).rejects.toMatchObject({
       code: "Outdated",
     });
