@@ -260,7 +260,7 @@ export class EventIndex {
     if (links.some(({ hash }) => ends.has(hash) || !this.#here.has(hash))) this.#trails.relink();
     // Newest first: the folds of the state remove from their end cheaply.
     for (const { hash, previous } of links.toReversed()) {
-      const before = previous && this.#undropped(previous);
+      const before = this.#undropped(previous);
       if (before !== undefined && !this.history.has(before)) this.#trails.succeeded.add(before);
       this.#trails.succeeded.delete(hash);
       this.#shared?.delete(hash);
@@ -280,7 +280,7 @@ export class EventIndex {
 
   #isLinked({ author, previous, parents, session }: SignedEvent): boolean {
     if (session !== this.#account && !parents.every((hash) => this.#has(hash))) return false;
-    const before = previous && this.#undropped(previous);
+    const before = this.#undropped(previous);
     return (
       before === undefined ||
       this.#here.get(before)?.event.author === author ||
@@ -288,7 +288,7 @@ export class EventIndex {
     );
   }
 
-  #undropped(from: string): string | undefined {
+  #undropped(from: string | undefined): string | undefined {
     let hash: string | undefined | typeof unknown = from;
     while (typeof hash === "string" && this.#closing.hasDropped(hash) && !this.#here.has(hash))
       hash = this.#closing.before(hash);

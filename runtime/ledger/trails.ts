@@ -33,7 +33,7 @@ export class Trails {
   /** Authors of events that were taken back: thousands may go at once, and nobody asks meanwhile. */
   readonly #stale = new Set<string>();
   readonly #former = new Map<string, Trail>();
-  readonly #undropped: (hash: string) => string | undefined;
+  readonly #undropped: (hash: string | undefined) => string | undefined;
   /** Events whose successor is archived or expired: they are not ends. */
   readonly succeeded = new Set<string>();
   /** The chain length at the ends of an author that has several. Counting it reads the author's whole history. */
@@ -48,7 +48,7 @@ export class Trails {
     before: Before,
     isHere: (hash: string) => boolean,
     eventsOf: (author: string) => readonly SignedEvent[],
-    undropped: (hash: string) => string | undefined = (hash) => hash,
+    undropped: (hash: string | undefined) => string | undefined = (hash) => hash,
   ) {
     this.#undropped = undropped;
     this.#before = before;
@@ -94,7 +94,7 @@ export class Trails {
     if (!followed.delete(hash) && !this.succeeded.has(hash)) open.add(hash);
     // It fills a gap, so the chain beyond it is longer than was counted.
     else for (const end of open) this.lengths.delete(end);
-    const before = previous && this.#undropped(previous);
+    const before = this.#undropped(previous);
     if (before === undefined) return;
     if (open.delete(before)) {
       const length = this.lengths.get(before);
@@ -119,9 +119,7 @@ export class Trails {
   #settle(): void {
     for (const author of this.#stale) {
       const own = this.#eventsOf(author).filter((event) => !standsApart(event));
-      const followed = new Set(
-        own.flatMap(({ previous }) => (previous && this.#undropped(previous)) ?? []),
-      );
+      const followed = new Set(own.flatMap(({ previous }) => this.#undropped(previous) ?? []));
       const hashes = own.map(({ hash }) => hash);
       const open = new Set(
         hashes.filter((hash) => !followed.has(hash) && !this.succeeded.has(hash)),

@@ -2,10 +2,11 @@
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { createAccount } from "../../../agent/index.ts";
-import { wallClock } from "../../../runtime/index.ts";
+import { KeyStore, createAccount, keptDevice } from "../../../agent/index.ts";
+import { systemEntropy, wallClock } from "../../../runtime/index.ts";
 import type { TimeSource } from "../../../runtime/index.ts";
 import { cpuMs, openHome } from "./devices.ts";
+import { factEvent } from "../../../runtime/ledger/propose.ts";
 
 export async function benchAccountEvents(
   print: (line: string) => void,
@@ -20,16 +21,32 @@ export async function benchAccountEvents(
   };
   try {
     await createAccount({ folder }, "a");
+    const device = keptDevice(
+      new KeyStore({ folder: join(folder, "keys"), random: systemEntropy }),
+      "a",
+      systemEntropy,
+    );
     let home = await openHome(folder, time);
     const written = (): number => {
       const { ledger } = home.account.agent;
       return ledger.nextNonce("a", ledger.account);
     };
     for (const target of [events / 10, events]) {
-      // One call a minute, of which one in a hundred takes a lock.
-      for (let call = 0; written() < target; call += 1, ahead += 60) {
-        if (call % 100 === 0) (await home.lock("backup")).release();
-        else await home.issueTicket({ lifetime: 60 });
+      // A ticket a minute, appended directly to save time, and a lock after every 500.
+      while (written() < target) {
+        const { ledger } = home.account.agent;
+        for (let left = 500; left > 0; left -= 1, ahead += 60) {
+          const ticket = {
+            serial: written(),
+            sessionEpoch: 0,
+            digest: systemEntropy(32),
+            expires: time.epoch() + 60,
+          };
+          ledger.append(
+            factEvent(ledger, device, "CachePresenceTicket", ticket, time.epoch()).bytes,
+          );
+        }
+        (await home.lock("backup")).release();
       }
       await home.close();
       const start = cpuMs();

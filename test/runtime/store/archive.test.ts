@@ -48,20 +48,20 @@ class Folder {
   contains(text: string): boolean {
     return [...this.disk.snapshot().values()].some((bytes) => Buffer.from(bytes).includes(text));
   }
+}
 
-  /** Takes the workload's events, and equals its ledger at once, after a crash and after a restart. */
-  follow(workload: Workload): MemoryLedger {
-    const expected = summary(workload.ledger);
-    const { ledger, close } = this.open();
-    ledger.receive(workload.events, []);
-    expect(summary(ledger)).toEqual(expected);
-    expect(summary(new Folder(this).open().ledger)).toEqual(expected);
-    close();
-    const again = this.open();
-    expect(summary(again.ledger)).toEqual(expected);
-    expect([again.report.lost, again.report.problems, this.errors]).toEqual([0, [], []]);
-    return again.ledger;
-  }
+/** Takes the workload's events, and equals its ledger at once, after a crash and after a restart. */
+function follow(folder: Folder, workload: Workload): MemoryLedger {
+  const expected = summary(workload.ledger);
+  const { ledger, close } = folder.open();
+  ledger.receive(workload.events, []);
+  expect(summary(ledger)).toEqual(expected);
+  expect(summary(new Folder(folder).open().ledger)).toEqual(expected);
+  close();
+  const again = folder.open();
+  expect(summary(again.ledger)).toEqual(expected);
+  expect([again.report.lost, again.report.problems, folder.errors]).toEqual([0, [], []]);
+  return again.ledger;
 }
 
 async function sync(one: MemoryLedger, other: MemoryLedger): Promise<void> {
@@ -133,7 +133,7 @@ describe("a ledger with an archive", () => {
   ])("follows %s", (_, change) => {
     const workload = new Workload(base);
     change(workload);
-    expect(new Folder(aged).follow(workload).size).toBe(workload.ledger.size);
+    expect(follow(new Folder(aged), workload).size).toBe(workload.ledger.size);
   });
 
   it("does not depend on the order of arrival", () => {
@@ -165,7 +165,7 @@ describe("a ledger with an archive", () => {
     await Promise.resolve();
     close();
     expect(folder.contains("confidential 1.")).toBe(false);
-    expect(folder.follow(workload).ends("bob")).toHaveLength(1);
+    expect(follow(folder, workload).ends("bob")).toHaveLength(1);
   });
 
   it.each(["power", "error"] as const)(
@@ -252,7 +252,7 @@ describe("expiry", () => {
     const [workload, folder] = [new Workload(base), new Folder(aged)];
     workload.vote("CommitSnapshot", expiryVote(propose(workload)));
     workload.removeBob(70);
-    const ledger = folder.follow(workload);
+    const ledger = follow(folder, workload);
     expect([39, 40].map((round) => folder.contains(`confidential ${round}.`))).toEqual([
       false,
       true,
