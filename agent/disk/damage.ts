@@ -48,6 +48,31 @@ export function reportMissingLedger(
   onError(new ProtocolError({ code: "Storage", what, todo, cause: report }));
 }
 
+const REMEDIES = {
+  "voting-key":
+    "This device cannot vote without it. Restore the file from any backup, or treat the device as lost",
+  "data-keys": "Check the disk. The device reads these keys from the ledger again",
+};
+
+/** Reports the key files that the ledger shows this device to have had. It can open without them. */
+export function reportMissingKeys(
+  store: KeyStore,
+  home: string,
+  expected: Readonly<Record<string, boolean>>,
+  onError: (error: unknown) => void,
+): void {
+  for (const [name, remedy] of Object.entries(REMEDIES)) {
+    if (expected[name] !== true || store.has(name)) continue;
+    onError(
+      new ProtocolError({
+        code: "Storage",
+        what: `${home}/keys/${name}.sealed is missing`,
+        todo: remedy,
+      }),
+    );
+  }
+}
+
 /** Refuses a folder that has lost its device's identity. Going on would replace the keys that the account knows. */
 export function refuseMissingRecords(store: KeyStore, home: string): void {
   // Only a device that has been opened has data keys.

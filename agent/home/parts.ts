@@ -4,7 +4,7 @@ import type { Channel, Device, MemoryLedger } from "../../runtime/index.ts";
 import type { Disk } from "../../runtime/store/files.ts";
 import { openFolder } from "../../runtime/store/open.ts";
 import { BurnFolder } from "../disk/burn-folder.ts";
-import { reportDamage, reportMissingLedger } from "../disk/damage.ts";
+import { reportDamage, reportMissingKeys, reportMissingLedger } from "../disk/damage.ts";
 import { keptDevice } from "../disk/kept-device.ts";
 import type { KeyStore } from "../disk/key-store.ts";
 import { positionStore } from "../disk/mailbox-position.ts";
@@ -23,6 +23,7 @@ import { platformOf, relayAccess } from "./platform.ts";
 import { ledgerKeys, retireLedgerKeys } from "../disk/ledger-keys.ts";
 import { keptByDevice } from "../account/history/keep.ts";
 import { checkRetention } from "../account/history/retention.ts";
+import { SECRETS_SESSION } from "../account/secrets/records.ts";
 
 /** In the order in which they are called: the part that opened last comes first. */
 export type Closers = (() => unknown)[];
@@ -67,6 +68,12 @@ export async function openStorage(options: HomeOptions, closers: Closers): Promi
   closers.unshift(close);
   reportDamage(`${folder}/ledger`, report, onError);
   reportMissingLedger(files, folder, report, onError);
+  const expected = {
+    "voting-key": ledger.state.constitution.voters.some((voter) => voter.id === id),
+    "data-keys":
+      ledger.events({ session: SECRETS_SESSION, type: "WrappedDataKey", authors: [id] }).length > 0,
+  };
+  reportMissingKeys(store, folder, expected, onError);
   const save = (change: Partial<Belonging>): void => {
     saveAccount(store, id, { ...account, ...change });
     account = { ...account, ...change };

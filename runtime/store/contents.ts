@@ -56,6 +56,7 @@ interface FileReading {
   readonly state?: StoredState | undefined;
   readonly events?: EventsFile;
   readonly document?: DocumentFile;
+  readonly zeroFilledAt?: number | undefined;
   readonly problem?: Omit<FileProblem, "file"> | undefined;
 }
 
@@ -78,9 +79,15 @@ export function readFolder(
     if (reading?.events === undefined || reading.events.bytes <= bytes) continue;
     whole.set(file, { ...readFile(files, folder, file, codec, bytes), problem: FAILED_WRITE });
   }
-  for (const [file, { problem }] of whole) if (problem) problems.push({ file, ...problem });
   const readings = [...whole.values()];
   const state = readings.flatMap((reading) => reading.state ?? [])[0];
+  const listedBytes = (file: string): number =>
+    state?.files.find((entry) => entry.file === file)?.bytes ?? 0;
+  for (const [file, { problem, zeroFilledAt = -1 }] of whole) {
+    // Zeros in place of bytes that are known to have been stored are damage.
+    const isInterrupted = kindOf(file) === "events" && zeroFilledAt >= listedBytes(file);
+    if (problem) problems.push({ file, ...(isInterrupted ? FAILED_WRITE : problem) });
+  }
   const events = readings.flatMap((reading) => reading.events ?? []);
   const documents = readings.flatMap((reading) => reading.document ?? []);
   for (const file of missing(state, events, names)) {
@@ -91,7 +98,7 @@ export function readFolder(
     });
   }
   for (const { file, bytes } of events) {
-    const listed = state?.files.find((entry) => entry.file === file)?.bytes ?? 0;
+    const listed = listedBytes(file);
     if (bytes >= listed || problems.some((problem) => problem.file === file)) continue;
     problems.push({
       file,
@@ -146,7 +153,11 @@ function readFile(
   const [copy] = payloads(reading.records, "copy");
   if (copy !== undefined) return documentIn(file, copy);
   const content = contentOf(folder, file, reading, bytes.length);
-  return { ...content, problem: damageOf(reading, bytes) ?? misplacementOf(file, content) };
+  return {
+    ...content,
+    zeroFilledAt: reading.zeroFilledAt,
+    problem: damageOf(reading, bytes) ?? misplacementOf(file, content),
+  };
 }
 
 function damageOf({ damaged, torn }: RecordReading, bytes: Uint8Array): FileReading["problem"] {

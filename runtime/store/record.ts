@@ -30,6 +30,8 @@ export interface RecordReading {
   readonly damaged: number;
   /** Whether the file ends within a record, as it does when the writing was cut short. */
   readonly torn: boolean;
+  /** Where the only damage starts, if it is part of a record followed by zeros. A power cut can leave a file so. */
+  readonly zeroFilledAt?: number;
 }
 
 /** "aur", then 0xa0 plus the version of the framing. Later versions keep the size of the header and its length field. */
@@ -68,6 +70,11 @@ export function readRecords(bytes: Uint8Array): RecordReading {
     const next = nextRecord(bytes, at + 1);
     if (next === undefined && damaged === 0 && isPrefix(bytes.subarray(at))) {
       return { records, damaged, torn: true };
+    }
+    if (next === undefined && damaged === 0) {
+      const written = bytes.subarray(at, bytes.findLastIndex((byte) => byte !== 0) + 1);
+      if (isPrefix(written))
+        return { records, damaged: bytes.length - at, torn: false, zeroFilledAt: at };
     }
     damaged += (next ?? bytes.length) - at;
     at = next ?? bytes.length;

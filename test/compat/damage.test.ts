@@ -2,17 +2,18 @@
 import { expect, it } from "vitest";
 import { DeviceAgent, MemoryLedger, localAgents, virtualClock } from "../../runtime/index.ts";
 import { World } from "../agent/world/world.ts";
+import { encodeRecord } from "../../runtime/store/record.ts";
 
 type Accident = (path: string, bytes: Uint8Array) => readonly (readonly [string, Uint8Array])[];
 
-async function errorsAfter(accident: Accident): Promise<readonly string[]> {
+async function errorsAfter(accident: Accident, inside = "ledger"): Promise<readonly string[]> {
   const world = new World();
   await world.account(["laptop"]);
   await world.settle();
   await world.close("laptop");
   const backup = world.backup("laptop");
   const folders = [...backup.folders].map(([folder, files]) => {
-    const changed = folder.endsWith("ledger")
+    const changed = folder.endsWith(inside)
       ? new Map([...files].flatMap((file) => accident(...file)))
       : files;
     return [folder, changed] as const;
@@ -28,6 +29,26 @@ it("reports a damaged file", async () => {
     [path, path.includes("events-") ? bytes.slice().fill(0, -20) : bytes],
   ]);
   expect(errors).toEqual([expect.stringContaining("events-1-0 is damaged, 1 event recovered")]);
+});
+
+it.each([0, 2, 7, 40])(
+  "does not report a write that a power cut left as %i bytes and zeros",
+  async (written) => {
+    const tail = encodeRecord("event", new Uint8Array(60).fill(1)).fill(0, written);
+    expect(
+      await errorsAfter((path, bytes) => [
+        [path, path.includes("events-") ? Uint8Array.of(...bytes, ...tail) : bytes],
+      ]),
+    ).toEqual([]);
+  },
+);
+
+it.each(["voting-key.sealed", "data-keys.sealed"])("reports a missing %s", async (file) => {
+  const errors = await errorsAfter(
+    (path, bytes) => (path.endsWith(file) ? [] : [[path, bytes]]),
+    "keys",
+  );
+  expect(errors).toEqual([expect.stringContaining(`${file} is missing`)]);
 });
 
 it("reports lost events", async () => {
@@ -77,5 +98,5 @@ it("stores no sealing key once the device is off", async () => {
   const offered = agent.offerSealingKey();
   off.abort();
   await expect(offered).rejects.toMatchObject({ code: "Aborted" });
-  expect(replica.events({ type: "OfferSealingKey" })).toEqual([]);
+  expect(replica.events({ session: replica.account, type: "OfferSealingKey" })).toEqual([]);
 });

@@ -91,8 +91,7 @@ function expectOnePayment({ requests, asked, books, world }: Scene, fee: number)
   for (const payment of asked) expect(payment).toEqual(first?.payment);
   for (const request of requests) expect(request).toEqual(first);
   expect([...books.values()]).toEqual([first?.key, first?.key]);
-  // A torn write may be reported, and nothing else.
-  expect(world.errors.filter((error) => !error.includes("was damaged"))).toEqual([]);
+  expect(world.errors).toEqual([]);
 }
 
 it.each([

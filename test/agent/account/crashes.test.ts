@@ -25,9 +25,6 @@ async function crashAndRestart(
   w.crash(name);
   await w.pass(100);
   await w.open(name);
-  // The interrupted write may have left garbage at the end of a file, which is reported.
-  for (const error of w.device(name).errors.splice(0))
-    expect(String(error)).toMatch(/events-\S+ is damaged\./);
 }
 
 it.each(crashPoints("new", "bob", "cy"))(
