@@ -11,6 +11,7 @@ import type {
 } from "../../protocols/index.ts";
 import { AccountKeeper, DeviceAgent } from "../../runtime/index.ts";
 import type {
+  AccountRoster,
   Constitution,
   ConstitutionChange,
   PresenceTicket,
@@ -54,6 +55,7 @@ import { Reconciler } from "./reconcile.ts";
 import { statusOf } from "./status.ts";
 import type { AccountStatus } from "./status.ts";
 import { checkRetention, startRetention } from "./history/retention.ts";
+import { dueShareReports } from "./missing-shares.ts";
 
 /** One for a device, for as long as the process lives: others may need its help at any time. */
 export class AccountDevice {
@@ -117,6 +119,7 @@ export class AccountDevice {
     }
     keys.forgetPast(onError);
     startRetention(context);
+    reconciler.add({ kind: "record", due: () => dueShareReports(this.#context) });
 
     this.#keyChanges = new KeyChanges(this.#context);
     this.#recoveries = new Recoveries(this.#context, this.#keyChanges.resharings);
@@ -253,7 +256,16 @@ export class AccountDevice {
 
   /** @throws ProtocolError `InvalidState` where this device has no share by which it could recover the account */
   async requireRecovering(): Promise<void> {
-    await this.#recoveries.sponsorShare();
+    await this.#recoveries.requireSponsoring();
+  }
+
+  /**
+   * Notes that this guardian is about to adopt the roster for `recover`, so that a crash in between undoes it.
+   *
+   * @internal
+   */
+  prepareRecovery(roster: AccountRoster): Promise<void> {
+    return this.#recoveries.admission.begin(roster);
   }
 
   /**

@@ -62,6 +62,8 @@ const missingShares = noteType(
   record<{ readonly id: Uint8Array }>({ id: bytes(32) }),
 );
 
+export const PACKAGES_SESSION: string = guardianRecords.session;
+
 export class Packages {
   readonly resharings: SessionLog<ResharingParams>;
   readonly #context: AccountContext;
@@ -146,6 +148,13 @@ export class Packages {
     return withoutFormer(ledger, shared).members.filter((id) =>
       missing.every(({ author }) => author !== id),
     );
+  }
+
+  /** Whether the guardians have been dealt a newer package than this one. */
+  isReplaced(hash: Uint8Array): boolean {
+    const old = this.#allOfGuardians().find((one) => equalBytes(one.hash, hash));
+    const current = old && this.ofGuardians(old.keyset);
+    return current !== undefined && !equalBytes(current.hash, hash);
   }
 
   isOfCurrentKey({ keyset, groupKey }: PublicPackage): boolean {
@@ -312,9 +321,21 @@ export class Packages {
       .some(({ participants }) => membersOf(participants, "member").join() === device.id);
   }
 
-  /** A guardian erases superseded shares, so that they cannot be combined with those of a removed guardian. */
+  /** A removed guardian erases all its shares. The others erase superseded ones, in case it does not. */
   async #dueErasures(): Promise<readonly DueWork[]> {
-    const { device, shares } = this.#context;
+    const { device, shares, ledger } = this.#context;
+    if (
+      ledger.state.constitution.former.some(
+        ({ id, kind }) => id === device.id && kind === "guardian",
+      )
+    ) {
+      const hashes = (await shares.all()).map(({ publicPackage }) => packageHash(publicPackage));
+      return hashes.map((hash) => ({
+        subject: toHex(hash),
+        waitingFor: [],
+        run: () => shares.erase(hash),
+      }));
+    }
     const work: DueWork[] = [];
     for (const old of this.#allOfGuardians().filter(({ members }) => members.includes(device.id))) {
       const current = this.recoverable(old.keyset);

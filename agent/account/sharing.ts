@@ -58,6 +58,15 @@ export function requireSharing(
   );
 }
 
+/** @throws ProtocolError `InvalidInput` if untyped code has passed no list of members */
+export function requireMembers(sharing: Partial<Sharing> | undefined): void {
+  if (!Array.isArray(sharing?.members))
+    throw invalid(
+      "the key's members are not given as a list",
+      'Pass { members: ["laptop", "phone"], threshold: 2 }',
+    );
+}
+
 function invalid(what: string, todo: string): ProtocolError {
   return new ProtocolError({ code: "InvalidInput", what, todo });
 }

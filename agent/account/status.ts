@@ -6,12 +6,16 @@ import type { Recoveries } from "./operations/recover.ts";
 import type { Sharing } from "./options.ts";
 import type { PendingWork } from "./reconcile.ts";
 import { withoutFormer } from "./sharing.ts";
+import { lacksShare } from "./missing-shares.ts";
+import { pendingJoins } from "./pending-joins.ts";
 
 /** `members` are the holders that still belong to the account. */
 export interface KeyStatus extends Sharing {
   readonly keyset: string;
   /** Whether this device has a share. */
   readonly hasShare: boolean;
+  /** The members that have lost their share, as after restoring a backup. Absent if there are none. */
+  readonly missing?: readonly string[];
   /** Whether enough holders are left to use the key. */
   readonly usable: boolean;
   /** The guardians that hold a share of it. Absent if it was never entrusted. */
@@ -42,18 +46,23 @@ export async function statusOf(
   context: KeyContext,
   recoveries: Recoveries,
 ): Promise<AccountStatus> {
-  const { ledger, reconciler } = context;
+  const { ledger, reconciler, device } = context;
   const keys = await Promise.all(
     ledger.state.constitution.keys.map(({ keyset }) => keyStatus(context, keyset)),
   );
-  const pending = await reconciler.pending();
+  const isMember = ledger.state.member(device.id) !== undefined;
+  const pending = isMember ? [...(await reconciler.pending()), ...pendingJoins(context)] : [];
   const entrusted = keys.filter(
     ({ keyset, guardians }) =>
       guardians !== undefined ||
       pending.some(({ kind, subject }) => kind === "guardians" && subject === keyset),
   );
-  const recoverable = entrusted.length > 0 && entrusted.every((key) => key.recoverable);
-  return { keys, recoverable, recoveries: recoveryStatus(context, recoveries), pending };
+  const attempts = recoveryStatus(context, recoveries);
+  // Guardians that have committed a recovery no longer serve the constitution that this device has.
+  const hasGuardians = attempts.every(({ state }) => state !== "committed");
+  const recoverable =
+    hasGuardians && entrusted.length > 0 && entrusted.every((key) => key.recoverable);
+  return { keys, recoverable, recoveries: attempts, pending };
 }
 
 async function keyStatus(context: KeyContext, keyset: string): Promise<KeyStatus> {
@@ -64,12 +73,14 @@ async function keyStatus(context: KeyContext, keyset: string): Promise<KeyStatus
     members: packages.isOfCurrentKey(entrusted) ? packages.holdersOf(entrusted) : [],
     threshold: entrusted.threshold,
   };
+  const sharing = withoutFormer(ledger, share?.publicPackage ?? holdersOf(context, keyset));
+  const missing = sharing.members.filter((id) => lacksShare(context, keyset, id));
   return {
     keyset,
-    ...withoutFormer(ledger, share?.publicPackage ?? holdersOf(context, keyset)),
+    ...sharing,
     hasShare: share !== undefined,
     usable: !isStranded(context, keyset),
-    ...present({ guardians }),
+    ...present({ guardians, missing: missing.length > 0 ? missing : undefined }),
     recoverable: packages.recoverable(keyset) !== undefined,
   };
 }

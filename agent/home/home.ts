@@ -42,7 +42,7 @@ import { OpenDevice } from "./lifecycle.ts";
 import { Losses } from "./lost.ts";
 import type { LostOptions } from "./lost.ts";
 import { moveRelay } from "./move-relay.ts";
-import { defaultTime } from "./options.ts";
+import { defaultTime, requirePolicy } from "./options.ts";
 import type { OpenHomeOptions } from "./options.ts";
 import { closeAll } from "./parts.ts";
 import { statusOf, subscribe } from "./status.ts";
@@ -71,6 +71,7 @@ export class Home {
    * @throws ProtocolError `Storage` if the folder has no device, is damaged, or is open in another process
    */
   static async open(options: OpenHomeOptions): Promise<Home> {
+    requirePolicy(options);
     const open = await OpenDevice.open({ ...options, time: options.time ?? defaultTime() });
     const home = new Home(open);
     await open.ready().catch(options.onError);
@@ -154,6 +155,11 @@ export class Home {
    */
   recover(lost?: readonly string[], options: InviteOptions = {}): Promise<DeviceRecovery> {
     return this.#invitations.recover(lost, options);
+  }
+
+  /** On a guardian: withdraws from any recovery that is not committed. The sponsor's withdrawal ends it for all. */
+  async cancelRecovery(): Promise<void> {
+    return (await this.#open.ready()).cancelRecovery();
   }
 
   /**

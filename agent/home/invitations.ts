@@ -4,7 +4,7 @@ import type { Asking } from "../../protocols/index.ts";
 import { changedByHand } from "../../runtime/index.ts";
 import type { Member, VotingKey } from "../../runtime/index.ts";
 import { lossesIn } from "../../runtime/membership/loss.ts";
-import { askWhileWanted } from "../account/asking.ts";
+import { askWhileWanted, isYes } from "../account/asking.ts";
 import { invite } from "../network/invitation.ts";
 import type { DeviceInvitation, Inviting } from "../network/invitation.ts";
 import type { OpenDevice } from "./lifecycle.ts";
@@ -68,7 +68,19 @@ export class DeviceInvitations {
   ): Promise<DeviceRecovery> {
     const open = this.#open;
     const { ledger } = open;
+    if (lost !== undefined && (!Array.isArray(lost) || lost.includes(open.device.id)))
+      throw open.error(
+        "InvalidInput",
+        "recover takes a list of the owner's lost devices",
+        'Call recover(["phone"], options), or recover(undefined, options) if all are lost',
+      );
     await (await open.ready()).requireRecovering();
+    if (open.options.policy.recovery === undefined)
+      throw open.error(
+        "InvalidState",
+        "this guardian has no policy.recovery, so it refuses every recovery",
+        "Open it with policy.recovery: { cooldown, isWanted }",
+      );
     this.#requireSideChosen(lost);
     const { members, former, voters } = ledger.state.constitution;
     const unknown = lost?.find((id) => [...members, ...former].every((member) => member.id !== id));
@@ -84,8 +96,14 @@ export class DeviceInvitations {
       await open.account.cancelRecovery();
       this.#requireSideChosen(lost);
       add[member.id] = member.votingKey;
-      if (ledger.state.member(member.id) === undefined)
-        await open.adopt(recoveringRoster(ledger, [member]));
+      while (ledger.state.member(member.id) === undefined) {
+        open.requireOpen();
+        const roster = recoveringRoster(ledger, [member]);
+        await open.account.prepareRecovery(roster);
+        // A guardian that is catching up may have moved on meanwhile.
+        if (roster.constitution.previous === ledger.state.constitution.hash)
+          await open.adopt(roster);
+      }
     });
     const recover = async (): Promise<void> => {
       await invitation.joined;
@@ -131,7 +149,7 @@ export class DeviceInvitations {
         `${member.id} disconnected before it was approved`,
         "Let it join again",
       );
-    if (isApproved ?? false) return;
+    if (isYes(isApproved)) return;
     throw this.#open.error(
       "NotAdmitted",
       `the user of ${device.id} refused ${member.id}`,

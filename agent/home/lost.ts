@@ -12,6 +12,7 @@ import {
 } from "../../runtime/membership/loss.ts";
 import type { Loss } from "../../runtime/membership/loss.ts";
 import { proposalOf } from "../../runtime/membership/proceedings.ts";
+import { isYes } from "../account/asking.ts";
 import { PEER_WAIT } from "../account/calls.ts";
 import type { CallOptions } from "../account/calls.ts";
 import type { OpenDevice } from "./lifecycle.ts";
@@ -94,7 +95,10 @@ export class Losses {
   async #requireSpareShares(id: string): Promise<void> {
     const { keys } = await this.#open.account.status();
     const stranded = keys.filter(
-      ({ members, threshold }) => members.includes(id) && members.length === threshold,
+      ({ members, threshold, missing = [] }) =>
+        members.includes(id) &&
+        !missing.includes(id) &&
+        members.length - missing.length === threshold,
     );
     if (stranded.length === 0) return;
     const what = `without ${id}, too few shares are left of ${stranded.map(({ keyset }) => keyset).join(", ")}`;
@@ -218,7 +222,7 @@ export class Losses {
         { signal: question.signal },
       );
       if (question.signal.aborted) return;
-      if (isApproved) this.#approved.add(report);
+      if (isYes(isApproved)) this.#approved.add(report);
       else lossCancellations.write(this.#open, { report });
       this.#open.notify();
     };

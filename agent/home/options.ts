@@ -1,4 +1,5 @@
 /** The options of `Home.open`. */
+import { ProtocolError } from "../../dsl/errors.ts";
 import { wallClock } from "../../runtime/index.ts";
 import type { Observer, TimeSource } from "../../runtime/index.ts";
 import type { Policy } from "../account/options.ts";
@@ -44,4 +45,13 @@ export const DAY = 86_400;
 
 export function defaultTime(): TimeSource {
   return wallClock({ epochMs: 1000 });
+}
+
+export function requirePolicy({ policy }: OpenHomeOptions): void {
+  if (typeof policy === "object" && policy !== null) return;
+  throw new ProtocolError({
+    code: "InvalidInput",
+    what: "Home.open needs a policy",
+    todo: "Pass policy: { change, reshare, derive }, the functions that ask this device's user",
+  });
 }

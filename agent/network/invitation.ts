@@ -137,6 +137,11 @@ export async function invite(inviting: Inviting): Promise<DeviceInvitation> {
         await admission;
       } catch (error) {
         admission = undefined;
+        if (time.epoch() >= expires && error instanceof ProtocolError && error.missing.length > 0) {
+          const expired = unapproved(error.missing);
+          reject(expired);
+          throw expired;
+        }
         closing.signal.throwIfAborted();
         throw error;
       }
@@ -381,6 +386,15 @@ function read<Value>(encoded: Uint8Array | undefined, schema: Schema<Value>): Va
 function closed(reason: string): ProtocolError {
   const what = CLOSED.get(reason) ?? "the invitation is no longer valid";
   return new ProtocolError({ code: "NotAdmitted", what, todo: "Use a new invitation" });
+}
+
+function unapproved(missing: readonly string[]): ProtocolError {
+  return new ProtocolError({
+    code: "NotAdmitted",
+    what: `the invitation has expired without the approval of ${missing.join(", ")}`,
+    todo: "Bring them online and invite again. Remove a lost device first, with Home.lost or a recovery",
+    missing,
+  });
 }
 
 function unanswered(): ProtocolError {

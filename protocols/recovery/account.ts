@@ -4,7 +4,7 @@ import type { AccountRoster } from "../../runtime/account/authority.ts";
 import type { DeviceMember } from "../../runtime/account/constitution.ts";
 import { isOver } from "../../runtime/account/sessions.ts";
 import { equalBytes } from "../../runtime/crypto/hash.ts";
-import { abortedStep } from "../../runtime/event/record.ts";
+import { abortedStep, readRecord } from "../../runtime/event/record.ts";
 import { membersOf } from "../../runtime/event/session.ts";
 import type { Ledger } from "../../runtime/ledger/ledger.ts";
 import { changedByHand } from "../../runtime/membership/by-hand.ts";
@@ -12,6 +12,8 @@ import { fits } from "../../runtime/schema.ts";
 import type { AccountRecovery } from "./context.ts";
 import { GuardianApproval, approval } from "./events.ts";
 import { recentSessions } from "../../runtime/ledger/live.ts";
+import { supportsFormat } from "../../runtime/format/support.ts";
+import type { Session } from "../../runtime/event/session.ts";
 
 /**
  * Where the account stands while guardians recover it: as before, with new devices that have no vote. Each guardian's
@@ -110,9 +112,40 @@ export function attemptsBeside(
       isOver:
         isOver(other) || membersOf(other.participants, "seeker").some((one) => settled.has(one)),
       approvedBy: approved.filter((guardian) => !left("guardian").has(guardian)),
-      isVetoed: status === "Aborted" && approved.length >= threshold && left("owner").size > 0,
+      isVetoed:
+        status === "Aborted" &&
+        approved.length >= threshold &&
+        left("owner").size > 0 &&
+        // Format 1 guardians take every such abort for a veto, and all guardians must agree on the terms.
+        !(supportsFormat(ledger, guardians, 2) && endedWithoutVeto(ledger, other)),
     };
   });
+}
+
+/** The reasons that the role's members gave for aborting it. */
+export function abortReasons(
+  ledger: Ledger,
+  { id, participants }: Pick<Session, "id" | "participants">,
+  role: string,
+): readonly string[] {
+  return ledger
+    .events({ session: id, step: abortedStep(role) })
+    .filter(({ author }) => membersOf(participants, role).includes(author))
+    .map(readRecord)
+    .map((record) => (record.kind === "aborted" ? record.reason : ""));
+}
+
+/**
+ * The owner's devices also abort when a recovery expires or is withdrawn. A thief could word a veto like that, so the
+ * sponsor's record has to agree.
+ */
+function endedWithoutVeto(ledger: Ledger, session: Pick<Session, "id" | "participants">): boolean {
+  const isReaction = /^(Timeout|Aborted: the session was aborted by)/;
+  const isOwnDecision = /^(Timeout|Aborted: this device cancelled its part(?!: vetoed))/;
+  return (
+    abortReasons(ledger, session, "owner").every((reason) => isReaction.test(reason)) &&
+    abortReasons(ledger, session, "sponsor").every((reason) => isOwnDecision.test(reason))
+  );
 }
 
 /**

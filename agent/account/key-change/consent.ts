@@ -9,7 +9,7 @@ import { amended } from "../../../runtime/account/constitution.ts";
 import { isOutdated } from "../../../protocols/key-change/checks.ts";
 import { show } from "../../../runtime/event/show.ts";
 import type { GroupKey, Proposal } from "../../../runtime/index.ts";
-import { askWhileWanted } from "../asking.ts";
+import { askWhileWanted, isYes } from "../asking.ts";
 import type { KeyChange } from "../options.ts";
 import type { DueWork } from "../reconcile.ts";
 import {
@@ -56,7 +56,7 @@ export class Consent {
       !isEntrusting && request.threshold < (keys.named(request.keyset)?.threshold ?? 0);
     if (!verdict.accepted || !lowers) return verdict;
     const proposal = this.#preview(request.proposer, { keys: [request], remove: [] });
-    return (await policy.change(proposal, asking))
+    return isYes(await policy.change(proposal, asking))
       ? accepted
       : rejected("LowerThreshold", "the user refuses a lower threshold");
   }
@@ -74,10 +74,8 @@ export class Consent {
     if (known !== undefined) return known;
     const signal = AbortSignal.any([closing, withdrawn.signal]);
     const isLate = (): boolean => ledger.state.constitution.height >= proposal.next.height;
-    return (
-      (await askWhileWanted({ ledger, signal, isLate }, (asking) =>
-        policy.change(proposal, asking),
-      )) ?? false
+    return isYes(
+      await askWhileWanted({ ledger, signal, isLate }, (asking) => policy.change(proposal, asking)),
     );
   }
 
@@ -219,7 +217,7 @@ export class Consent {
     if (!this.#isImplied(params)) {
       if (policy.keyChange === undefined) answer = await this.#askSeparately(plan, dealt, asking);
       else if (leader !== device.id || params.automatic)
-        answer = (await policy.keyChange(this.#question(plan), asking)) ? YES : NO;
+        answer = isYes(await policy.keyChange(this.#question(plan), asking)) ? YES : NO;
     }
     for (const { keyset } of generatesKey(params) ? [] : dealt) {
       if ((await keys.usable(keyset)) === undefined)
@@ -274,7 +272,7 @@ export class Consent {
     const isRoutine = ({ members, threshold, before }: PlannedKey): boolean =>
       members.includes(device.id) && threshold >= (before?.threshold ?? 0);
     if (params.remove.length === 0 && params.keys.every(isRoutine)) return answer;
-    return (await policy.change(this.#preview(proposer, params), asking)) ? answer : NO;
+    return isYes(await policy.change(this.#preview(proposer, params), asking)) ? answer : NO;
   }
 
   /** Whether the plan only refreshes guardians that hold the key, or that this user approved when it was generated. */

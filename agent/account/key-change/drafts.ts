@@ -2,9 +2,9 @@
 import { ProtocolError } from "../../../dsl/index.ts";
 import type { PlannedKey } from "../../../protocols/key-change/context.ts";
 import type { NewSharing, Sharing } from "../options.ts";
-import { filledUp, idsOf, sharingOf, withoutFormer } from "../sharing.ts";
+import { filledUp, idsOf, requireMembers, sharingOf, withoutFormer } from "../sharing.ts";
 import type { KeyContext } from "./context.ts";
-import { dueSharing, holdersOf, isStranded } from "./targets.ts";
+import { ableHolders, dueSharing, holdersOf, isStranded } from "./targets.ts";
 
 export function plannedKey({ keys }: KeyContext, keyset: string, sharing: Sharing): PlannedKey {
   const { groupKey, packageHash, threshold } = keys.require(keyset);
@@ -32,6 +32,7 @@ export async function recordOwnPackages({
  */
 export function nextSharing(context: KeyContext, keyset: string, wanted: NewSharing): Sharing {
   const { ledger, device } = context;
+  if (wanted.members !== undefined) requireMembers(wanted);
   const current = dueSharing(context, keyset) ?? withoutFormer(ledger, holdersOf(context, keyset));
   const { remove = [], threshold = current.threshold } = wanted;
   const stays = (id: string): boolean => !remove.includes(id);
@@ -83,7 +84,9 @@ export async function keysWithout(
       planned.push(
         plannedKey(context, keyset, nextSharing(context, keyset, { remove, ...lowered })),
       );
-    } else if (staying.length < threshold) {
+    } else if (
+      ableHolders(context, keyset).members.filter((id) => staying.includes(id)).length < threshold
+    ) {
       throw keys.refused(
         `the ${keyset} key would be lost with ${remove.join(", ")}, and this device holds none of it`,
         `Call this on ${members.join(" or ")}. If they are lost, recover the key through the guardians or replace it with replaceKey`,

@@ -5,6 +5,7 @@ import { KeyGeneration } from "../operations/keygen.ts";
 import { Removals } from "../operations/remove.ts";
 import { Resharings } from "../operations/reshare.ts";
 import type { KeyChangeOptions, NewKey, RemovalOptions, Sharing, SlowSharing } from "../options.ts";
+import { requireMembers } from "../sharing.ts";
 import { Consent } from "./consent.ts";
 import { generatesKey } from "./context.ts";
 import type { KeyContext } from "./context.ts";
@@ -31,7 +32,8 @@ export class KeyChanges {
     this.#entrusting = new Entrusting(context, this.resharings, this.#proposer);
   }
 
-  makeKey(keyset: string, key: NewKey): Promise<void> {
+  async makeKey(keyset: string, key: NewKey): Promise<void> {
+    requireMembers(key);
     return this.#propose(async () => this.#generation.draftNew(keyset, key), key);
   }
 
@@ -51,11 +53,12 @@ export class KeyChanges {
     return this.#propose(() => this.removals.draft(id, options.threshold), options);
   }
 
-  entrust(
+  async entrust(
     keysets: string | readonly string[],
     guardians: Sharing & KeyChangeOptions,
     present?: readonly string[],
   ): Promise<void> {
+    requireMembers(guardians);
     return this.#propose(() => this.#entrusting.draft([keysets].flat(), guardians), {
       ...guardians,
       present,

@@ -124,7 +124,7 @@ export class Proposer {
     for (const { duty, devices: group, count } of quorums) {
       const missing = group.filter((id) => !available.includes(id));
       if (duty === "receives" || group.length - missing.length >= count) continue;
-      const what = `it takes ${count} devices with a ${duty === "votes" ? "vote" : "share"}, and ${group.length - missing.length} are online`;
+      const what = `it takes ${count} devices with a ${duty === "votes" ? "vote" : "share"}, and ${missing.length === 0 ? `the account has ${group.length}` : `${group.length - missing.length} are online`}`;
       throw this.#unavailable("InvalidState", what, missing);
     }
     const staying = available.filter((id) => id === device.id || !draft.remove.includes(id));

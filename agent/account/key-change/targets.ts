@@ -2,6 +2,7 @@
 import type { Sharing } from "../options.ts";
 import { filledUp, idsOf, withoutFormer } from "../sharing.ts";
 import type { KeyContext } from "./context.ts";
+import { lacksShare } from "../missing-shares.ts";
 
 /** The devices' sharing of a key. If its package is unknown, any device of that time may hold a share. */
 export function holdersOf(
@@ -17,9 +18,15 @@ export function holdersOf(
   );
 }
 
+/** The holders that are still members and still have their share. */
+export function ableHolders(context: KeyContext, keyset: string): Sharing {
+  const { members, threshold } = withoutFormer(context.ledger, holdersOf(context, keyset));
+  return { members: members.filter((id) => !lacksShare(context, keyset, id)), threshold };
+}
+
 /** Whether too few of the key's holders are left to use it. */
 export function isStranded(context: KeyContext, keyset: string): boolean {
-  const { members, threshold } = withoutFormer(context.ledger, holdersOf(context, keyset));
+  const { members, threshold } = ableHolders(context, keyset);
   return members.length < threshold;
 }
 
@@ -29,7 +36,7 @@ export function sourceOf(context: KeyContext, keyset: string): Sharing | undefin
   const recovery = context.recoveries.awaitingKey(keyset);
   return recovery !== undefined && isStranded(context, keyset)
     ? recovery.newDevices
-    : withoutFormer(context.ledger, holdersOf(context, keyset));
+    : ableHolders(context, keyset);
 }
 
 /** The sharing that is due because holders have left or a recovery has added devices; otherwise `undefined`. */
@@ -43,7 +50,7 @@ export function dueSharing(context: KeyContext, keyset: string): Sharing | undef
   if (recovery === undefined)
     return hasLostHolder && !isStranded(context, keyset) ? remaining : undefined;
   if (recovery.keyset !== keyset) {
-    if (!hasLostHolder) return undefined;
+    if (!hasLostHolder && !isStranded(context, keyset)) return undefined;
     if (isStranded(context, keyset) && packages.recoverable(keyset) === undefined) return undefined;
   }
   const added = withoutFormer(ledger, recovery.newDevices);

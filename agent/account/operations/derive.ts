@@ -35,6 +35,12 @@ export class Derivations {
     const options: DeriveOptions = isDeviceList(given) ? { devices: given } : given;
     const { devices, pace } = options;
     const call = new Call(context, "key derivation", options);
+    if (typeof request?.application !== "string" || typeof request.context !== "string")
+      throw call.error(
+        "InvalidInput",
+        "takes two strings, application and context",
+        'Pass { application: "mail", context: "ada@example.org" }',
+      );
     return call.retryIfStale(async () => {
       if (devices !== undefined) await context.keys.requireFor("dkd", devices);
       const helpers =

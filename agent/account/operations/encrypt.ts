@@ -51,7 +51,7 @@ export class Encryption {
       throw call.error("InvalidInput", "takes a Uint8Array", "Encode text with TextEncoder first");
     const { id, key } = await this.#rewrap.currentKey();
     const header = concatBytes(MAGIC, Uint8Array.of(VERSION), fromHex(id));
-    const aad = lengthPrefixed(header, options.context ?? "");
+    const aad = lengthPrefixed(header, contextOf(call, options));
     return concatBytes(
       header,
       sealAtRest(plaintext, this.#subkey(key), aad, this.#context.device.random),
@@ -68,12 +68,13 @@ export class Encryption {
       throw call.error("InvalidInput", "failed: the input is not a ciphertext", todo);
     refuseNewer("the ciphertext", { version: ciphertext[MAGIC.length] });
     const header = ciphertext.subarray(0, HEADER_BYTES);
+    const context = contextOf(call, options);
     const key = await this.#keyFor(call, toHex(header.subarray(-KEY_ID_BYTES)));
     try {
       return openAtRest(
         ciphertext.subarray(HEADER_BYTES),
         this.#subkey(key),
-        lengthPrefixed(header, options.context ?? ""),
+        lengthPrefixed(header, context),
       );
     } catch (error) {
       if (!(error instanceof ProtocolError)) throw error;
@@ -108,6 +109,17 @@ export class Encryption {
   #subkey(key: Uint8Array): Uint8Array {
     return hkdf(key, "aura/encryption/v1", this.#domain, 32);
   }
+}
+
+function contextOf(call: Call, options: EncryptionOptions): string {
+  // A context passed in place of the options would otherwise go unauthenticated.
+  const context = typeof options === "object" ? (options.context ?? "") : undefined;
+  if (typeof context === "string") return context;
+  throw call.error(
+    "InvalidInput",
+    "takes its context as a string in the options",
+    "Pass { context: String(id) }",
+  );
 }
 
 function hasHeader(bytes: unknown): boolean {

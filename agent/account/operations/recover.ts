@@ -29,6 +29,11 @@ import { abortedBy, authorsOf } from "../session-log.ts";
 import { guardiansOf, idsOf, withoutFormer } from "../sharing.ts";
 import type { Resharings } from "./reshare.ts";
 import { successorIn } from "../../../runtime/account/successor.ts";
+import { lossReports } from "../../../runtime/membership/loss.ts";
+import { SponsorAdmission } from "../recovery/admission.ts";
+import { isSuperseded } from "../recovery/superseded.ts";
+import { abortReasons, hasApproved } from "../../../protocols/recovery/account.ts";
+import { PACKAGES_SESSION } from "../packages.ts";
 
 type RecoveryInvitation =
   typeof recoveryProtocol extends Protocol<infer Params, infer Who, infer Inputs, infer Result>
@@ -37,10 +42,12 @@ type RecoveryInvitation =
 
 /** Epochs that a guardian listens for a veto after it starts, before it deals. */
 const CATCH_UP = 5;
+const SUPERSEDED = "the owner's devices have changed the account since the recovery began";
 
 export class Recoveries {
   readonly outcomes: RecoveryOutcomes;
   readonly completion: RecoveryCompletion;
+  readonly admission: SponsorAdmission;
   readonly #context: KeyContext;
   readonly #resharings: Resharings;
   readonly #startedAt: number;
@@ -49,6 +56,7 @@ export class Recoveries {
     this.#context = context;
     this.#resharings = resharings;
     this.#startedAt = context.time.epoch();
+    this.admission = new SponsorAdmission(context);
     this.outcomes = new RecoveryOutcomes(context);
     this.completion = new RecoveryCompletion(context, resharings);
     respondTo(context, recoveryProtocol, (invitation) => this.#respond(invitation));
@@ -85,9 +93,31 @@ export class Recoveries {
     );
   }
 
-  /** Resolves once `onRoster` has been given the recovered roster. */
-  async recover({ signal, ...recovery }: NewRecovery): Promise<void> {
-    const { ledger, agent, device, time, recoveries, reconciler, signal: closing } = this.#context;
+  /** @throws ProtocolError `InvalidState` if a recovery that this device starts now could not succeed */
+  async requireSponsoring(): Promise<void> {
+    const { ledger, device, keys, recoveries, time } = this.#context;
+    const { threshold } = (await this.sponsorShare()).publicPackage;
+    for (const attempt of recoveries.sessions.open(time.epoch())) {
+      if (attempt.leader === device.id || recoveries.isCommitted(attempt)) continue;
+      const supporters = this.#remainingGuardians(attempt).filter(
+        (id) =>
+          id !== device.id &&
+          guardiansOf(ledger).includes(id) &&
+          hasApproved(ledger, attempt.id, id),
+      );
+      if (supporters.length < threshold) continue;
+      throw keys.refused(
+        `${supporters.join(", ")} support a recovery that ${attempt.leader} has started`,
+        `Let it finish. To replace it, call cancelRecovery on ${attempt.leader}, or else on the other supporters`,
+      );
+    }
+  }
+
+  async #start({
+    signal,
+    ...recovery
+  }: NewRecovery): Promise<readonly [SessionRun<unknown>, Attempt]> {
+    const { ledger, agent, device, time } = this.#context;
     const share = await this.sponsorShare();
     let id = "";
     const inputs = await this.#inputs(share, () => id);
@@ -108,6 +138,13 @@ export class Recoveries {
     id = run.session.id;
     const attempt = { ...run.session, params: plan.params, leader: device.id, caller: undefined };
     await this.outcomes.markAdmitted(id);
+    return [run, attempt];
+  }
+
+  /** Resolves once `onRoster` has been given the recovered roster. */
+  async recover(recovery: NewRecovery): Promise<void> {
+    const { time, recoveries, reconciler, signal: closing } = this.#context;
+    const [run, attempt] = await this.#start(recovery).finally(() => this.admission.end());
     const ended = this.#supervise(run, attempt);
     try {
       await reconciler.until(() => ended.aborted || recoveries.isCommitted(attempt));
@@ -118,7 +155,7 @@ export class Recoveries {
     }
     if (recoveries.isCommitted(attempt)) return;
     await run.result.catch((error: unknown) => {
-      throw time.epoch() >= expires ? this.#expired(attempt) : error;
+      throw time.epoch() >= (attempt.expires ?? Infinity) ? this.#expired(attempt) : error;
     });
   }
 
@@ -207,9 +244,14 @@ export class Recoveries {
   #supervise(run: SessionRun<unknown>, attempt: Attempt): AbortSignal {
     const { reconciler, ledger, device, recoveries } = this.#context;
     const ended = new AbortController();
-    const stop = ledger.subscribe(
-      ({ author }) => author !== device.id && void Promise.resolve().then(check),
-      { session: attempt.id },
+    const stops = [attempt.id, ledger.account, lossReports.session, PACKAGES_SESSION].map(
+      (session) =>
+        ledger.subscribe(
+          ({ author }) => author !== device.id && void Promise.resolve().then(check),
+          {
+            session,
+          },
+        ),
     );
     const check = (): void => {
       if (attempt.leader !== device.id || recoveries.isCommitted(attempt)) return;
@@ -217,10 +259,8 @@ export class Recoveries {
         ...this.#remainingGuardians(attempt),
         ...recoveries.dealersOf(attempt),
       ]);
-      const refusers =
-        able.size < attempt.params.threshold
-          ? abortedBy(ledger, attempt, "guardian")
-          : abortedBy(ledger, attempt, "seeker");
+      const role = able.size < attempt.params.threshold ? "guardian" : "seeker";
+      const refusers = abortedBy(ledger, attempt, role);
       if (
         this.#isVetoed(attempt) &&
         recoveries.dealersOf(attempt).length < attempt.params.threshold
@@ -229,16 +269,26 @@ export class Recoveries {
           `vetoed: the user of ${abortedBy(ledger, attempt, "owner").join(", ")} does not want it`,
         );
       else if (refusers.length > 0)
-        run.cancel(`${refusers.join(", ")} refused the recovery or left it`);
+        run.cancel(
+          `${refusers.join(", ")} refused the recovery or left it (${JSON.stringify(abortReasons(ledger, attempt, role)[0])})`,
+        );
+      else if (this.#isSuperseded(attempt)) run.cancel(SUPERSEDED);
     };
     const end = (): void => {
-      stop();
+      for (const stop of stops) stop();
       ended.abort();
       reconciler.wake();
     };
     run.result.then(end, end);
     check();
     return ended.signal;
+  }
+
+  #isSuperseded(attempt: Attempt): boolean {
+    const { ledger, recoveries, packages } = this.#context;
+    if (packages.isReplaced(attempt.params.packageHash)) return true;
+    const base = recoveries.baseOf(attempt);
+    return base !== undefined && isSuperseded(ledger, attempt, base);
   }
 
   /** Only an approved attempt counts as vetoed, because that is what raises the terms of the next one. */
@@ -276,6 +326,8 @@ export class Recoveries {
     if ((approval?.epoch ?? 0) < this.#startedAt)
       await reconciler.until(() => false, { deadline: this.#startedAt + CATCH_UP });
     const attempt = recoveries.sessions.get(session);
+    if (attempt !== undefined && this.#isSuperseded(attempt))
+      return rejected("AccountChanged", SUPERSEDED);
     return attempt === undefined || this.#isVetoed(attempt)
       ? rejected("Vetoed", "the owner has vetoed the recovery")
       : accepted;

@@ -89,6 +89,12 @@ export class Signing {
   ): Promise<SignedStatement> {
     const options: SignOptions = isDeviceList(given) ? { present: given } : given;
     const call = new Call(this.#context, "signing", options);
+    if (typeof until !== "number")
+      throw call.error(
+        "InvalidInput",
+        "takes until as a number",
+        "Pass the statement's expiry in Unix seconds",
+      );
     return call.retryIfStale(async () => {
       const key = await ownShare(this.#context, call, "sig");
       const { account, threshold } = key.publicPackage;

@@ -67,7 +67,10 @@ export class RecoveryOutcomes {
     const { recoveries, packages, ledger } = this.#context;
     if (!recoveries.isCommitted(attempt)) return false;
     const shared = packages.recoverable(recoveries.keysetOf(attempt) ?? "");
-    if (shared === undefined || !equalBytes(shared.hash, attempt.params.packageHash)) return false;
+    if (shared === undefined) return false;
+    // The package may have been refreshed since. The dealers must then be enough for the current one.
+    const { packageHash } = attempt.params;
+    if (!equalBytes(shared.hash, packageHash) && !packages.isReplaced(packageHash)) return false;
     const dealers = recoveries
       .dealersOf(attempt)
       .filter((id) => shared.members.includes(id) && guardiansOf(ledger).includes(id));
