@@ -30,6 +30,18 @@ export function ledgerKeys(
   return { current: all.at(-1), all, random };
 }
 
+/**
+ * Whether a passphrase encrypts the ledger too. A format 1 ledger stays in plaintext until its passphrase is set again,
+ * because programs of that release read it without a key.
+ */
+export function encryptsLedger(store: KeyStore): boolean {
+  return store.has(NAME);
+}
+
+export function enableLedgerEncryption(store: KeyStore): void {
+  if (!encryptsLedger(store)) store.save(NAME, { ...load(store) });
+}
+
 /** Call it before the passphrase changes: an old backup and its passphrase must not open later records. */
 export function retireLedgerKeys(store: KeyStore): void {
   const kept = load(store);

@@ -7,6 +7,7 @@ import type { Disk } from "../../runtime/store/files.ts";
 import { refuseMissingRecords } from "../disk/damage.ts";
 import { keptDevice, renameDevice } from "../disk/kept-device.ts";
 import type { KeyStore } from "../disk/key-store.ts";
+import { enableLedgerEncryption } from "../disk/ledger-keys.ts";
 import { isPassphraseProtected } from "../disk/vault-key.ts";
 import { join } from "../network/invitation.ts";
 import { readAddress, readInvitationCode } from "../network/pasted.ts";
@@ -115,6 +116,7 @@ async function newDevice(
   // The keys of an earlier attempt stay: the account may have admitted them without this device knowing.
   renameDevice(store, id);
   const device = keptDevice(store, id, platformOf(home).random);
+  if (home.passphrase !== undefined) enableLedgerEncryption(store);
   await disk.settle();
   return device;
 }

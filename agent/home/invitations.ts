@@ -68,7 +68,7 @@ export class DeviceInvitations {
   ): Promise<DeviceRecovery> {
     const open = this.#open;
     const { ledger } = open;
-    if (lost !== undefined && (!Array.isArray(lost) || lost.includes(open.device.id)))
+    if (!Array.isArray(lost ?? []) || lost?.includes(open.device.id) === true)
       throw open.error(
         "InvalidInput",
         "recover takes a list of the owner's lost devices",

@@ -48,7 +48,7 @@ export function defaultTime(): TimeSource {
 }
 
 export function requirePolicy({ policy }: OpenHomeOptions): void {
-  if (typeof policy === "object" && policy !== null) return;
+  if (typeof policy === "object") return;
   throw new ProtocolError({
     code: "InvalidInput",
     what: "Home.open needs a policy",

@@ -20,7 +20,12 @@ import { readAccount, saveAccount, storeOf, upgradeAccount } from "./folder.ts";
 import type { Belonging } from "./folder.ts";
 import type { HomeOptions } from "./options.ts";
 import { platformOf, relayAccess } from "./platform.ts";
-import { ledgerKeys, retireLedgerKeys } from "../disk/ledger-keys.ts";
+import {
+  enableLedgerEncryption,
+  encryptsLedger,
+  ledgerKeys,
+  retireLedgerKeys,
+} from "../disk/ledger-keys.ts";
 import { keptByDevice } from "../account/history/keep.ts";
 import { checkRetention } from "../account/history/retention.ts";
 import { SECRETS_SESSION } from "../account/secrets/records.ts";
@@ -58,7 +63,8 @@ export async function openStorage(options: HomeOptions, closers: Closers): Promi
     `${folder}/ledger`,
     { roster, device: id },
     {
-      keys: () => ledgerKeys(store, random, options.passphrase !== undefined),
+      keys: () =>
+        ledgerKeys(store, random, options.passphrase !== undefined && encryptsLedger(store)),
       beforeWriting: () => upgradeAccount(store, folder),
       policy: (replica) =>
         keptByDevice(replica, options.time.epoch(), id, (name) => store.has(name)),
@@ -81,6 +87,7 @@ export async function openStorage(options: HomeOptions, closers: Closers): Promi
   if (url !== undefined && url !== account.place?.url)
     save({ place: { ...(account.place ?? { roomKey: random(ROOM_KEY_BYTES), left: 0 }), url } });
   const setPassphrase = (passphrase: string | null): void => {
+    if ((passphrase ?? "") !== "") enableLedgerEncryption(store);
     retireLedgerKeys(store);
     store.setPassphrase(passphrase);
     rekey(ledgerKeys(store, random, passphrase !== null));

@@ -69,5 +69,10 @@ it.each(formats)("format %i opens whole, derives, signs and votes", async (forma
   expect(toHex(signed.publicKey)).toBe(expected.signingKey);
   await account.makeKey("later", { members: both, threshold: 2 });
   expect(account.constitution.keys.map(({ keyset }) => keyset)).toContain("later");
+  // Programs of format 1 inspect a ledger without a key, so it is encrypted only on request.
+  const inspect = (): unknown => inspectLedger(join(folder, "phone", "ledger"));
+  if (format === 1) expect(inspect()).toMatchObject({ problems: [] });
+  await phone.setPassphrase(expected.passphrase);
+  expect(inspect).toThrow("is encrypted");
   expect(errors).toEqual([]);
 });

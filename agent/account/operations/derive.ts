@@ -35,7 +35,7 @@ export class Derivations {
     const options: DeriveOptions = isDeviceList(given) ? { devices: given } : given;
     const { devices, pace } = options;
     const call = new Call(context, "key derivation", options);
-    if (typeof request?.application !== "string" || typeof request.context !== "string")
+    if (typeof request.application !== "string" || typeof request.context !== "string")
       throw call.error(
         "InvalidInput",
         "takes two strings, application and context",

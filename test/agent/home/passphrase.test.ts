@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { KeyStore, needsPassphrase } from "../../../agent/index.ts";
+import { KeyStore, createAccount, needsPassphrase } from "../../../agent/index.ts";
 import { seededEntropy } from "../../../runtime/crypto/entropy.ts";
 import { Chance } from "../../../runtime/simulator/world/chance.ts";
 import { SimulatedDisk } from "../../../runtime/simulator/world/disk.ts";
@@ -19,6 +19,19 @@ it("sets, changes and removes the passphrase of an open device", async () => {
   await (await world.open("laptop", { passphrase: "second" })).setPassphrase(null);
   world.crash("laptop");
   expect(await (await world.open("laptop")).decrypt(ciphertext)).toEqual(Uint8Array.of(7));
+});
+
+it("encrypts the ledger of a device that is created with a passphrase", async () => {
+  const world = new World();
+  const passphrase = "first";
+  await world.run(createAccount({ ...world.device("laptop").options(), passphrase }, "laptop"));
+  await world.open("laptop", { passphrase });
+  await world.close("laptop");
+  const stored = Buffer.concat([
+    ...(world.backup("laptop").folders.get("/aura/ledger")?.values() ?? []),
+  ]);
+  expect(stored.length).toBeGreaterThan(0);
+  expect(stored.includes("laptop")).toBe(false);
 });
 
 it.each(["power", "error"] as const)(
