@@ -77,14 +77,14 @@ export const addGenerate: AddCommand = (program, host, exit) => {
     .option("--check", "write nothing; exit with 1 if a generated file is not current")
     .action(async (files: readonly string[], { check = false }: { check?: boolean }) => {
       const { generate, noneFound } = await import("./generate.ts");
-      const { outcomes, refused } = generate({ files, check, cwd: host.cwd });
-      if (outcomes.length === 0 && refused.length === 0) throw noneFound("generate");
-      printGenerated({ outcomes, refused }, check, host, exit);
+      const report = generate({ files, check, cwd: host.cwd });
+      if (report.outcomes.length === 0 && report.refused.length === 0) throw noneFound("generate");
+      printGenerated(report, check, host, exit);
     });
 };
 
 export function printGenerated(
-  { outcomes, refused }: GenerateReport,
+  { outcomes, refused, warnings = [] }: GenerateReport,
   check: boolean,
   host: CommandHost,
   exit: (code: number) => void,
@@ -95,6 +95,7 @@ export function printGenerated(
       exit(1);
     } else if (!check) host.out(`${status} ${path}`);
   }
+  for (const warning of warnings) host.error(`warning: ${warning}`);
   for (const error of refused) host.error(error.message);
   if (refused.length > 0) exit(1);
 }

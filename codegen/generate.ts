@@ -2,6 +2,7 @@
 import { existsSync, mkdirSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { dirname, extname, join, relative, resolve, sep } from "node:path";
 import { ProtocolError } from "../dsl/index.ts";
+import { schemaWarnings } from "./check-schemas.ts";
 import { compile, openProject } from "./compile.ts";
 import type { Compilation } from "./compile.ts";
 import {
@@ -43,6 +44,8 @@ export interface GenerateReport {
   readonly outcomes: readonly GenerateOutcome[];
   /** What cannot be read statically, and rules that are broken, each with its place. */
   readonly refused: readonly ProtocolError[];
+  /** Risks that do not stop generation; absent if there are none. */
+  readonly warnings?: readonly string[];
 }
 
 /**
@@ -67,7 +70,7 @@ export function generate({ files = [], cwd, check = false }: GenerateOptions): G
     if (files.length > 0 && choreographies.length === 0 && problems.length === 0) {
       throw noChoreography(relative(cwd, path));
     }
-    return { path, locals, problems };
+    return { path, choreographies, locals, problems };
   });
   const named = (path: string) => relative(cwd, path);
   const accepted = compiled.filter(({ problems }) => problems.length === 0);
@@ -85,7 +88,13 @@ export function generate({ files = [], cwd, check = false }: GenerateOptions): G
   const removed = [...stale]
     .filter((path) => !wanted.has(path))
     .map((path) => removeStray(path, cwd, check));
+  const warnings = new Set(
+    accepted
+      .flatMap(({ choreographies }) => choreographies)
+      .flatMap((each) => schemaWarnings(each, named)),
+  );
   return {
+    ...(warnings.size > 0 && { warnings: [...warnings] }),
     outcomes: [
       ...[...wanted].map(([path, text]) => updateFile(path, text, cwd, check)),
       ...removed,

@@ -6,8 +6,8 @@ import type { SenderType } from "./sendable.ts";
 
 /**
  * A payload codec: any validator that implements Standard Schema 1
- * (https://standardschema.dev), such as Valibot's, Zod's or ArkType's. Validation must be
- * synchronous. The sender gives an `Input`, and every device reads a `Payload`.
+ * (https://standardschema.dev), such as Valibot's, Zod's or ArkType's. Schemas of params and
+ * aborts must be synchronous. The sender gives an `Input`, and every device reads a `Payload`.
  */
 export interface PayloadSchema<out Payload, out Input = unknown> {
   readonly "~standard": StandardSchema<Payload, string, Input>;

@@ -10,7 +10,6 @@ export { accepted, rejected, uncounted } from "./action.ts";
 export { ProtocolError } from "./errors.ts";
 // By way of types.ts: so the compiler has read it where it needs a name for the type of a chain.
 export type {
-  ActionContext,
   Agreed,
   Collected,
   Contribution,
@@ -30,3 +29,4 @@ export { Pinned } from "./pinned.ts";
 export type { ActionsOf, ChangeIn, ProtocolOf, ScriptOf, Unchanged } from "./types.ts";
 
 export * from "./deprecated.ts";
+export type { ActionContext } from "./public-context.ts";

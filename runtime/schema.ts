@@ -68,7 +68,14 @@ export function list<Item>(
 
 /** Fields of any name. */
 export function table<Value>(value: Schema<Value>): Schema<Readonly<Record<string, Value>>> {
-  return v.record(v.string(), valibot(value));
+  const item = valibot(value);
+  // Valibot's `record` drops the keys `constructor`, `prototype` and `__proto__`.
+  return v.pipe(
+    v.custom<object>((input) => typeof input === "object" && input !== null, "not an object"),
+    v.transform((input) => new Map<string, unknown>(Object.entries(input))),
+    v.map(v.string(), item),
+    v.transform((fields) => Object.fromEntries(fields)),
+  );
 }
 
 export function optional<Value>(value: Schema<Value>): Schema<Value | undefined> {

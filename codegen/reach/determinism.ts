@@ -15,19 +15,25 @@ export interface Difference {
   readonly what: string;
 }
 
-/** The first cause of different results in `code` or in the user's code that it reaches. */
-export function differenceIn(code: ts.Node, graph: ModuleGraph): Difference | undefined {
-  return new Search(graph).from(code);
+/** The first cause of different results in `code` or in the user's code that it reaches, outside exempt nodes. */
+export function differenceIn(
+  code: ts.Node,
+  graph: ModuleGraph,
+  isExempt: (node: ts.Node) => boolean = () => false,
+): Difference | undefined {
+  return new Search(graph, isExempt).from(code);
 }
 
 class Search {
   readonly #graph: ModuleGraph;
+  readonly #isExempt: (node: ts.Node) => boolean;
   readonly #seen = new Set<ts.Node>();
   /** A method is only searched once the reached code mentions its name, or the language calls it implicitly. */
   readonly #mentioned = new Set([undefined, "toString", "toJSON", "valueOf", "then", "next"]);
   readonly #methods: ts.MethodDeclaration[] = [];
 
-  constructor(graph: ModuleGraph) {
+  constructor(graph: ModuleGraph, isExempt: (node: ts.Node) => boolean) {
+    this.#isExempt = isExempt;
     this.#graph = graph;
   }
 
@@ -52,7 +58,7 @@ class Search {
     }
     this.#seen.add(node);
     this.#mentioned.add(keyOf(node));
-    if (isLogging(node)) return undefined;
+    if (isLogging(node) || this.#isExempt(node)) return undefined;
     const targets = targetsOf(node, this.#graph).filter((target) => !isTrusted(target));
     const causes = [causeAt(node), ...targets.map((target) => this.#causeIn(target, node))];
     const what = causes.find((cause) => cause !== undefined);

@@ -2,6 +2,7 @@
  * Values that go from one of the author's functions to another, or to the ledger: whatever a function
  * does with its own, nobody else sees it.
  */
+import { copyBytes } from "../value/plain.ts";
 
 /** Copies that are frozen all the way down: everybody may have the same. */
 const frozen = new WeakSet<object>();
@@ -60,7 +61,7 @@ class Copying {
   /** What cannot be frozen. */
   #other(value: object): object {
     this.#changeable += 1;
-    if (value instanceof Uint8Array) return new Uint8Array(value);
+    if (value instanceof Uint8Array) return copyBytes(value);
     if (value instanceof Date) return new Date(value);
     if (value instanceof Set) return new Set([...value].map((part) => this.of(part)));
     if (!(value instanceof Map)) return value;

@@ -6,6 +6,7 @@ import * as v from "valibot";
 import type { AnyEvent } from "../../dsl/event.ts";
 import { lengthPrefixed } from "../crypto/hash.ts";
 import { signatures } from "../crypto/signature.ts";
+import { isRefused } from "../value/parse.ts";
 import { encode } from "./cbor.ts";
 import type { SignedEvent } from "./envelope.ts";
 import { validatePayload } from "./record.ts";
@@ -73,7 +74,7 @@ export function readSigned(
   groupKey: Uint8Array | undefined,
 ): Validation {
   const reading = readPayload(type, event.payload);
-  if ("issue" in reading || type.authorization === "device") return reading;
+  if (isRefused(reading) || type.authorization === "device") return reading;
   const { says, group } = v.parse(wire, event.payload);
   const bytes = groupEventBytes({ ...event, payload: says });
   const isSigned =

@@ -8,6 +8,7 @@ import type { SignedEvent } from "./envelope.ts";
 import { readOrigin } from "./session.ts";
 import type { Session, SessionOrigin } from "./session.ts";
 import { parse } from "../value/parse.ts";
+import type { Unparsed } from "../value/parse.ts";
 import { fromWire } from "../value/wire.ts";
 
 const text = v.pipe(v.string(), v.maxLength(200));
@@ -159,9 +160,7 @@ const STEP = Object.freeze({ kind: "step" } as const);
 const MALFORMED = Object.freeze({ kind: "malformed" } as const);
 
 /** The payload, or what is wrong with it: that it is malformed, where no `code` says another rule. */
-export type Validation =
-  | { readonly value: unknown }
-  | { readonly issue: string; readonly code?: "NotSigned" };
+export type Validation = { readonly value: unknown } | (Unparsed & { readonly code?: "NotSigned" });
 
 /** Reads a payload in wire form: decodes it and parses it once, by the event's schema. */
 export function validatePayload(type: Pick<AnyEvent, "schema">, payload: unknown): Validation {

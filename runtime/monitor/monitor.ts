@@ -5,7 +5,7 @@
  * which events came in or on what else is here.
  *
  * What it cannot know: whether a check of an author's function would have taken an event (`accept`
- * may look at secrets), what a role decided where it wrote nothing of it, how a nested session ended
+ * may look at secrets, and an asynchronous schema at anything), what a role decided where it wrote nothing of it, how a nested session ended
  * (no event of one session names a parent in another), and when a role came to a wait. There it
  * assumes what is best for the author: an honest device is never blamed.
  */
@@ -30,6 +30,7 @@ import { readSigned } from "../event/group-signed.ts";
 import { sealedEvent } from "../event/sealed.ts";
 import type { Session } from "../event/session.ts";
 import { isUnknownVersionRecord } from "../event/unknown-version.ts";
+import { isRefused } from "../value/parse.ts";
 import { explain } from "./explain.ts";
 import { localTypes } from "./local-types.ts";
 import type { LocalTypes, ScriptsByRole, WriteStep } from "./local-types.ts";
@@ -337,7 +338,7 @@ export class SessionMonitor {
       const type = node.sealedTo === undefined ? node.event : sealedEvent(node.event);
       return readSigned(type, event, groupKey);
     });
-    if (validity.some((each) => "value" in each)) return undefined;
+    if (!validity.every(isRefused)) return undefined;
     const [fault] = validity.flatMap((each) => ("issue" in each ? [each] : []));
     const { code = "MalformedPayload", issue } = fault ?? { issue: "its schema refuses it" };
     return { code, what: issue };

@@ -1,12 +1,12 @@
 /** Pins: what one may name is told by the event and its past alone, so everyone says the same of it. */
 import { Pinned } from "../../dsl/pinned.ts";
-import type { Contribution } from "../../dsl/action.ts";
 import type { SignedEvent } from "../event/envelope.ts";
 import { readPayload } from "../event/group-signed.ts";
 import { validatePayload } from "../event/record.ts";
 import type { Session } from "../event/session.ts";
 import { membersOf } from "../event/session.ts";
 import type { Pinnable } from "../interpreter/instruction.ts";
+import { isRefused } from "../value/parse.ts";
 import type { Breach, Conformance } from "./rules.ts";
 
 /** What pins are judged by. */
@@ -30,7 +30,7 @@ export function pinBreach(
     const event = seen.get(hash);
     if (event === undefined) return breach("it names an event that its author had not seen");
     const { author } = event;
-    const isPart = members.includes(author) && contributionOf(event, collect) !== undefined;
+    const isPart = members.includes(author) && isContribution(event, collect);
     if (!isPart) return breach(`it names an event outside this '${collect.label}'`, hash);
     if (authors.has(author)) return breach(`it names two events of ${author}`, hash);
     if (judge(event).status !== "conforms") {
@@ -51,10 +51,10 @@ export function pinnedBy(
   payload: unknown,
   { collect }: Pinnable,
   get: PinWorld["get"],
-): readonly Contribution<unknown>[] {
+): readonly SignedEvent[] {
   return hashesIn(payload)
     .flatMap((hash) => get(hash) ?? [])
-    .flatMap((event) => contributionOf(event, collect) ?? [])
+    .filter((event) => isContribution(event, collect))
     .sort((a, b) => (a.author < b.author ? -1 : 1));
 }
 
@@ -63,13 +63,12 @@ function hashesIn(payload: unknown): readonly string[] {
   return Array.isArray(value) ? value.map(String) : [];
 }
 
-function contributionOf(
-  { author, hash, step, iteration, type, payload }: SignedEvent,
+function isContribution(
+  { step, iteration, type, payload }: SignedEvent,
   { label, event, ...collect }: Pinnable["collect"],
-): Contribution<unknown> | undefined {
-  if (step !== label || iteration !== collect.iteration || type !== event.name) return undefined;
-  const valid = readPayload(event, payload);
-  return "value" in valid ? Object.freeze({ author, payload: valid.value, hash }) : undefined;
+): boolean {
+  if (step !== label || iteration !== collect.iteration || type !== event.name) return false;
+  return !isRefused(readPayload(event, payload));
 }
 
 /** Those of the events that the author of `pin` had seen: the latest first, for a pin follows what it names. */

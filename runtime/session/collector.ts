@@ -13,16 +13,17 @@ import { readPayload } from "../event/group-signed.ts";
 import type { Validation } from "../event/record.ts";
 import type { Ledger } from "../ledger/ledger.ts";
 import type { SessionMonitor } from "../monitor/monitor.ts";
+import { awaited } from "../value/parse.ts";
 import type { CausalPast } from "./causal-past.ts";
 import type { Explained } from "./views.ts";
-import { settled } from "./task.ts";
+import { andThen, settled } from "./task.ts";
 import type { Task } from "./task.ts";
 
 /** Reads the payload of an author's event: checks it by its schema, and opens it if it is sealed. */
 type Read = (payload: unknown, author: string) => Awaitable<Validation>;
 
 /** Judges the payload of an author's event. */
-export type Judge = (payload: unknown, author: string) => Awaitable<Verdict>;
+export type Judge = (payload: unknown, author: string, hash: string) => Awaitable<Verdict>;
 
 export interface CollectorOptions {
   readonly ledger: Ledger;
@@ -36,6 +37,8 @@ export interface CollectorOptions {
   readonly authors: readonly string[];
   readonly read: Read;
   readonly judge: Judge;
+  /** Makes new verdicts durable. */
+  readonly flush?: () => Task<void>;
   /** Told when what counts, or whom to blame, may be another than before. */
   readonly onChange?: (collector: Collector) => void;
 }
@@ -158,6 +161,7 @@ export class Collector {
       this.#settle(event.author, judged);
       isNew = true;
     }
+    if (isNew && this.#options.flush !== undefined) yield* this.#options.flush();
     return isNew;
   }
 
@@ -181,13 +185,16 @@ export class Collector {
     return ledger.events({ session, step, iteration });
   }
 
-  /** What `author` wrote here, whether or not it counts; `undefined` if nothing or two things. */
+  /** What `author` wrote here, whether or not it counts; `undefined` if nothing or two things. A promise if the schema is asynchronous. */
   written(author: string): unknown {
-    const { ledger, event } = this.#options;
-    const own = this.events().find((each) => each.author === author);
+    const { ledger, event, session, step, iteration } = this.#options;
+    const [own] = ledger.events({ session, step, iteration, authors: [author] });
     if (own?.type !== event.name || ledger.equivocation(own).length > 0) return undefined;
-    const valid = readPayload(event, own.payload);
-    return "value" in valid ? valid.value : undefined;
+    const judged = this.#firsts.get(author);
+    if (judged?.event.hash === own.hash && "value" in judged) return judged.value;
+    return andThen(awaited(readPayload(event, own.payload)), (valid) =>
+      "value" in valid ? valid.value : undefined,
+    );
   }
 
   /** Whom to blame, with the events that show it. */
@@ -267,6 +274,8 @@ export class Collector {
     }
     if (type !== event.name) return refused("WrongEvent", `it is a ${type}, not a ${event.name}`);
     const reading = yield* settled(read(payload, author));
+    if ("issue" in reading && reading.wasAsync === true)
+      return { event: signed, verdict: { accepted: false, explanation: reading.issue } };
     if ("issue" in reading) return refused(reading.code ?? "MalformedPayload", reading.issue);
     const { value } = reading;
     const conformance = monitor.judge(signed);
@@ -274,7 +283,7 @@ export class Collector {
       const { code, what, evidence } = conformance.violation;
       return { event: signed, verdict: rejected(code, what), value, evidence };
     }
-    return { event: signed, verdict: yield* settled(judge(value, author)), value };
+    return { event: signed, verdict: yield* settled(judge(value, author, signed.hash)), value };
   }
 }
 

@@ -8,20 +8,23 @@ import { detached } from "../event/detached.ts";
 import type { SignedEvent } from "../event/envelope.ts";
 import { draftOf, readSigned } from "../event/group-signed.ts";
 import type { GroupEvent } from "../event/group-signed.ts";
+import type { Validation } from "../event/record.ts";
 import { openPayload, sealedEvent } from "../event/sealed.ts";
 import { membersOf } from "../event/session.ts";
 import type { Alternative, Wanted } from "../interpreter/instruction.ts";
 import { iterationOf } from "../interpreter/counts.ts";
 import type { SessionMonitor } from "../monitor/monitor.ts";
+import { awaited } from "../value/parse.ts";
 import { actionContext } from "./action-context.ts";
 import type { Acting } from "./action-context.ts";
 import { Collector } from "./collector.ts";
 import type { CollectorOptions } from "./collector.ts";
 import type { CausalPast } from "./causal-past.ts";
 import { BranchCollector } from "./branch-collector.ts";
+import { lastingVerdict } from "./journal/verdicts.ts";
 import { Views } from "./views.ts";
 import { asPin } from "./pins.ts";
-import { settled } from "./task.ts";
+import { allOf, andThen, settled } from "./task.ts";
 import type { Task } from "./task.ts";
 import { restart } from "./wait.ts";
 import { getOrMake } from "../event/get-or-make.ts";
@@ -78,7 +81,9 @@ export class Collectors {
       event: wanted.event,
       authors: membersOf(session.participants, wanted.from),
       read: (payload, author) => this.#read(wanted, payload, author),
-      judge: (payload, author) => this.#judge(this.#wanted.get(key) ?? wanted, payload, author),
+      judge: (payload, author, hash) =>
+        this.#judge(this.#wanted.get(key) ?? wanted, payload, author, hash),
+      flush: () => this.#options.secret.journal.flush(),
       onChange: (changed) => this.#changed(changed),
     };
     const { pins: first } = wanted;
@@ -198,7 +203,7 @@ export class Collectors {
     return addressed === undefined ? label : addressedStep(label, this.#options.device.id);
   }
 
-  #read(wanted: Wanted, payload: unknown, from: string) {
+  #read(wanted: Wanted, payload: unknown, from: string): Awaitable<Validation> {
     const { session, device } = this.#options;
     const { event, sealed, iteration } = wanted;
     const step = this.#stepOf(wanted);
@@ -206,12 +211,15 @@ export class Collectors {
     const place = { account, session: id, step, iteration, author: from, type: event.name };
     const type = sealed === undefined ? event : sealedEvent(event);
     const reading = readSigned(type, { ...place, payload }, groupKey);
-    if (sealed === undefined || "issue" in reading) return reading;
+    if (sealed === undefined || "issue" in reading) return awaited(reading);
     const to = device.id;
-    return openPayload(reading.value, { session, step, iteration, event, from, to }, device);
+    return openPayload(reading.value, { session, step, iteration, event, from, to }, device).then(
+      awaited,
+    );
   }
 
-  #judge(wanted: Wanted, payload: unknown, author: string): Verdict | Promise<Verdict> {
+  /** @param hash absent for a draft */
+  #judge(wanted: Wanted, payload: unknown, author: string, hash?: string): Awaitable<Verdict> {
     const { accept, performed, only } = wanted;
     const divided = this.divided(wanted.label);
     if (divided !== undefined) throw divided;
@@ -220,18 +228,27 @@ export class Collectors {
     }
     if (accept === undefined) return { accepted: true };
     // The turn that the wait belongs to: a later one may have begun when a late event is judged.
-    const earlier = (label: string): unknown => {
+    const written = (label: string): unknown => {
       const iteration = iterationOf(performed, "wait", label) - 1;
-      return detached(this.#byKey.get(keyOf({ label, iteration }))?.written(author));
+      return this.#byKey.get(keyOf({ label, iteration }))?.written(author);
     };
-    const { signal } = this.#options;
+    const { signal, secret } = this.#options;
     const known = {
       facts: wanted.facts,
       turns: wanted.turns,
       call: `accept ${keyOf(wanted)} ${author}`,
     };
-    const context = actionContext(this.#options, known, () => signal, { author, earlier });
-    return this.views.judge(accept, detached(payload), context);
+    // `earlier` is synchronous, so asynchronous schemas parse the earlier collects first.
+    const collects = Object.keys(wanted.facts).filter((label) =>
+      Array.isArray(wanted.facts[label]),
+    );
+    const verdict = andThen(allOf(collects.map(written)), (values) => {
+      const earlier = (label: string): unknown =>
+        detached(collects.includes(label) ? values[collects.indexOf(label)] : written(label));
+      const context = actionContext(this.#options, known, () => signal, { author, earlier });
+      return this.views.judge(accept, detached(payload), context);
+    });
+    return hash === undefined ? verdict : lastingVerdict(secret.journal, hash, verdict);
   }
 
   /** What this role's check says of an event that is not here yet; `undefined` where it does not wait for it. */
@@ -252,7 +269,7 @@ export class Collectors {
     const key = keyOf(collect);
     const counted = this.#byKey.get(key)?.accepted() ?? [];
     if (counted.some((each) => each.hash === hash)) return accepted;
-    return this.#judge(this.#wanted.get(key) ?? collect, payload, author);
+    return this.#judge(this.#wanted.get(key) ?? collect, payload, author, hash);
   }
 }
 

@@ -76,6 +76,8 @@ export interface ContextOptions {
   readonly save?: (result: unknown) => Awaitable<void>;
   /** No required wait times out before this epoch: see `Joining.untilExpiry`. */
   readonly waitUntil?: number | undefined;
+  /** Epochs that a vetoer stays for an overdue sleeper. The simulator shortens it, since idle epochs cost heartbeats. */
+  readonly maxVetoStay?: number;
   /** The session that this one is nested in: when it is given up, this one is too. */
   readonly around?: ProtocolContext;
   /** How `around` called this session. */
@@ -420,7 +422,7 @@ export class ProtocolContext {
         return { kind: "CollectedEvents", events };
       }
       case "AwaitBranch":
-        return { kind: "Chosen", branch: yield* this.#received.branch(instruction) };
+        return { kind: "Chosen", branch: yield* this.#waits.branch(instruction) };
       case "AwaitAbort":
         return { kind: "Failed", error: yield* this.#waits.abort(instruction) };
       case "GetLedgerState": {

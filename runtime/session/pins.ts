@@ -3,6 +3,7 @@ import { ProtocolError } from "../../dsl/errors.ts";
 import type { ErrorPlace } from "../../dsl/errors.ts";
 import type { Awaitable, Contribution, Verdict } from "../../dsl/action.ts";
 import type { SignedEvent } from "../event/envelope.ts";
+import { readPayload } from "../event/group-signed.ts";
 import { validatePayload } from "../event/record.ts";
 import type { Session } from "../event/session.ts";
 import type { Ledger } from "../ledger/ledger.ts";
@@ -11,8 +12,9 @@ import { pinShortfall } from "../interpreter/short-pin.ts";
 import { pinBreach, pinnedBy } from "../monitor/pins.ts";
 import type { PinWorld } from "../monitor/pins.ts";
 import { violation } from "../monitor/rules.ts";
+import { awaited } from "../value/parse.ts";
 import type { CollectorOptions } from "./collector.ts";
-import { isPromise } from "./task.ts";
+import { allOf, andThen, isPromise } from "./task.ts";
 import { restart, startAgain } from "./wait.ts";
 
 interface Pinning {
@@ -55,15 +57,17 @@ export function asPin(
     },
     read: (payload) => {
       const valid = validatePayload(event, payload);
-      return "issue" in valid ? valid : { value: pinnedBy(payload, pins(), get) };
+      return "issue" in valid
+        ? valid
+        : andThen(contributionsOf(payload, pins(), ledger), (value) => ({ value }));
     },
-    judge: (value, author) => {
+    judge: (value, author, hash) => {
       // No blame: honest format 1 devices pin whatever arrived.
       const explanation = pinShortfall(value, pins());
       if (explanation !== undefined) return { accepted: false, explanation };
       const open = isCollected(value) ? value.map(require).filter(isPromise) : [];
-      if (open.length === 0) return options.judge(value, author);
-      return Promise.all(open).then(() => options.judge(value, author));
+      if (open.length === 0) return options.judge(value, author, hash);
+      return Promise.all(open).then(() => options.judge(value, author, hash));
     },
   };
 }
@@ -74,7 +78,22 @@ export function learntBy(
   pins: Pinnable | undefined,
   ledger: Ledger,
 ): unknown {
-  return pins === undefined ? payload : pinnedBy(payload, pins, (hash) => ledger.get(hash));
+  return pins === undefined ? payload : contributionsOf(payload, pins, ledger);
+}
+
+/** @throws ProtocolError `Aborted` if an asynchronous schema refuses one here: a pin is adopted whole or not at all */
+function contributionsOf(
+  pin: unknown,
+  pins: Pinnable,
+  ledger: Ledger,
+): Awaitable<readonly Contribution<unknown>[]> {
+  const read = ({ author, hash, payload }: SignedEvent): Awaitable<Contribution<unknown>> =>
+    andThen(awaited(readPayload(pins.collect.event, payload)), (reading) => {
+      if ("value" in reading) return Object.freeze({ author, payload: reading.value, hash });
+      const what = `the pin names an event of ${author} that this device cannot read: ${reading.issue}`;
+      throw new ProtocolError({ code: "Aborted", what, todo: startAgain, cause: reading.cause });
+    });
+  return allOf(pinnedBy(pin, pins, (hash) => ledger.get(hash)).map(read));
 }
 
 /** What `read` has made of a pin. */

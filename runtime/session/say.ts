@@ -8,14 +8,17 @@ import type { SignedEvent } from "../event/envelope.ts";
 import { saidIn } from "../event/group-signed.ts";
 import { validatePayload } from "../event/record.ts";
 import { membersOf } from "../event/session.ts";
+import { anything } from "../schema.ts";
+import { awaited } from "../value/parse.ts";
 import type { ContextOptions } from "./context.ts";
 import { signedByGroup } from "./group.ts";
 import { learntBy } from "./pins.ts";
 import type { RoleSecret } from "./secret.ts";
+import { settled } from "./task.ts";
 import type { Task } from "./task.ts";
 import type { SessionWait } from "./wait.ts";
 import { writeSealed } from "./write.ts";
-import { EncodedPayload, wirePayload } from "./payload.ts";
+import { EncodedPayload, wirePayloadTask } from "./payload.ts";
 
 /** What is to stand in a slot. */
 export interface Content {
@@ -45,18 +48,22 @@ export function* say(
   yield* secret.journal.flush();
   const sender = { ledger, session, script, place: wait.place };
   if (sealedTo === undefined) {
-    const written = yield* write({ event, payload: wirePayload(event, payload, sender) });
-    return learntBy({ payload: readBack(event, written.payload, wait.place) }, pins, ledger);
+    const written = yield* write({
+      event,
+      payload: yield* wirePayloadTask(event, payload, sender),
+    });
+    const value = yield* readBack(event, written.payload, wait.place);
+    return yield* settled(learntBy({ payload: value }, pins, ledger));
   }
   const receiver = to ?? membersOf(session.participants, sealedTo)[0] ?? "";
-  const wire = wirePayload(event, payload, { ...sender, isSealed: true });
+  const wire = yield* wirePayloadTask(event, payload, { ...sender, isSealed: true });
   yield* writeSealed({ ...saying, step, iteration, event, payload: wire, receiver }, write);
-  return readBack(event, wire, wait.place);
+  return yield* readBack(event, wire, wait.place);
 }
 
 /** The author reads its own payload as its receivers do. */
-function readBack(event: AnyEvent, wire: unknown, where: ErrorPlace): unknown {
-  const reading = validatePayload(event, wire);
+function* readBack(event: AnyEvent, wire: unknown, where: ErrorPlace): Task<unknown> {
+  const reading = yield* settled(awaited(validatePayload(event, wire)));
   if ("value" in reading) return reading.value;
   throw new ProtocolError({
     code: "InvalidState",
@@ -78,8 +85,10 @@ function* authorized(
   const place = { account: session.account, session: session.id, step, iteration };
   const [before] = ledger.events({ session: session.id, step, iteration, authors: [device.id] });
   const said = { ...place, author: device.id, type: event.name };
+  // The payload is already validated, and the check of the signature cannot wait for an asynchronous schema.
+  const type = { ...event, schema: anything() };
   const payload =
-    before?.payload ?? (yield* signedByGroup(event, { ...said, payload: fact.payload }, saying));
+    before?.payload ?? (yield* signedByGroup(type, { ...said, payload: fact.payload }, saying));
   const written = write({ ...fact, payload: new EncodedPayload(payload) });
   return { payload: saidIn(written.payload) };
 }

@@ -55,6 +55,22 @@ export function* settled<T>(value: Awaitable<T>): Task<T> {
   return take();
 }
 
+/** Like `then`, but synchronous if `value` is not a promise. */
+export function andThen<T, Next>(
+  value: Awaitable<T>,
+  map: (value: T) => Awaitable<Next>,
+): Awaitable<Next> {
+  return isPromise(value) ? value.then(map) : map(value);
+}
+
+/** Like `Promise.all`, but synchronous if there is no promise. */
+export function allOf<T>(values: readonly Awaitable<T>[]): Awaitable<readonly T[]> {
+  const ready = values.filter((value): value is T => !isPromise(value));
+  return ready.length === values.length
+    ? ready
+    : Promise.all(values.map((value) => Promise.resolve(value)));
+}
+
 export function isPromise<T>(value: Awaitable<T>): value is Promise<T> {
   return (
     typeof value === "object" &&

@@ -16,6 +16,9 @@ import { lookUntil, lookingForAbort, vetoed } from "./wait.ts";
 import type { Aborts, SessionWait } from "./wait.ts";
 import { sessionDuration } from "./duration.ts";
 
+/** How long a silent sleeper can be vetoed in a session without `expires`: a week of one-second epochs. */
+const MAX_STAY = 7 * 24 * 60 * 60;
+
 /** The vetoes against this role's cooldown. One that it passed before a restart stays passed. */
 export function vetoesAgainst(label: string, context: ProtocolContext, family: string): Aborts {
   const vetoes = vetoesIn(context, family);
@@ -59,20 +62,40 @@ export function* stayForVetoes(
 ): Task<ProtocolError | undefined> {
   const cooldowns = contexts.flatMap(cooldownsIn);
   if (cooldowns.length === 0) return undefined;
-  const missing = (): readonly string[] => cooldowns.filter(isPending).map(({ device }) => device);
   const veto = (): ProtocolError | undefined =>
     cooldowns.flatMap((cooldown) => vetoOf(cooldown, wait) ?? [])[0];
   const duration = contexts.reduce((sum, { options }) => sum + sessionDuration(options), 0);
-  const end = yield* lookUntil({
-    ...lookingForAbort(wait),
-    sessions: contexts.map(({ options }) => options.session.id),
-    look: () => failure() ?? veto() ?? (missing().length === 0 ? "over" : undefined),
-    deadline: wait.time.epoch() + duration,
-    late: () => "over" as const,
-    onWaiting: wait.onWaiting,
-    count: missing().length,
-    missing,
-  });
+  const stay = (
+    awaited: () => readonly Cooldown[],
+    deadline: number,
+  ): Task<ProtocolError | "over"> => {
+    const missing = (): readonly string[] =>
+      awaited()
+        .filter(isPending)
+        .map(({ device }) => device);
+    return lookUntil({
+      ...lookingForAbort(wait),
+      kind: "EpochReached",
+      sessions: contexts.map(({ options }) => options.session.id),
+      look: () => failure() ?? veto() ?? (missing().length === 0 ? "over" : undefined),
+      deadline,
+      late: () => "over" as const,
+      onWaiting: wait.onWaiting,
+      count: missing().length,
+      missing,
+    });
+  };
+  const onTime = yield* stay(() => cooldowns, wait.time.epoch() + duration);
+  if (onTime !== "over") return onTime;
+  // No deadline bounds a sleeper's actions or downtime. Once one sleeper has passed, a veto is too late anyway.
+  const notPassed = (): readonly Cooldown[] => {
+    const passed = cooldowns.filter(hasPassed);
+    return cooldowns.filter(
+      ({ context, node }) => !passed.some((each) => each.context === context && each.node === node),
+    );
+  };
+  const { session, maxVetoStay = MAX_STAY } = contexts[0]?.options ?? {};
+  const end = yield* stay(notPassed, session?.expires ?? wait.time.epoch() + maxVetoStay);
   return end === "over" ? undefined : end;
 }
 

@@ -19,6 +19,24 @@ export function canonicalText(value: unknown): string {
   return textOf(value, [], undefined);
 }
 
+/** Whether the value holds a function, getter or class instance, whose state {@link sameValue} may not see. */
+export function hasHiddenState(value: unknown): boolean {
+  const parts = new Set<unknown>([value]);
+  for (const part of parts) {
+    if (typeof part === "function") return true;
+    if (typeof part !== "object" || part === null) continue;
+    if (part instanceof Uint8Array || part instanceof Date || part instanceof URL) continue;
+    if (Array.isArray(part) || part instanceof Map || part instanceof Set) {
+      for (const item of part) parts.add(item);
+      continue;
+    }
+    const fields = Object.values(Object.getOwnPropertyDescriptors(part));
+    if (!isPlainObject(part) || fields.some((field) => "get" in field)) return true;
+    for (const field of fields) parts.add(field.value);
+  }
+  return false;
+}
+
 interface Budget {
   left: number;
 }

@@ -5,60 +5,75 @@
 import type { PayloadSchema } from "../../dsl/event.ts";
 import { decode, encode } from "../event/cbor.ts";
 import type { CborLimits, CborValue } from "../event/cbor.ts";
+import type { Task } from "../session/task.ts";
 import { sameValue } from "./canonical.ts";
-import { minimalInput } from "./minimal-input.ts";
-import { parse } from "./parse.ts";
-import { Unencodable, mutableCopy } from "./plain.ts";
+import { addDefaults } from "./defaults.ts";
+import { NOT_SYNCHRONOUS, parseTask } from "./parse.ts";
+import type { Unparsed } from "./parse.ts";
+import { Unencodable, fieldName, mutableCopy } from "./plain.ts";
+import { removeStripped } from "./stripped.ts";
 import { byWireOrder, fromWire, toWire } from "./wire.ts";
 import type { WireOptions } from "./wire.ts";
 
-export type Outgoing = { readonly wire: CborValue } | Refusal;
-
-interface Refusal {
-  readonly issue: string;
-  /** Absent if the schema refuses the value. */
-  readonly todo?: string;
-  readonly cause?: unknown;
-}
+export type Outgoing = { readonly wire: CborValue } | Unparsed;
 
 export interface Sending extends CborLimits, Pick<WireOptions, "format1"> {
   readonly schema: PayloadSchema<unknown> | undefined;
 }
 
-const unstable: Refusal = {
+const unstable: Unparsed = {
   issue: "its schema gives another value each time it parses it",
   todo: "Move clocks and randomness out of the schema's transforms, into the action",
 };
 
-/** The schema's output if parsing that again gives the same value, otherwise its input. */
+/** {@link outgoingTask} for params, which determine the session id that `start` returns synchronously. */
 export function outgoing(value: unknown, sending: Sending): Outgoing {
+  const step = outgoingTask(value, sending).next();
+  return step.done === true ? step.value : NOT_SYNCHRONOUS;
+}
+
+/** The schema's output if parsing that again gives the same value, otherwise its input. */
+export function* outgoingTask(value: unknown, sending: Sending): Task<Outgoing> {
   const { schema } = sending;
-  const parsed = parse(schema, mutableCopy(value));
+  const parsed = yield* parseTask(schema, mutableCopy(value));
   if ("issue" in parsed) return parsed;
-  const asOutput = candidate(parsed.value, parsed.value, sending);
+  const asOutput = yield* candidate(parsed.value, parsed.value, sending);
   if ("wire" in asOutput || schema === undefined) return asOutput;
   // A transform may depend on the order of keys.
   const input = mutableCopy(value, byWireOrder);
-  const ordered = parse(schema, mutableCopy(input));
+  const ordered = yield* parseTask(schema, mutableCopy(input));
   if ("issue" in ordered) return ordered;
   const output = ordered.value;
   const canSend = (part: unknown): boolean => "wire" in encoded(part, sending);
-  return candidate(minimalInput(schema, { input, output }, canSend), output, sending);
+  yield* addDefaults(schema, { input, output }, canSend);
+  const undecided = yield* removeStripped(schema, input, output);
+  if (undecided === undefined) return yield* candidate(input, output, sending);
+  return {
+    issue: `its schema returns a class instance or function, which hides whether ${fieldName(undecided)} is used or stripped`,
+    todo: "Omit that field, give it a specific type in the schema, or create the instance in an action",
+  };
 }
 
 /** The wire form of `value`, if receivers read it as `output`. */
-function candidate(value: unknown, output: unknown, sending: Sending): Outgoing {
+function* candidate(value: unknown, output: unknown, sending: Sending): Task<Outgoing> {
+  let refusal = unstable;
   for (const keepUndefined of [false, true]) {
     const result = encoded(value, { keepUndefined, ...sending });
     if ("issue" in result) return result;
-    const read = parse(sending.schema, fromWire(result.wire));
-    if ("issue" in read) continue;
+    const read = yield* parseTask(sending.schema, fromWire(result.wire));
+    if ("issue" in read) {
+      const todo =
+        "Make the schema accept the decoded value every time. A Buffer arrives as a Uint8Array";
+      refusal = { todo, ...read, issue: `after decoding, ${read.issue}` };
+      continue;
+    }
+    refusal = unstable;
     if (sameValue(read.value, output)) return result;
     // Format 1 turns small bigints into numbers, for all devices alike.
     if (sending.format1 === true && value === output && sameValue(read.value, result.wire))
       return result;
   }
-  return unstable;
+  return refusal;
 }
 
 function encoded(value: unknown, options: WireOptions & CborLimits): Outgoing {

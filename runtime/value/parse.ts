@@ -1,10 +1,27 @@
 /** Runs a Standard Schema validator, which is application code and may misbehave. */
-import type { PayloadSchema, SchemaIssue } from "../../dsl/event.ts";
-import { fieldName } from "./plain.ts";
+import type { Awaitable } from "../../dsl/action.ts";
+import type { PayloadSchema, SchemaIssue, SchemaResult } from "../../dsl/event.ts";
+import { andThen, isPromise, settled } from "../session/task.ts";
+import type { Task } from "../session/task.ts";
+import { fieldName, mutableCopy } from "./plain.ts";
+import { byWireOrder } from "./wire.ts";
 
-export type Parsed =
-  | { readonly value: unknown }
-  | { readonly issue: string; readonly cause?: unknown };
+export type Parsed = { readonly value: unknown } | Unparsed;
+
+export interface Unparsed {
+  readonly issue: string;
+  readonly todo?: string;
+  readonly cause?: unknown;
+  /** The result of an asynchronous validator, for callers that can wait. It never rejects. */
+  readonly pending?: Promise<Parsed>;
+  /** The validator may have consulted a service, so its refusal proves nothing about the author. */
+  readonly wasAsync?: true;
+}
+
+export const NOT_SYNCHRONOUS: Unparsed = {
+  issue: "its schema is asynchronous, or threw an exception",
+  todo: "Only payloads can have asynchronous schemas. Make this check before starting or joining the session",
+};
 
 const MAX_EXPECTED = 100;
 
@@ -17,28 +34,85 @@ const MAX_EXPECTED = 100;
 export function parse(schema: PayloadSchema<unknown> | undefined, value: unknown): Parsed {
   if (schema === undefined) return { value };
   try {
-    const result = schema["~standard"].validate(value);
-    if ("then" in result) {
-      // Zod reports an exception as a rejected promise. Unhandled, it would end the process.
-      Promise.resolve(result).catch(() => undefined);
-      return { issue: "its schema is asynchronous, or threw an exception" };
-    }
-    if (!result.issues) return { value: result.value };
-    const [issue] = result.issues;
-    const path = Array.from(issue?.path ?? [], (part) =>
-      typeof part === "object" ? part.key : part,
-    );
-    return { issue: `its schema refuses ${fieldName(path)}${expectedBy(issue)}` };
+    const result = validate(schema, value);
+    if (!isPromise(result)) return parsedOf(result);
+    const pending = Promise.resolve(result).then(parsedOf).then(inKeyOrder).catch(thrown);
+    return {
+      ...NOT_SYNCHRONOUS,
+      pending: pending.then((parsed) =>
+        "issue" in parsed ? { ...parsed, wasAsync: true } : parsed,
+      ),
+    };
   } catch (cause) {
-    return { issue: "its schema threw an exception", cause };
+    return thrown(cause);
   }
+}
+
+/** The final result, also of an asynchronous validator. */
+export function awaited(parsed: Parsed): Awaitable<Parsed> {
+  return "issue" in parsed ? (parsed.pending ?? parsed) : parsed;
+}
+
+/** Whether the value is known to be invalid, without waiting. */
+export function isRefused(parsed: Parsed): boolean {
+  return "issue" in parsed && parsed.pending === undefined;
+}
+
+export function parseTask(
+  schema: PayloadSchema<unknown> | undefined,
+  value: unknown,
+): Task<Parsed> {
+  return settled(awaited(parse(schema, value)));
+}
+
+interface ZodResult {
+  readonly value: unknown;
+  readonly issues: readonly SchemaIssue[];
+}
+
+interface MaybeZod extends PayloadSchema<unknown> {
+  readonly _zod?: {
+    readonly version?: { readonly major: number };
+    readonly run: (input: ZodResult, context: { async: true }) => Awaitable<ZodResult>;
+  };
+}
+
+/**
+ * Zod's `validate` first tries a synchronous run, and drops the promise of an async check. If that promise rejects, the
+ * process ends. So this makes only Zod's second run, which is still synchronous unless a check returns a promise.
+ */
+function validate(schema: MaybeZod, value: unknown): Awaitable<SchemaResult<unknown>> {
+  const { _zod: zod, "~standard": standard } = schema;
+  if (zod?.version?.major !== 4) return standard.validate(value);
+  return andThen(zod.run({ value, issues: [] }, { async: true }), (result) =>
+    result.issues.length > 0 ? { issues: result.issues } : { value: result.value },
+  );
+}
+
+function parsedOf(result: SchemaResult<unknown>): Parsed {
+  if (!result.issues) return { value: result.value };
+  const [issue] = result.issues;
+  const path = Array.from(issue?.path ?? [], (part) =>
+    typeof part === "object" ? part.key : part,
+  );
+  return { issue: `its schema refuses ${fieldName(path)}${expectedBy(issue)}` };
+}
+
+/** An asynchronous validator may add fields in the order in which their checks finish. */
+function inKeyOrder(parsed: Parsed): Parsed {
+  return "value" in parsed ? { value: mutableCopy(parsed.value, byWireOrder) } : parsed;
+}
+
+function thrown(cause: unknown): Parsed {
+  return { issue: "its schema threw an exception", todo: "See this error's cause", cause };
 }
 
 /** What the schema expects, if the validator reports that apart from the value. */
 function expectedBy(
-  issue: (SchemaIssue & { readonly expected?: unknown; readonly errors?: unknown }) | undefined,
+  issue: (SchemaIssue & Partial<Record<"expected" | "errors" | "code", unknown>>) | undefined,
 ): string {
   // ArkType's description of several errors at once quotes the value.
   const expected = issue?.errors === undefined ? issue?.expected : undefined;
-  return typeof expected === "string" ? `, which takes ${expected.slice(0, MAX_EXPECTED)}` : "";
+  if (typeof expected === "string") return `, which takes ${expected.slice(0, MAX_EXPECTED)}`;
+  return typeof issue?.code === "string" ? ` (${issue.code.slice(0, MAX_EXPECTED)})` : "";
 }

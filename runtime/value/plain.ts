@@ -3,6 +3,9 @@
 /** The keys and indices that lead to a part of a value. */
 export type Path = readonly PropertyKey[];
 
+/** Deeper values cannot be sent. */
+export const MAX_DEPTH = 32;
+
 const MAX_FIELD_NAME = 100;
 
 /** Names a part of a value in an error. */
@@ -31,6 +34,24 @@ export function isPlainObject(value: unknown): value is Record<string, unknown> 
   if (typeof value !== "object" || value === null) return false;
   const prototype: unknown = Object.getPrototypeOf(value);
   return prototype === Object.prototype || prototype === null;
+}
+
+export function isContainer(value: unknown): value is object {
+  return Array.isArray(value) || isPlainObject(value);
+}
+
+export function partOf(value: unknown, key: string): unknown {
+  if (value instanceof Map) return value.get(key);
+  return isContainer(value) && Object.hasOwn(value, key) ? Reflect.get(value, key) : undefined;
+}
+
+/** Node's subclass of `Uint8Array`; browsers have none. */
+export const nodeBuffer: typeof Buffer | undefined = "Buffer" in globalThis ? Buffer : undefined;
+
+/** A `Buffer` stays one, since its `toString` differs. The copy is never part of Node's shared pool. */
+export function copyBytes(bytes: Uint8Array): Uint8Array {
+  const copy = new Uint8Array(bytes);
+  return nodeBuffer?.isBuffer(bytes) === true ? nodeBuffer.from(copy.buffer) : copy;
 }
 
 /** Treats `__proto__` as an ordinary key. */

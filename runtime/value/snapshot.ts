@@ -3,7 +3,7 @@
  * keys, `undefined`, `NaN` and `-0` survive, so code sees the same value after a restart.
  */
 import { fromHex, toHex } from "../crypto/hash.ts";
-import { Unencodable, isPlainObject, kindOf } from "./plain.ts";
+import { Unencodable, isPlainObject, kindOf, nodeBuffer } from "./plain.ts";
 import type { Path } from "./plain.ts";
 
 /** JSON in which every array starts with a tag. */
@@ -34,9 +34,6 @@ export function snapshotOf(value: unknown, withCollections = true): string | Une
     return error instanceof Unencodable ? error : new Unencodable(path, "not readable");
   }
 }
-
-/** Node's subclass of `Uint8Array`; browsers have none. */
-const nodeBuffer: typeof Buffer | undefined = "Buffer" in globalThis ? Buffer : undefined;
 
 function scalarOf(value: unknown, path: Path): Tree {
   if (value === null || typeof value === "boolean" || typeof value === "string") return value;

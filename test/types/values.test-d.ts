@@ -4,7 +4,7 @@ import { expectAssignable, expectError, expectNotAssignable, expectType } from "
 import * as v from "valibot";
 import { z } from "zod";
 import { choreography, event, everyone, one, type } from "../../dsl/index.ts";
-import type { InputOf, ProtocolOf } from "../../dsl/index.ts";
+import type { ActionContext, InputOf, ProtocolOf } from "../../dsl/index.ts";
 import type { EventType, PayloadSchema } from "../../dsl/types.ts";
 import type { DeviceAgent } from "../../runtime/index.ts";
 import { Abort as abort } from "./events.ts";
@@ -70,3 +70,14 @@ expectNotAssignable<Sent<{ r: RegExp }>>({ r: /x/ });
 expectAssignable<EventType<"Zod", { n: number; unit: string }>>(Zod);
 export const declared = <T>(schema: PayloadSchema<T>): EventType<"E", T> =>
   event("E", schema, "device");
+
+// Contexts that tests for format 1 build by hand.
+const common = { params: {}, session: "00", participants: {} };
+declare const own: Pick<ActionContext<object, null>, "entropy" | "signal" | "account">;
+expectAssignable<ActionContext<object, null>>({
+  ...common,
+  ...own,
+  device: null,
+  self: "a",
+  epoch: 0,
+});

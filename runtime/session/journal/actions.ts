@@ -17,7 +17,7 @@ import type { Acting } from "../action-context.ts";
 import { answerOf } from "../answer.ts";
 import type { ResultCheck } from "../finish/result-check.ts";
 import type { Notices } from "../notices.ts";
-import { EncodedPayload, wirePayload } from "../payload.ts";
+import { EncodedPayload, wirePayloadTask } from "../payload.ts";
 import type { Task } from "../task.ts";
 import type { Waits } from "../waits.ts";
 import { branchWritten, standingOf } from "../write.ts";
@@ -91,7 +91,7 @@ export class Actions {
     if (writes === undefined) return yield* this.#record(step, key, answer.value);
     // The wire form, which fixes the defaults that the schema chose.
     const sender = { ...this.#options, ...writes, place: this.#options.place(step.label) };
-    const wire = wirePayload(writes.event, answer.value, sender);
+    const wire = yield* wirePayloadTask(writes.event, answer.value, sender);
     yield* this.#record(step, key, wire);
     return { value: new EncodedPayload(wire) };
   }

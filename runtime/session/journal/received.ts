@@ -1,22 +1,15 @@
 /**
  * Journals which events a role continued with. Without this, a replay would see a larger quorum or an event that came
- * too late, and an `accept` that reads a clock or a database could blame an author whom it had accepted.
+ * too late.
  */
 import * as v from "valibot";
-import { accepted } from "../../../dsl/action.ts";
-import type { Authored, Awaitable, Verdict } from "../../../dsl/action.ts";
-import type { SignedEvent } from "../../event/envelope.ts";
-import { readPayload } from "../../event/group-signed.ts";
 import { membersOf } from "../../event/session.ts";
-import { callAuthor } from "../../interpreter/instruction.ts";
 import type { Instruction, Wanted } from "../../interpreter/instruction.ts";
-import { sameValue } from "../../value/canonical.ts";
 import type { Acting } from "../action-context.ts";
 import type { Collector } from "../collector.ts";
 import type { Collectors } from "../collectors.ts";
 import { refuseDoubleTransform } from "../format1-transform.ts";
 import type { Notices } from "../notices.ts";
-import { isPromise } from "../task.ts";
 import type { Task } from "../task.ts";
 import type { Contributions } from "../wait.ts";
 import type { Waits } from "../waits.ts";
@@ -49,7 +42,7 @@ export class Received {
   *events(wait: Of<"AwaitEvent" | "AwaitThreshold">, count: number): Task<Contributions> {
     const { session, ledger, time, waits, collectors, notices } = this.#options;
     const key = this.#keyOf(wait.wanted);
-    const wanted = this.#withEarlierVerdicts(wait.wanted);
+    const { wanted } = wait;
     const entry = this.#entry(key);
     const replayed =
       entry && this.#isReached(entry) ? yield* sameEvents(collectors.of(wanted), entry) : undefined;
@@ -57,7 +50,7 @@ export class Received {
       notices.tell(wanted.label, { kind: "received", from: replayed.map(({ author }) => author) });
       return replayed;
     }
-    const events = yield* waits.events({ ...wait, wanted }, count);
+    const events = yield* waits.events(wait, count);
     refuseDoubleTransform(events, wanted, this.#options);
     const isQuorum =
       wait.kind === "AwaitThreshold" && count < membersOf(session.participants, wanted.from).length;
@@ -66,16 +59,7 @@ export class Received {
         epoch: time.epoch(),
         heads: [...ledger.heads(session.id)],
       });
-    else if (wanted.accept !== undefined) yield* this.#record(key, events);
     return events;
-  }
-
-  branch(wait: Of<"AwaitBranch">): Task<string> {
-    const alternatives = wait.alternatives.map((way) => {
-      const wanted = this.#withEarlierVerdicts(way.wanted);
-      return wanted === way.wanted ? way : { ...way, wanted };
-    });
-    return this.#options.waits.branch({ ...wait, alternatives });
   }
 
   /** The events that a `check` finds. */
@@ -100,22 +84,6 @@ export class Received {
     return at.heads.every((hash) => ledger.get(hash) !== undefined);
   }
 
-  /** `accept` is still called on replay, but cannot take back what it accepted. */
-  #withEarlierVerdicts(wanted: Wanted): Wanted {
-    const { accept } = wanted;
-    const entry = accept && this.#entry(this.#keyOf(wanted));
-    if (accept === undefined || entry === undefined) return wanted;
-    const replay = (payload: unknown, context: Authored): Awaitable<Verdict> => {
-      const verdict = callAuthor(accept, payload, context);
-      const event = entry.hashes
-        .map((hash) => this.#options.ledger.get(hash))
-        .find((each) => each?.author === context.author);
-      if (event === undefined || !isPayloadOf(event, payload, wanted)) return verdict;
-      return isPromise(verdict) ? verdict.then(() => accepted) : accepted;
-    };
-    return { ...wanted, accept: replay };
-  }
-
   #keyOf({ label, iteration }: Pick<Wanted, "label" | "iteration">): string {
     return `view ${this.#options.session.id} ${label} ${iteration}`;
   }
@@ -138,15 +106,4 @@ function* sameEvents(collector: Collector, { hashes }: Entry): Task<Contribution
   yield* collector.judge();
   const events = collector.accepted().filter(({ hash }) => hashes.includes(hash));
   return events.length === hashes.length ? events : undefined;
-}
-
-/** `accept` also judges drafts for the group and pinned contributions, which may differ from the accepted event. */
-function isPayloadOf(
-  signed: SignedEvent,
-  payload: unknown,
-  { event, sealed, pins }: Wanted,
-): boolean {
-  if (sealed !== undefined || pins !== undefined) return event.authorization === "device";
-  const reading = readPayload(event, signed.payload);
-  return "value" in reading && sameValue(reading.value, payload);
 }

@@ -348,7 +348,18 @@ export class Simulation {
       const { ledger, keeper } = device;
       const inputs = part.inputs(keys, time, keeper);
       const drafts = group.draftsOf(device.id);
-      const world = { ...part, script, device: keys, inputs, ledger, time, signal, group, drafts };
+      const world = {
+        ...part,
+        script,
+        device: keys,
+        inputs,
+        ledger,
+        time,
+        signal,
+        group,
+        drafts,
+        maxVetoStay: 600,
+      };
       return yield* scriptTask(observe === undefined ? world : { ...world, observe });
     };
     const { scheduler } = this;

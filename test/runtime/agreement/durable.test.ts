@@ -101,6 +101,20 @@ describe("an action that answers differently after a restart", () => {
   });
 });
 
+it("a restart during a collect cannot take back an accept", async () => {
+  const seen = new Set<string>();
+  const isNew = (_: Text, { author }: { author: string }) => {
+    if (seen.has(author)) return rejected("Replayed", "seen before");
+    seen.add(author);
+    return accepted;
+  };
+  const { ends, blamed } = await play(
+    { a: [gather("Vote", "v", "all", isNew)], v: [sleep("Rest", 2), say("Vote", "yes")] },
+    { faults: [crash("z", 1, 8), crash("a", 4)] },
+  );
+  expect([ends.flatMap(({ error }) => error ?? []), blamed]).toEqual([[], []]);
+});
+
 it("a crash inside a once action runs it again with the same key", async () => {
   const { keys, action } = changing();
   const interrupted = (context: { idempotencyKey: string; signal: AbortSignal }) => {

@@ -2,15 +2,16 @@
 import { type as ark } from "arktype";
 import fc from "fast-check";
 import * as v from "valibot";
-import { describe, expect, it } from "vitest";
+import { describe, expect, it, vi } from "vitest";
 import { z } from "zod";
 import { event } from "../../../dsl/event.ts";
 import type { PayloadSchema } from "../../../dsl/event.ts";
 import { toHex } from "../../../runtime/crypto/hash.ts";
 import { decode, encode } from "../../../runtime/event/cbor.ts";
 import { checkReceipt, localAgents, makeReceipt } from "../../../runtime/index.ts";
-import { anything, number, optional, record, text } from "../../../runtime/schema.ts";
+import { anything, number, optional, record, table, text } from "../../../runtime/schema.ts";
 import { canonicalText } from "../../../runtime/value/canonical.ts";
+import { outgoing } from "../../../runtime/value/outgoing.ts";
 import { fromWire, toWire } from "../../../runtime/value/wire.ts";
 import { hear, protocolOf, say, scriptOf, sessionOf } from "../scripts.ts";
 import { errorOf, found, outcomeOf, stageOf } from "../stage.ts";
@@ -69,6 +70,13 @@ const cases: readonly (readonly [string, AnySchema, input: unknown, output: unkn
   ],
   ["an absent optional field", record({ n: optional(text()) }), { n: undefined }, {}],
   ["a required undefined", v.object({ n: v.undefined() }), { n: undefined }, { n: undefined }],
+  [
+    "keys of Object.prototype",
+    table(number()),
+    { toString: 1, prototype: 2 },
+    { toString: 1, prototype: 2 },
+  ],
+  ["a transform to a Buffer", z.string().transform((s) => Buffer.from(s)), "a", Buffer.from("a")],
   ["a float", record({ n: number() }), { n: 1.5 }, { n: 1.5 }],
   [
     "a bigint and a Date",
@@ -95,6 +103,23 @@ describe("sender and receiver read the schema's output", () => {
     );
     expect(results).toEqual({ a: { n: 50, date }, b: { n: 50, date } });
   });
+
+  it.each(["broadcast", "sealed", "threshold"])(
+    "of an asynchronous schema, in a %s event",
+    async (way) => {
+      const valibot = v.objectAsync({
+        n: v.pipeAsync(
+          v.number(),
+          v.transformAsync(async (n) => n * 100),
+        ),
+      });
+      for (const schema of [valibot, z.object({ n: cents.refine(async (n) => n > 0) })]) {
+        const played = await play(sending(schema, { n: 5, secret }, way));
+        expect(played.results).toEqual({ a: { n: 500 }, b: { n: 500 } });
+        expect(ledgerText(played)).not.toContain(secret);
+      }
+    },
+  );
 
   it("in the params of a call", async () => {
     const callee = currentScripts({ a: ofParams, b: ofParams }, z.object({ n: cents }));
@@ -137,6 +162,59 @@ describe("sender and receiver read the schema's output", () => {
 });
 
 const secret = "hunter2";
+
+class Hidden {
+  readonly #content: unknown;
+
+  constructor(content: unknown) {
+    this.#content = content;
+  }
+
+  reveal(): unknown {
+    return this.#content;
+  }
+}
+
+const hidden = (content: unknown): Hidden => new Hidden(content);
+const money = z.object({ unit: z.string().default("EUR"), items: z.array(z.string()) });
+
+it.each<readonly [string, AnySchema]>([
+  ["private fields", money.transform(hidden)],
+  ["a closure", money.transform((all) => ({ reveal: () => all }))],
+  [
+    "an instance from Valibot",
+    v.pipe(
+      v.object({ unit: v.optional(v.string()), items: v.array(v.unknown()) }),
+      v.transform((all) => hidden(all)),
+    ),
+  ],
+  [
+    "an instance from ArkType",
+    ark({ "+": "delete", "unit?": "string", items: "string[]" }).pipe(hidden),
+  ],
+])("a transform to %s keeps all fields but the stripped ones", async (_, schema) => {
+  const value = { unit: "USD", items: ["tea", "milk"] };
+  const { a, b } = sending(schema, { ...value, secret });
+  const out = agreed("Out", ["Say"], ({ Say }: { Say: Hidden }) => Say.reveal());
+  const played = await play({ a: [...a, out], b: [...b, out] });
+  expect(played.results).toEqual({ a: value, b: value });
+  expect(ledgerText(played)).not.toContain(secret);
+});
+
+const rows = Array.from({ length: 300 }, (_, n) => ({ n, secret }));
+const row = z.object({ n: cents }).transform(({ n }) => ({ renamed: n }));
+
+it.each<readonly [string, AnySchema, unknown]>([
+  ["list", z.array(row), rows],
+  ["record", z.record(z.string(), row), Object.fromEntries(rows.entries())],
+])("a long %s is stripped in a few parses", (_, { "~standard": standard }, value) => {
+  const validate = vi.fn<typeof standard.validate>(standard.validate);
+  const schema = { "~standard": { ...standard, validate } };
+  const sent = JSON.stringify(outgoing(value, { schema, maxBytes: 65_536, maxDepth: 31 }));
+  expect(sent).toContain('{"n":299}');
+  expect(sent).not.toContain(secret);
+  expect(validate.mock.calls.length).toBeLessThan(20);
+});
 
 it.each<readonly [string, AnySchema, unknown]>([
   ["without a transform", z.object({ n: z.number() }), { n: 1, secret }],
@@ -186,7 +264,15 @@ it.each<readonly [string, AnySchema, unknown]>([
   ["refuses it", ark({ n: "string >= 20" }).or({ m: "number" }), { n: secret }],
   ["another value each time", z.number().transform((n) => n + (ticks += 1)), 1],
   ["threw an exception", validator(throwing), 1],
-  ["asynchronous, or threw", z.number().transform(throwing), 1],
+  ["threw an exception", z.number().transform(throwing), 1],
+  ["threw an exception", z.number().refine(async () => throwing()), 1],
+  ["(too_big)", z.string().max(3), secret],
+  ["arrives as a Uint8Array", z.instanceof(Buffer), Buffer.from(secret)],
+  [
+    "whether the field 'n' is used",
+    z.object({ n: z.unknown().optional() }).transform(hidden),
+    { n: secret },
+  ],
 ])("the sender fails without blame or a leak: %s", async (message, schema, value) => {
   const played = await play(sending(schema, value, "sealed"));
   expect(played.results).toEqual({ a: "InvalidInput", b: "Aborted" });

@@ -103,6 +103,22 @@ it("does not count a late cancellation when the sleeper restarts", async () => {
   expect(codes).toEqual(["ok", "Aborted", "ok", "ok"]);
 });
 
+it("can be cast when the cooldown starts long after all deadlines", async () => {
+  const program = choreography("slow", { ...av, session: "Rest . Cool" })
+    .wait("Rest", { at: "a", epochs: 5 })
+    .wait("Cool", cooldown)
+    .returns("nothing");
+  const { codes } = await play(program, {
+    cancels: { x: 510 },
+    faults: async (world) => {
+      world.crash("a");
+      await world.advanceTime(500);
+      world.restart("a");
+    },
+  });
+  expect(codes).toEqual(all(4, "Aborted"));
+});
+
 it("does not wait forever for a crashed sleeper", async () => {
   const { codes } = await play(cool, { faults: (world) => world.crash("a") });
   expect(codes).toEqual(all(3, "ok"));
