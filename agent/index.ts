@@ -45,3 +45,6 @@ export { KeyStore } from "./disk/key-store.ts";
 export type { KeyStoreOptions } from "./disk/key-store.ts";
 export type { PendingWork } from "./account/reconcile.ts";
 export type { AccountStatus, KeyStatus, RecoveryStatus } from "./account/status.ts";
+export { contact, readCard } from "./parties/contacts/card.ts";
+export type { Contact } from "./parties/contacts/card.ts";
+export { checkPartyReceipt } from "./parties/contacts/receipt.ts";

@@ -50,6 +50,11 @@ export const commands: readonly AddCommand[] = [
     async () => (await import("./simulate.ts")).addSimulate,
   ),
   onDemand(
+    "run",
+    "play a role of a protocol, with other terminals",
+    async () => (await import("./run.ts")).addRun,
+  ),
+  onDemand(
     "ledger",
     "inspect a device's ledger, read-only",
     async () => (await import("./ledger.ts")).addLedger,

@@ -1,6 +1,7 @@
 /** What modules export that the simulator can run: a trial, or scripts. */
 import * as v from "valibot";
 import type { Trial } from "../runtime/simulator/trial.ts";
+import type { AnyProtocol } from "../agent/parties/requirements.ts";
 
 const scriptShape = v.looseObject({
   protocol: v.string(),
@@ -38,4 +39,8 @@ export function scriptsIn(modules: readonly Exports[]): readonly Scripts[string]
 
 export function byRole(scripts: readonly Scripts[string][]): Scripts {
   return Object.fromEntries(scripts.map((script) => [script.role, script]));
+}
+
+export function isProtocol(value: unknown): value is AnyProtocol {
+  return isTrial(value) && "digest" in value && "roles" in value;
 }

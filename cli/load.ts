@@ -8,9 +8,10 @@ import { isTypeScript } from "../codegen/generated.ts";
 import { ProtocolError } from "../dsl/index.ts";
 import { byName } from "../runtime/event/by-name.ts";
 import type { Trial } from "../runtime/simulator/trial.ts";
-import { byRole, scriptsIn, trialIn } from "./exported.ts";
+import { byRole, isProtocol, scriptsIn, trialIn } from "./exported.ts";
 import type { Exports } from "./exported.ts";
 import * as hooks from "./typescript-hooks.ts";
+import type { AnyProtocol } from "../agent/parties/requirements.ts";
 
 /** A trial, and the modules that it is in. */
 export interface FoundTrial {
@@ -53,6 +54,42 @@ export async function findTrial(path: string, cwd: string): Promise<FoundTrial> 
   const trial = trialIn(await importFile(file, cwd));
   if (trial !== undefined) return { trial, modules: [file] };
   throw noTrial(relative(cwd, file));
+}
+
+/** The protocol that a module exports, or that was generated from a choreography or in a folder. */
+export async function loadProtocol(
+  path: string,
+  name: string | undefined,
+  cwd: string,
+): Promise<AnyProtocol> {
+  const place = resolve(cwd, path);
+  if (!existsSync(place))
+    throw unusable(`${path} does not exist`, "Name a file with a choreography");
+  const isFolder = statSync(place).isDirectory();
+  const exported = isFolder ? [] : Object.values(await importFile(place, cwd));
+  const declared = new Set(
+    exported.flatMap((each) => (v.is(choreographyShape, each) ? [each.name] : [])),
+  );
+  const protocols = exported.filter(isProtocol);
+  const generated = join(isFolder ? place : dirname(place), "generated");
+  const files = existsSync(generated)
+    ? readdirSync(generated).filter((file) => /\.protocol\.[cm]?ts$/.test(file))
+    : [];
+  for (const file of files) {
+    const found = Object.values(await importFile(join(generated, file), cwd)).filter(isProtocol);
+    protocols.push(...found.filter((each) => isFolder || declared.has(each.name)));
+  }
+  const [protocol, other] = protocols.filter((each) => each.name === (name ?? each.name));
+  if (protocol !== undefined && other === undefined) return protocol;
+  if (protocols.length === 0)
+    throw unusable(
+      `${path} has no generated protocol`,
+      "Name a choreography, and run aura generate first",
+    );
+  throw unusable(
+    `${path} has these protocols: ${protocols.map((each) => each.name).join(", ")}`,
+    "Choose one with --protocol",
+  );
 }
 
 function noTrial(file: string): ProtocolError {

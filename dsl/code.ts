@@ -1,4 +1,5 @@
 /** What can be known of an author's event, span or function, as a live value or as source text. */
+import { secondsOf } from "./duration.ts";
 
 /** The source text of `code`, where it has one. */
 function textOf(code: unknown): string | undefined {
@@ -22,11 +23,11 @@ export function sameEvent(a: unknown, b: unknown): boolean {
   return a === b || (name !== undefined && name === eventName(b));
 }
 
-/** The number that is written, if it is one. */
+/** The number that is written, if it is one. A duration counts in epochs of one second. */
 export function numberOf(code: unknown): number | undefined {
   if (typeof code === "number") return code;
   const text = textOf(code)?.replaceAll("_", "") ?? "";
-  return /^-?[\d.]+(?:e\d+)?$/i.test(text) ? Number(text) : undefined;
+  return /^-?[\d.]+(?:e\d+)?$/i.test(text) ? Number(text) : secondsOf(code);
 }
 
 /** An amount for a reader: the number, the parameter's name, or the function's source on one line. */

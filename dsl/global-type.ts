@@ -8,6 +8,7 @@ import type { AbortEvent } from "./event.ts";
 import type { GlobalType } from "./global.ts";
 import type { Everyone, Participants } from "./role.ts";
 import type { SenderType } from "./sendable.ts";
+import type { Duration } from "./duration.ts";
 
 /** Names a type where a value is asked for; see `type`. */
 export interface TypeWitness<T> {
@@ -90,8 +91,8 @@ export interface Head<
   readonly amount: number | NumberParam<Params> | AmountFunction<Params>;
   // A literal: of an interface, the compiler would look up the member again at each step.
   readonly span: {
-    /** How long the others wait, in epochs, from when they come to this step. */
-    readonly within: number | NumberParam<Params> | AmountFunction<Params>;
+    /** How long the others wait, in epochs or as `"30s"`, from when they come to this step. */
+    readonly within: number | Duration | NumberParam<Params> | AmountFunction<Params>;
   };
   readonly own: ActionContext<Params, Device, Participants<Ones, Families>>;
   readonly common: CommonContext<Params, Participants<Ones, Families>>;

@@ -6,7 +6,8 @@
 import { ProtocolError } from "../dsl/index.ts";
 import type { RandomBytes } from "../dsl/index.ts";
 import { deriveEntropy } from "../runtime/crypto/entropy.ts";
-import { isElement, scalars, sumOfProducts, times, voprf } from "../runtime/crypto/ristretto.ts";
+import { isElement, scalars, sumOfProducts, times } from "../runtime/crypto/ristretto.ts";
+import { voprf } from "../runtime/crypto/voprf.ts";
 import { weightIn } from "../runtime/crypto/secret-sharing.ts";
 
 const ONE = scalars.toBytes(scalars.ONE);

@@ -139,6 +139,8 @@ describe("the package", () => {
     const exported = Object.keys(manifest.exports).filter((name) => name !== "./package.json");
     const more = [
       ".",
+      "./client",
+      "./server",
       "./relay",
       "./simulator",
       "./testing",

@@ -7,6 +7,8 @@ import type { DeviceAgent, Invitation, Joining, SessionRun } from "../../runtime
 import { requireProtocol } from "../../runtime/session/beginning.ts";
 import { askWhileWanted } from "../account/asking.ts";
 import type { OpenDevice } from "./lifecycle.ts";
+import type { FromContact } from "../parties/contacts/card.ts";
+import type { LazyContacts } from "./contacts.ts";
 
 /** The options of `DeviceAgent.join`, or the reason for declining, which all members can read. */
 export type HandlerAnswer<Inputs, Result> =
@@ -19,15 +21,17 @@ export type HandlerAnswer<Inputs, Result> =
 
 /** `asking.signal` fires when the answer is no longer needed. */
 export type Handler<Params, Who extends Participants, Inputs, Result> = (
-  invitation: Invitation<Params, Who, Inputs, Result>,
+  invitation: Invitation<Params, Who, Inputs, Result> & FromContact,
   asking: Asking,
 ) => Awaitable<HandlerAnswer<Inputs, Result>>;
 
 export class Handlers {
   readonly #open: OpenDevice;
+  readonly #contacts: LazyContacts;
   readonly #handled = new Set<string>();
 
-  constructor(open: OpenDevice) {
+  constructor(open: OpenDevice, contacts: LazyContacts) {
+    this.#contacts = contacts;
     this.#open = open;
   }
 
@@ -62,9 +66,16 @@ export class Handlers {
     };
     const unwatch = open.watch(attach);
     attach();
+    const removed = new AbortController();
+    this.#contacts.whenLoaded((contacts) =>
+      contacts.listen(protocol, removed.signal, (agent, invitation, signal) =>
+        this.#answer(agent, invitation, handler, signal),
+      ),
+    );
     return () => {
       if (!listening.signal.aborted) this.#handled.delete(name);
       unwatch();
+      removed.abort();
       listening.abort();
     };
   }

@@ -47,10 +47,14 @@ import type { OpenHomeOptions } from "./options.ts";
 import { closeAll } from "./parts.ts";
 import { statusOf, subscribe } from "./status.ts";
 import type { HomeChange, HomeStatus } from "./status.ts";
+import { hasContacts } from "../parties/contacts/opening.ts";
+import { LazyContacts } from "./contacts.ts";
+import { loadSuite } from "../../runtime/crypto/hpke-load.ts";
 
 /** Keep it open for as long as the application runs: the other devices may need its help at any time. */
 export class Home {
   readonly #open: OpenDevice;
+  readonly #contacts: LazyContacts;
   readonly #handlers: Handlers;
   readonly #invitations: DeviceInvitations;
   readonly #losses: Losses;
@@ -58,7 +62,8 @@ export class Home {
 
   private constructor(open: OpenDevice) {
     this.#open = open;
-    this.#handlers = new Handlers(open);
+    this.#contacts = new LazyContacts(open);
+    this.#handlers = new Handlers(open, this.#contacts);
     this.#invitations = new DeviceInvitations(open);
     this.#losses = new Losses(open);
     watchForks(open);
@@ -72,8 +77,11 @@ export class Home {
    */
   static async open(options: OpenHomeOptions): Promise<Home> {
     requirePolicy(options);
+    // A browser may be offline by the time it first decrypts.
+    await loadSuite();
     const open = await OpenDevice.open({ ...options, time: options.time ?? defaultTime() });
     const home = new Home(open);
+    await home.#contacts.resume().catch(options.onError);
     await open.ready().catch(options.onError);
     return home;
   }
@@ -105,13 +113,26 @@ export class Home {
     return subscribe(this.#open, this.#losses, listener);
   }
 
-  /** Starts a session, as `DeviceAgent.start` does. After a restart, the protocol's handler resumes it. */
+  /**
+   * A signed string with which other accounts invite this device: see `contact`. It grants no access to the account.
+   *
+   * @throws ProtocolError `InvalidState` if the account has no relay
+   */
+  async card(): Promise<string> {
+    return (await this.#contacts.load()).card();
+  }
+
+  /**
+   * Starts a session, as `DeviceAgent.start` does. If a participant is a `contact`, the session gets a private ledger.
+   * After a restart, the protocol's handler resumes it.
+   */
   start<Params, Who extends Participants, Inputs, Result, Input = unknown>(
     protocol: Protocol<Params, Who, Inputs, Result, Input>,
     starting: NoInfer<Starting<GivenParams<Params, Input>, Who, Inputs, Result>>,
   ): SessionRun<Result> {
     this.#open.requireOpen();
     this.#open.requireWritable();
+    if (hasContacts(starting.participants)) return this.#contacts.start(protocol, starting);
     return this.account.agent.start(protocol, starting);
   }
 
@@ -265,7 +286,7 @@ export class Home {
 
   /** The signed record of a session, which anyone can verify with `checkReceipt`. */
   receipt(session: string): Receipt {
-    return makeReceipt(this.#open.ledger, session);
+    return makeReceipt(this.#contacts.loaded?.ledgerOf(session) ?? this.#open.ledger, session);
   }
 
   /** Sets or changes the passphrase, or removes it for `null`. Existing backups keep the one they had. */

@@ -30,6 +30,8 @@ export class OpenDevice {
   relay: RelayConnection | undefined;
   catchUp: CatchUp | undefined;
   isClosed = false;
+  /** Stays true after the device has caught up. */
+  wasRestored = false;
   readonly #closers: Closers;
   readonly #listeners = new Set<() => void>();
   #isNotifying = false;
@@ -167,6 +169,11 @@ export class OpenDevice {
     await this.storage.disk.settle();
   }
 
+  /** Adds a part that closes before the storage does. */
+  onClose(close: () => Promise<void>): void {
+    this.#closers.unshift(close);
+  }
+
   close(): Promise<void> {
     this.isClosed = true;
     this.catchUp?.close();
@@ -208,6 +215,7 @@ export class OpenDevice {
   }
 
   #startCatchUp(): CatchUp {
+    this.wasRestored = true;
     this.catchUp = new CatchUp({
       device: this.device.id,
       time: this.time,

@@ -12,6 +12,8 @@ import { authenticate, hashToken } from "./credentials.ts";
 import { DEFAULT_ACCOUNT } from "./default-token.ts";
 import { LogSession } from "./log-session.ts";
 import type { RelayContext } from "./logs.ts";
+import { Inboxes } from "./inboxes.ts";
+import type { Inbox } from "./inboxes.ts";
 
 interface ClientsOptions extends RelayContext, Services {
   readonly maxConnections: number;
@@ -26,9 +28,13 @@ export class Clients {
   readonly #server = new WebSocketServer(SOCKETS);
   /** By token hash. */
   readonly #connections = new Map<string, Set<Connection>>();
+  /** By inbox address. Guests do not use up the connections of the account. */
+  readonly #guests = new Map<string, Set<Connection>>();
+  readonly #inboxes: Inboxes;
 
   constructor(options: ClientsOptions) {
     this.#options = options;
+    this.#inboxes = new Inboxes(options);
   }
 
   async upgrade(request: IncomingMessage, head: Buffer): Promise<void> {
@@ -41,6 +47,14 @@ export class Clients {
       );
     };
     stream.on("error", ignore);
+    const inbox = await this.#inboxes.find(url).catch(report);
+    if (inbox !== null) {
+      if (inbox === undefined || this.isStopping) return refuse(503);
+      if ((this.#guests.get(url)?.size ?? 0) >= maxConnections) return refuse(429);
+      return this.#server.handleUpgrade(request, stream, head, (socket) =>
+        this.#acceptGuest(socket, request, inbox),
+      );
+    }
     const hash = hashToken(url.slice(1));
     const valid = await authenticate(database, [hash]).catch(report);
     if (valid === undefined || this.isStopping) return refuse(503);
@@ -77,6 +91,20 @@ export class Clients {
 
   *#all(): Iterable<Connection> {
     for (const set of this.#connections.values()) yield* set;
+    for (const set of this.#guests.values()) yield* set;
+  }
+
+  #acceptGuest(
+    socket: WebSocket,
+    { socket: stream, url = "" }: IncomingMessage,
+    inbox: Inbox,
+  ): void {
+    const connection = new Connection(socket, stream, this.#options.time, this.#options.onError);
+    const set = getOrMake(this.#guests, url, () => new Set<Connection>()).add(connection);
+    connection.serve(this.#inboxes.session(inbox, connection));
+    socket.on("close", () => {
+      if (set.delete(connection) && set.size === 0) this.#guests.delete(url);
+    });
   }
 
   #accept(socket: WebSocket, request: IncomingMessage, hash: string, account: string): void {

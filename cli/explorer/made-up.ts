@@ -4,6 +4,7 @@ import type { AnyAmount } from "../../dsl/amount.ts";
 import { allNodes, changedBody, isEventWait } from "../../dsl/projection/script.ts";
 import type { Script, ScriptBranches, ScriptNode } from "../../dsl/projection/script.ts";
 import { unchecked } from "../../runtime/simulator/edit.ts";
+import { secondsOf } from "../../dsl/duration.ts";
 
 /** The script without its author's functions: they would need parameters and inputs. */
 export function madeUp(script: Script): Script {
@@ -38,7 +39,7 @@ function emptied(node: ScriptNode): ScriptNode {
 
 /** A number, in the place of one that depends on parameters. */
 function fixed(amount: AnyAmount, usual: number): AnyAmount {
-  return typeof amount === "number" || amount === "all" ? amount : usual;
+  return typeof amount === "number" || amount === "all" ? amount : (secondsOf(amount) ?? usual);
 }
 
 /** The first branch that does not go round again. */

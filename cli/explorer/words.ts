@@ -2,6 +2,7 @@
 import { amountText } from "../../dsl/code.ts";
 import type { GlobalStep, GlobalType } from "../../dsl/global.ts";
 import { everyone } from "../../dsl/index.ts";
+import { secondsOf } from "../../dsl/duration.ts";
 
 type Kinds = GlobalType<unknown>["roles"];
 
@@ -62,6 +63,7 @@ function enough(atLeast: unknown): string {
 /** A number of epochs, or what it depends on. */
 export function epochs(amount: unknown): string {
   const text = amountText(amount);
+  if (secondsOf(amount) !== undefined) return text;
   return text === "1" ? "1 epoch" : `${text} epochs`;
 }
 

@@ -70,6 +70,7 @@ import type {
 import type { LabelOfAbort, LabelOfAgain, LastLabel } from "./locks.ts";
 import type { ChoiceVerb, ParallelVerb, RecVerb } from "./part-verbs.ts";
 import type { ChainState } from "./parts.ts";
+import type { Duration } from "../duration.ts";
 
 /**
  * The label `L`, where it is the expected one; otherwise that, or what to do. Nothing is a label and
@@ -272,7 +273,7 @@ export interface Chain<
    */
   wait<
     const At extends H["all"] & Rest["by"],
-    const Span extends H["amount"],
+    const Span extends H["amount"] | Duration,
     const Given extends string,
     const By extends H["families"] = never,
     const Count extends H["amount"] = 1,

@@ -64,6 +64,10 @@ export function timeFaults<Code>(step: GlobalStep<Code>): readonly Fault<Code>[]
     return [{ code: "AURA1601", ...lacking(step.verb) }, ...reasonFaults(step)];
   }
   const length = numberOf(span);
+  if (typeof span === "string" && length === undefined && /^-?[\d.]+ ?[a-z]\w*$/.test(span)) {
+    const what = `'${step.label}' waits "${span}", which is not a duration`;
+    return [{ code: "AURA1604", what, todo: 'Write a whole number and s, m, h or d, as in "90s"' }];
+  }
   if (length === undefined || (Number.isSafeInteger(length) && length > 0))
     return reasonFaults(step);
   const what = `'${step.label}' waits ${length} epochs, and a wait takes a whole number from 1`;

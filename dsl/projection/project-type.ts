@@ -46,6 +46,7 @@ import type {
 import type { MergeBranches, Untold } from "./merge-type.ts";
 import type { LocalType } from "./script.ts";
 import type { EnterLoop, FollowUnfolded, GoBack, Truncated } from "./unfold-type.ts";
+import type { Duration } from "../duration.ts";
 
 /** What role `Role` does in choreography `G`. */
 export type Project<G, Role extends RoleIn<G>> =
@@ -69,7 +70,7 @@ export type RoleIn<G> =
  * Each is worked out when the first instruction asks for it.
  */
 interface NamesOf<H extends HeadType, Facts, Declared, Role extends string> {
-  readonly amount: H["amount"];
+  readonly amount: H["amount"] | Duration;
   readonly declared: Declared;
   readonly own: H["own"] &
     Facts[Role & keyof Facts] &

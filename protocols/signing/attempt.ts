@@ -1,5 +1,5 @@
 /** An attempt: who is pinned, and as which share of which key. */
-import { edwardsOf } from "../../runtime/crypto/frost.ts";
+import { edwardsOf } from "../../runtime/crypto/edwards.ts";
 import type { FrostCommitment, FrostPublic } from "../../runtime/crypto/frost.ts";
 import { groupEventBytes } from "../../runtime/event/group-signed.ts";
 import type { GroupEvent } from "../../runtime/event/group-signed.ts";

@@ -7,7 +7,7 @@
  * The library's types stay in this file. Everything here is plain bytes and numbers.
  */
 
-import { ed25519, ed25519_FROST, ristretto255 } from "@noble/curves/ed25519.js";
+import { ed25519, ed25519_FROST } from "@noble/curves/ed25519.js";
 
 import type { RandomBytes } from "../../dsl/action.ts";
 import { ProtocolError } from "../../dsl/errors.ts";
@@ -57,28 +57,6 @@ export interface DrawnNonces {
   /** Two scalars, 64 bytes: as secret as the share. */
   readonly nonces: Uint8Array;
   readonly commitment: Uint8Array;
-}
-
-/**
- * The Edwards point of a ristretto255 element, in the subgroup of prime order. The scalars of the
- * two groups are the same, so a key over the one is a key over the other. An element stands for
- * points that differ by torsion: times 8 and divided by 8 takes that away.
- *
- * @throws ProtocolError `InvalidInput` for bytes that are no element, or the identity
- */
-export function edwardsOf(element: Uint8Array): Uint8Array {
-  try {
-    const { x, y } = ristretto255.Point.fromBytes(Uint8Array.from(element)).toAffine();
-    const cleared = Point.fromAffine({ x, y }).multiplyUnsafe(8n);
-    const point = cleared.multiplyUnsafe(Point.Fn.inv(8n));
-    if (!point.is0()) return point.toBytes();
-  } catch {
-    // Refused below, with the identity.
-  }
-  throw invalid(
-    "a key is not a ristretto255 element",
-    "pass the public package from key generation",
-  );
 }
 
 /** Draws nonces for one signature: RFC 9591, section 5.1. */

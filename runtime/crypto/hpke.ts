@@ -5,7 +5,7 @@
  */
 import { ProtocolError } from "../../dsl/errors.ts";
 import { concatBytes, utf8ToBytes } from "./hash.ts";
-import { kem, suite } from "./hpke-suite.ts";
+import { loadSuite } from "./hpke-load.ts";
 
 /** Of a public key. */
 export const SEALING_KEY_BYTES = 1216;
@@ -45,6 +45,7 @@ interface Sealed {
  */
 export async function sealingKeyOf(secretKey: Uint8Array): Promise<Uint8Array> {
   requireLength("the secret of a sealing key", secretKey, SECRET_BYTES);
+  const { kem, suite } = await loadSuite();
   const { publicKey } = await kem.generateKeyPairDerand(secretKey);
   return new Uint8Array(await suite.kem.serializePublicKey(publicKey));
 }
@@ -59,6 +60,7 @@ export async function seal(message: Sealing): Promise<Uint8Array> {
   requireLength("a recipient's sealing key", message.recipient, SEALING_KEY_BYTES);
   requireLength("the entropy of a sealed message", message.entropy, ENTROPY_BYTES);
   if (message.plaintext.length > MAX_PLAINTEXT_BYTES) throw tooLong(message.plaintext.length);
+  const { suite } = await loadSuite();
   const recipientPublicKey = await suite.kem.deserializePublicKey(message.recipient);
   try {
     const { enc, ct } = await suite.seal(
@@ -87,6 +89,7 @@ export async function open(
   { info, aad, sealed }: Sealed,
 ): Promise<Uint8Array> {
   requireLength("the secret of a sealing key", secretKey, SECRET_BYTES);
+  const { suite } = await loadSuite();
   const recipientKey = await suite.kem.deserializePrivateKey(secretKey);
   const { encSize } = suite.kem;
   const length = sealed.length - encSize - TAG_BYTES;

@@ -1,9 +1,8 @@
 /**
- * The group ristretto255 (RFC 9496), elements as their bytes, and the verifiable oblivious function of
- * RFC 9497 over it: under plain signatures as in `hash.ts`.
+ * The group ristretto255 (RFC 9496), elements as their bytes: under plain signatures as in `hash.ts`.
  */
 import { mulAddUnsafe } from "@noble/curves/abstract/curve.js";
-import { ristretto255, ristretto255_hasher, ristretto255_oprf } from "@noble/curves/ed25519.js";
+import { ristretto255, ristretto255_hasher } from "@noble/curves/ed25519.js";
 import { bytesToNumberLE } from "@noble/curves/utils.js";
 
 const { Point } = ristretto255;
@@ -29,38 +28,6 @@ export const scalars: ScalarField = Point.Fn;
 
 /** The generator of the group. */
 export const baseElement: Uint8Array = Point.BASE.toBytes();
-
-/** The library's shape of a random source. */
-type Drawing = (length?: number) => Uint8Array<ArrayBuffer>;
-
-/** The verifiable oblivious function, mode VOPRF: what server and client compute for several inputs at once. */
-export interface Voprf {
-  blindEvaluateBatch(
-    secretKey: Uint8Array,
-    publicKey: Uint8Array,
-    blinded: readonly Uint8Array[],
-    random: Drawing,
-  ): { readonly evaluated: readonly Uint8Array[]; readonly proof: Uint8Array };
-  /** @throws where the proof does not hold */
-  finalizeBatch(
-    items: readonly {
-      readonly input: Uint8Array;
-      readonly blind: Uint8Array;
-      readonly evaluated: Uint8Array;
-      readonly blinded: Uint8Array;
-    }[],
-    publicKey: Uint8Array,
-    proof: Uint8Array,
-  ): readonly Uint8Array[];
-}
-
-const { voprf: library } = ristretto255_oprf;
-
-export const voprf: Voprf = {
-  blindEvaluateBatch: (secretKey, publicKey, blinded, random) =>
-    library.blindEvaluateBatch(secretKey, publicKey, [...blinded], random),
-  finalizeBatch: (items, publicKey, proof) => library.finalizeBatch([...items], publicKey, proof),
-};
 
 /** A scalar out of bytes that are uniform: 48 of them and more leave no bias (RFC 9380, section 5). */
 export function scalarFrom(uniform: Uint8Array): bigint {

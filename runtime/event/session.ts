@@ -38,6 +38,8 @@ export interface Session {
   readonly expires?: number;
   /** How many epochs pass for each one that the choreography counts; 1 where absent. */
   readonly pace?: number;
+  /** The epoch length that converts durations such as `"30s"`; 1000 if absent. */
+  readonly epochMs?: number;
   /** Device id → name of the key that the device is sealed to here; absent where no step is sealed. */
   readonly sealingKeys?: Readonly<Record<string, string>>;
   /** The Ed25519 key of the account's group, where a step is an event that the group signs. */
@@ -65,6 +67,8 @@ export interface SessionSpec {
   readonly expires?: number;
   /** As {@link Session.pace}. */
   readonly pace?: number;
+  /** As {@link Session.epochMs}. */
+  readonly epochMs?: number | undefined;
   /** Needed where a step is sealed: what `sealingKeysFor` gives. */
   readonly sealingKeys?: Readonly<Record<string, string>> | undefined;
   /** Needed where the group signs a step: what `groupKeyFor` gives. */
@@ -86,8 +90,8 @@ export function openSession(spec: SessionSpec): Session {
   ];
   checkParticipants(participants, roster, script.protocol);
   const { protocol, digest } = script;
-  const { expires, pace, sealingKeys, groupKey } = spec;
-  const end = present({ expires, pace, sealingKeys: detached(sealingKeys), groupKey });
+  const { expires, pace, epochMs, sealingKeys, groupKey } = spec;
+  const end = present({ expires, pace, epochMs, sealingKeys: detached(sealingKeys), groupKey });
   const made = { account: roster.account, protocol, digest, params: wire, nonce, ...end };
   const binding = encode({ ...made, cast: participants });
   const origin = Object.freeze({ kind: "opened", bytes: binding } as const);
@@ -128,7 +132,7 @@ export function childSession(parent: Session, calling: Calling): Session {
       asKind(role, playersOf(parent, from), families, protocol),
     ]),
   );
-  const { account, pace, sealingKeys, groupKey } = parent;
+  const { account, pace, epochMs, sealingKeys, groupKey } = parent;
   const turn = iteration === 0 ? {} : { iteration };
   // Named here too: whoever judges an event of this session need not know its parent.
   const key = present({ groupKey });
@@ -137,7 +141,7 @@ export function childSession(parent: Session, calling: Calling): Session {
   const origin = Object.freeze({ kind: "called", bytes: binding } as const);
   const id = idOf(origin);
   // The parent's id stands for them.
-  const common = present({ pace, sealingKeys, groupKey });
+  const common = present({ pace, epochMs, sealingKeys, groupKey });
   return Object.freeze({ id, account, protocol, digest, params, participants, ...common, origin });
 }
 
@@ -169,6 +173,7 @@ const shapes = Object.freeze({
     nonce: v.instance(Uint8Array),
     expires: v.optional(v.pipe(v.number(), v.safeInteger())),
     pace: v.optional(v.pipe(v.number(), v.safeInteger(), v.minValue(1), v.maxValue(MOST_PACE))),
+    epochMs: v.optional(v.pipe(v.number(), v.safeInteger(), v.minValue(1))),
     sealingKeys: v.optional(byName(text)),
   }),
   called: v.strictObject({
@@ -189,13 +194,14 @@ export function readOrigin(origin: SessionOrigin): Omit<Session, "account" | "or
   const { protocol, digest } = parsed.output;
   const params = detached(fromWire(parsed.output.params));
   const participants = frozen(parsed.output.cast);
-  const { expires, pace, sealingKeys, groupKey } = {
+  const { expires, pace, epochMs, sealingKeys, groupKey } = {
     expires: undefined,
     pace: undefined,
+    epochMs: undefined,
     sealingKeys: undefined,
     ...parsed.output,
   };
-  const end = present({ expires, pace, sealingKeys: detached(sealingKeys), groupKey });
+  const end = present({ expires, pace, epochMs, sealingKeys: detached(sealingKeys), groupKey });
   return { id: idOf(origin), protocol, digest, params, participants, ...end };
 }
 

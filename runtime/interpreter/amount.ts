@@ -6,6 +6,7 @@ import type { Script, ScriptNode } from "../../dsl/projection/script.ts";
 import { membersOf } from "../event/session.ts";
 import { callAuthor } from "./instruction.ts";
 import type { ScriptSession } from "./instruction.ts";
+import { secondsOf } from "../../dsl/duration.ts";
 
 /** What the amounts of a node come to; 0 where it has none. */
 export interface Amounts {
@@ -71,9 +72,11 @@ function isWhole(value: number, from: number, to = Number.MAX_SAFE_INTEGER): boo
 /** The number that `amount` stands for, if it is one; and what its function threw, if it did. */
 function resolved(
   amount: AnyAmount,
-  { params }: ScriptSession,
+  { params, epochMs = 1000 }: ScriptSession,
   turn: number,
 ): { readonly value: number | undefined; readonly cause?: unknown } {
+  const seconds = secondsOf(amount);
+  if (seconds !== undefined) return { value: Math.ceil((seconds * 1000) / epochMs) };
   if (typeof amount === "string") return { value: parameter(amount, params) };
   if (typeof amount === "number") return { value: amount };
   try {
@@ -94,7 +97,7 @@ function numberIn(value: unknown): number | undefined {
 }
 
 function reasonFor(amount: AnyAmount, turn: number): string {
-  if (typeof amount === "number" || amount === "all") return "";
+  if (typeof amount === "number" || amount === "all" || secondsOf(amount) !== undefined) return "";
   if (typeof amount === "string") return `, as the parameter '${amount}' says`;
   return turn === 0 ? ", as its function says" : `, as its function says of turn ${turn}`;
 }
@@ -103,7 +106,11 @@ function reasonFor(amount: AnyAmount, turn: number): string {
 export function usesParams({ steps, recursions = [] }: Script): boolean {
   const amounts = allNodes(steps).flatMap((node: Written) => names.map((name) => node[name]));
   return [...amounts, ...recursions.map(({ atMost }) => atMost)].some(
-    (amount) => amount !== undefined && amount !== "all" && typeof amount !== "number",
+    (amount) =>
+      amount !== undefined &&
+      amount !== "all" &&
+      typeof amount !== "number" &&
+      secondsOf(amount) === undefined,
   );
 }
 

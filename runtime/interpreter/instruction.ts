@@ -229,6 +229,7 @@ export interface ScriptSession {
   readonly params: unknown;
   readonly participants: Participants;
   readonly pace?: number;
+  readonly epochMs?: number;
 }
 
 /** A list of nodes under way: those of the script, or of a branch, a loop or a block in it. */

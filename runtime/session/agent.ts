@@ -39,6 +39,7 @@ import { broughtTo } from "./secret.ts";
 import { drive } from "./task.ts";
 import { ServedVersions, versionsOf } from "./versions.ts";
 import { announce } from "./write.ts";
+import { epochLengthFor } from "./epoch-length.ts";
 
 export interface AgentOptions {
   readonly device: Device;
@@ -189,6 +190,7 @@ export class DeviceAgent {
       participants,
       nonce: device.random(16),
       ...present({ expires, pace }),
+      epochMs: epochLengthFor(Object.values(protocol.scripts), this.time),
       sealingKeys: sealingKeysFor(Object.values(protocol.scripts), participants, ledger),
       groupKey: groupKeyFor(Object.values(protocol.scripts), ledger.state.constitution),
     });

@@ -15,15 +15,18 @@ export function giveUpInTime(context: ProtocolContext): () => void {
   const { id, expires, protocol } = session;
   const slot = { session: id, step: completedStep(script.role), authors: [device.id] };
   if (expires === undefined || ledger.events(slot).length > 0) return () => undefined;
-  const giveUp = (): ProtocolError =>
+  const giveUp = (todo: string = startAgain): ProtocolError =>
     context.abort(
       new ProtocolError({
         code: "Timeout",
         what: `the session expired at epoch ${expires}`,
-        todo: startAgain,
+        todo,
         where: { protocol, role: script.role, device: device.id },
       }),
     );
-  if (time.epoch() >= expires) throw giveUp();
-  return time.at(expires, giveUp);
+  if (time.epoch() >= expires)
+    throw giveUp(
+      `The clock of ${device.id} shows ${time.epoch()}: correct it, or start a session that expires later`,
+    );
+  return time.at(expires, () => giveUp());
 }

@@ -4,7 +4,7 @@ import { ProtocolError } from "../../dsl/errors.ts";
 import type { AnyEvent } from "../../dsl/event.ts";
 import type { Script } from "../../dsl/projection/script.ts";
 import type { Constitution } from "../account/constitution.ts";
-import { edwardsOf } from "../crypto/frost.ts";
+import { edwardsOf } from "../crypto/edwards.ts";
 import { equalBytes } from "../crypto/hash.ts";
 import { readSigned } from "../event/group-signed.ts";
 import type { GroupEvent, GroupSigned } from "../event/group-signed.ts";

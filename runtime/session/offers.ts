@@ -34,8 +34,13 @@ export function nameOfKey(key: Uint8Array): string {
   return getOrMake(names, key, () => toHex(labelled("aura/sealing/key/v1", key)));
 }
 
+/** Ledgers between parties, whose sealing keys come with the roster and are never renewed. By device id. */
+export const fixedKeys: WeakMap<Ledger, ReadonlyMap<string, Offered>> = new WeakMap();
+
 /** The keys that the device has offered, the latest first. */
 export function offeredBy(ledger: Ledger, device: string): readonly Offered[] {
+  const fixed = fixedKeys.get(ledger)?.get(device);
+  if (fixed !== undefined) return [fixed];
   const offers = factsIn(ledger, "OfferSealingKey", device).map(({ payload }) => {
     return { ...payload, name: nameOfKey(payload.key) };
   });

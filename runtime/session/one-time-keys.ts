@@ -9,7 +9,7 @@ import type { Session } from "../event/session.ts";
 import type { Ledger } from "../ledger/ledger.ts";
 import { factEvent } from "../ledger/propose.ts";
 import type { TimeSource } from "../time/time-source.ts";
-import { nameOfKey, offeredBy } from "./offers.ts";
+import { fixedKeys, nameOfKey, offeredBy } from "./offers.ts";
 import { eraseLeftOver, isPartOpen } from "./secret.ts";
 import { settled } from "./task.ts";
 import type { Task } from "./task.ts";
@@ -79,6 +79,7 @@ export function* unsealable(
 export function* renewKey(holder: Keyholder, { sealingKeys }: Session): Task<void> {
   const { device, ledger } = holder;
   const [latest] = offeredBy(ledger, device.id);
+  if (fixedKeys.has(ledger)) return;
   if (latest !== undefined && sealingKeys?.[device.id] === latest.name) yield* offerNext(holder);
 }
 

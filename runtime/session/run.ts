@@ -24,6 +24,7 @@ import type { Outcome } from "./outcome-type.ts";
 import { drive, sideBySide } from "./task.ts";
 import type { Task } from "./task.ts";
 import { childSession, withParsedParams } from "../event/session.ts";
+import { clockMismatch } from "./epoch-length.ts";
 
 /**
  * Runs a local script to its end. Starting it again, after a crash say, goes on where the ledger
@@ -84,6 +85,10 @@ export function* roleTask<const S extends Script>(
   const context = new ProtocolContext({ ...options, session, secret, inputs: secret.inputs });
   let letGo = (): void => undefined;
   try {
+    const all = [script, ...Object.values(scripts)];
+    const mismatch =
+      around === undefined && clockMismatch(all, session, options.time, options.device.id);
+    if (mismatch instanceof ProtocolError) throw context.abort(mismatch);
     letGo = giveUpInTime(context);
     const refusal = around === undefined ? yield* unsealable(session, options.device) : undefined;
     if (refusal !== undefined) throw context.abort(refusal);

@@ -161,7 +161,7 @@ export function* eraseSecret({ device, ledger, session, script }: Part): Task<vo
   yield* eraseRole(device, nameOf(session.id, script.role));
 }
 
-function* eraseRole({ erasable }: Device, name: string): Task<void> {
+export function* eraseRole({ erasable }: Device, name: string): Task<void> {
   if (yield* isStored(erasable, name)) yield* new Journal(erasable, name).erase();
   yield* settled(erasable.erase(name));
 }

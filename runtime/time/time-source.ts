@@ -7,6 +7,8 @@
 export type DueOrder = "work" | "deadline";
 
 export interface TimeSource {
+  /** The length of an epoch, which converts durations such as `"30s"`. Defaults to 1000. */
+  readonly epochMs?: number;
   /** The current epoch: a whole number that never decreases. */
   epoch(): number;
   /**

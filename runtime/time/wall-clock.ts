@@ -62,7 +62,7 @@ export function wallClock({ epochMs }: WallClockOptions): TimeSource {
     arm(target * epochMs - now());
     return () => clearTimeout(timer);
   };
-  return Object.freeze({ epoch, at });
+  return Object.freeze({ epochMs, epoch, at });
 }
 
 /** Runs a task in a turn of the event loop of its own, in order of the calls: timers come between. */

@@ -17,6 +17,7 @@ import { benchSimulator } from "./simulator.ts";
 import { benchStrategies } from "./strategies.ts";
 import { checkTypeBudgets } from "./type-budgets.ts";
 import { benchTypes } from "./types.ts";
+import { benchServe } from "./serve.ts";
 
 const benches: Readonly<Record<string, (print: (line: string) => void) => void | Promise<void>>> = {
   ageing: benchAgeing,
@@ -28,6 +29,7 @@ const benches: Readonly<Record<string, (print: (line: string) => void) => void |
   network: benchNetwork,
   protocols: benchProtocols,
   relay: benchRelay,
+  serve: benchServe,
   signatures: benchSignatures,
   simulator: benchSimulator,
   strategies: benchStrategies,

@@ -29,6 +29,7 @@ export function writeExamples(examples: readonly Example[]): Workspace {
           "../*.ts",
           "../runtime/*/index.ts",
           "../runtime/simulator/*.ts",
+          "../agent/parties/web/*.ts",
         ],
       },
     },

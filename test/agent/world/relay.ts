@@ -37,6 +37,8 @@ export class MemoryRelay {
   readonly down = new Set<string>();
   /** Bytes of stored messages that devices have sent and received. */
   readonly traffic = { up: 0, down: 0 };
+  /** Every message that was sent to an inbox, by host. */
+  readonly inboxes = new Map<string, Uint8Array[]>();
   readonly #logs = new Map<string, Entry[]>();
   readonly #connections = new Set<Connection>();
   readonly #inFlight: (() => void)[] = [];
@@ -112,6 +114,8 @@ export class MemoryRelay {
 
   #append(key: string, message: Uint8Array, lifetime: Lifetime): void {
     const log = getOrMake(this.#logs, key, () => []);
+    const [host = "", inbox] = key.split(" inbox-");
+    if (inbox !== undefined) getOrMake(this.inboxes, host, () => []).push(message);
     this.traffic.up += message.length;
     if (log.some((entry) => Buffer.compare(entry.message, message) === 0)) return;
     log.push({ cursor: String((this.#count += 1)), message, lifetime });

@@ -22,3 +22,5 @@ open.collect("Commit", { by: "b", event, payload, atLeast: 2, within: "quorum" }
 open.collect("Commit", { by: "b", event, payload, atLeast: 2, within: "topic" }); // mistake
 open.collect("Commit", { by: "b", event, payload, atLeast: 2, within: ({ turn }) => 2 ** turn });
 open.collect("Commit", { by: "b", event, payload, atLeast: 2, within: ({ self }) => 1 }); // mistake
+open.collect("Commit", { by: "b", event, payload, atLeast: 2, within: "30s" });
+open.collect("Commit", { by: "b", event, payload, atLeast: 2, within: "30 sec" }); // mistake

@@ -9,7 +9,7 @@ import {
   signingSession,
   verifyStatement,
 } from "../../../protocols/index.ts";
-import { edwardsOf } from "../../../runtime/crypto/frost.ts";
+import { edwardsOf } from "../../../runtime/crypto/edwards.ts";
 import { checkPublicKey } from "../../../runtime/crypto/signature.ts";
 import {
   DeviceAgent,

@@ -1,8 +1,8 @@
 /** FROST(Ed25519): published vectors through our own functions, and what must be refused. */
 import { ed25519 } from "@noble/curves/ed25519.js";
 import { describe, expect, it } from "vitest";
+import { edwardsOf } from "../../../runtime/crypto/edwards.ts";
 import {
-  edwardsOf,
   frostAggregate,
   frostCommit,
   frostShare,

@@ -1,0 +1,25 @@
+/**
+ * An inbox is a relay channel that anyone with its address can append to, and only its owner can read. The address holds
+ * a prefix of the token's hash, to find the credential, and a MAC under the whole hash, which only owner and relay know.
+ */
+import { hmac, sha256Hex, toHex, utf8ToBytes } from "../../../runtime/crypto/hash.ts";
+
+export const INBOX_PATH: RegExp = /^\/inbox-([0-9a-f]{16})-([0-9a-f]{32})-[0-9a-f]{32}$/;
+
+export function inboxPath(tokenHash: string, id: string): string {
+  const mac = hmac(utf8ToBytes(tokenHash), utf8ToBytes(`aura/inbox/v1 ${id}`));
+  return `/inbox-${tokenHash.slice(0, 16)}-${id}-${toHex(mac.subarray(0, 16))}`;
+}
+
+/** Keeps a reverse proxy's path prefix, and drops the token, user name, password and query. */
+export function inboxUrl(relayUrl: string, id: string): string {
+  const { origin, pathname } = new URL(relayUrl);
+  const at = pathname.lastIndexOf("/");
+  return (
+    origin + pathname.slice(0, at) + inboxPath(sha256Hex(utf8ToBytes(pathname.slice(at + 1))), id)
+  );
+}
+
+export function inboxChannel(id: string): string {
+  return `inbox-${id}`;
+}

@@ -1,0 +1,17 @@
+/** The parts of a device that its sessions with contacts use. */
+import type { Device, Observer, TimeSource } from "../../../runtime/index.ts";
+import type { RelayAccess } from "../../network/place.ts";
+import type { SessionFiles } from "./files.ts";
+
+export interface ContactsContext {
+  /** With its name and keys as a party. */
+  readonly device: Device;
+  /** In seconds, whatever the account's epochs are. */
+  readonly time: TimeSource;
+  readonly files: SessionFiles;
+  readonly access: RelayAccess;
+  readonly observe: Observer | undefined;
+  readonly onError: (error: unknown) => void;
+}
+
+export const RETRY_SECONDS = 10;

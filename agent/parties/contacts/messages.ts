@@ -1,0 +1,117 @@
+/**
+ * Inbox messages. Events are encrypted under the session's key. That key travels in the charter, which the starter signs
+ * and each sender seals to a receiver it has not heard from: a third party's events can overtake the starter's.
+ */
+import * as v from "valibot";
+import type { RandomBytes } from "../../../dsl/action.ts";
+import { labelled, toHex, utf8ToBytes } from "../../../runtime/crypto/hash.ts";
+import { open, seal } from "../../../runtime/crypto/hpke.ts";
+import { signatures } from "../../../runtime/crypto/signature.ts";
+import { openAtRest, sealAtRest } from "../../../runtime/crypto/vault.ts";
+import { encode } from "../../../runtime/event/cbor.ts";
+import type { Device } from "../../../runtime/event/device.ts";
+import type { SignedEvent } from "../../../runtime/event/envelope.ts";
+import { VERSION, binary, readAs } from "../encoding.ts";
+import { readEvents } from "../ledger.ts";
+import { parseCard } from "./card.ts";
+
+/** Who takes part in a session, where they are reached, and its encryption key. */
+export interface Charter {
+  readonly session: string;
+  /** The starter's comes first. */
+  readonly cards: readonly string[];
+  readonly key: Uint8Array;
+  readonly signature: Uint8Array;
+}
+
+export interface Message {
+  readonly tag: string;
+  readonly charter?: Uint8Array | undefined;
+  readonly events: Uint8Array;
+}
+
+const LABEL = "aura/party/charter/v1";
+export const TAG: RegExp = /^[0-9a-f]{64}$/;
+export const charterShape: v.GenericSchema<Charter> = v.strictObject({
+  session: v.string(),
+  cards: v.pipe(v.array(v.string()), v.maxLength(64)),
+  key: binary(32),
+  signature: binary(64),
+});
+const messageShape = v.object({
+  tag: v.pipe(v.string(), v.regex(TAG)),
+  charter: v.optional(binary()),
+  events: binary(),
+});
+
+/** Names a session at relays and on disk. */
+export function tagOf(session: string): string {
+  return toHex(labelled("aura/party/tag/v1", session));
+}
+
+export function signCharter(
+  session: string,
+  cards: readonly string[],
+  { signing, random }: Device,
+): Charter {
+  const body = { session, cards, key: random(32) };
+  return { ...body, signature: signatures.sign(signing.secretKey, labelled(LABEL, encode(body))) };
+}
+
+/** @param recipient the sealing key of a receiver that may lack the charter */
+export async function writeMessage(
+  charter: Charter,
+  events: readonly Uint8Array[],
+  recipient: Uint8Array | undefined,
+  random: RandomBytes,
+): Promise<Uint8Array> {
+  const tag = tagOf(charter.session);
+  const aad = utf8ToBytes(tag);
+  const message = {
+    version: VERSION,
+    tag,
+    events: sealAtRest(encode(events), charter.key, aad, random),
+  };
+  if (recipient === undefined) return encode(message);
+  const sealed = await seal({
+    recipient,
+    info: LABEL,
+    aad,
+    plaintext: encode(charter),
+    entropy: random(64),
+  });
+  return encode({ ...message, charter: sealed });
+}
+
+export function readMessage(bytes: Uint8Array): Message | undefined {
+  return readAs(messageShape, bytes, "a contact's message");
+}
+
+export async function charterIn(
+  { tag, charter: sealed }: Message,
+  sealingSecret: Uint8Array,
+): Promise<Charter | undefined> {
+  if (sealed === undefined) return undefined;
+  const plain = await open(sealingSecret, { info: LABEL, aad: utf8ToBytes(tag), sealed });
+  const charter = readAs(charterShape, plain, "a contact's invitation");
+  if (charter === undefined || tagOf(charter.session) !== tag) return undefined;
+  const { signature, ...body } = charter;
+  return signatures.verify(
+    parseCard(charter.cards[0] ?? "").key,
+    labelled(LABEL, encode(body)),
+    signature,
+  )
+    ? charter
+    : undefined;
+}
+
+/** None if the message does not decrypt: anyone can write to an inbox. */
+export function eventsIn({ tag, events }: Message, { key }: Charter): readonly SignedEvent[] {
+  try {
+    return readEvents(
+      readAs(v.array(binary()), openAtRest(events, key, utf8ToBytes(tag)), "an event") ?? [],
+    );
+  } catch {
+    return [];
+  }
+}

@@ -1,0 +1,140 @@
+/** A session with contacts, from its first event until it is archived. */
+import { ProtocolError } from "../../../dsl/errors.ts";
+import { present } from "../../../dsl/present.ts";
+import { recordStep } from "../../../runtime/event/record.ts";
+import { rolesPlayedBy } from "../../../runtime/event/session.ts";
+import { DeviceAgent } from "../../../runtime/session/agent.ts";
+import { eraseRole, hasEnded, roleSecretName } from "../../../runtime/session/secret.ts";
+import { drive } from "../../../runtime/session/task.ts";
+import type { ContactsContext } from "./context.ts";
+import { Outbox } from "./outbox.ts";
+import type { StoredPartyLedger } from "./stored-ledger.ts";
+
+/** How long an invitation waits for an answer, and a finished session for an unreachable inbox. */
+const PATIENCE_SECONDS = 30 * 86_400;
+const CLOSE_WAIT_SECONDS = 3;
+
+export class OpenSession {
+  readonly stored: StoredPartyLedger;
+  readonly agent: DeviceAgent;
+  readonly #context: ContactsContext;
+  readonly #off = new AbortController();
+  readonly #outboxes: readonly Outbox[];
+  readonly #onArchived: () => void;
+  #cancelTimer: (() => void) | undefined;
+  #isChecking = false;
+
+  constructor(context: ContactsContext, stored: StoredPartyLedger, onArchived: () => void) {
+    const { device, time, observe } = context;
+    const { ledger, events } = stored.party;
+    [this.#context, this.stored, this.#onArchived] = [context, stored, onArchived];
+    this.agent = new DeviceAgent({
+      device,
+      ledger,
+      time,
+      off: this.signal,
+      ...present({ observe }),
+    });
+    this.#outboxes = stored.cards
+      .filter(({ id }) => id !== device.id)
+      .map(
+        (to) =>
+          new Outbox({
+            ...context,
+            to,
+            charter: stored.charter,
+            events,
+            onSent: () => this.update(),
+          }),
+      );
+    ledger.subscribe(() => this.update());
+  }
+
+  /** Fires when the session is closed or archived. */
+  get signal(): AbortSignal {
+    return this.#off.signal;
+  }
+
+  /** Whether this device has neither started nor joined it. */
+  get isUnsolicited(): boolean {
+    const { id } = this.#context.device;
+    const { events } = this.stored.party;
+    return (
+      this.agent.playing.length === 0 &&
+      events.every(({ author, step }) => author !== id || recordStep(step)?.kind === "aborted")
+    );
+  }
+
+  /** Sends new events, and archives the session if it is over. */
+  update(): void {
+    for (const outbox of this.#outboxes) outbox.flush();
+    if (!this.#isChecking) this.#check().catch(this.#context.onError);
+  }
+
+  /** Ends the session without another event, because it could contradict one that this device has lost. */
+  abandon(why: string): void {
+    const error = new ProtocolError({
+      code: "Aborted",
+      what: `session ${this.stored.charter.session} with contacts cannot continue: ${why}`,
+      todo: "Ask the other parties how it ended, or start a new one",
+    });
+    this.#off.abort(error);
+    this.archive();
+    this.#context.onError(error);
+  }
+
+  archive(): void {
+    const { device, onError } = this.#context;
+    this.#stop();
+    for (const outbox of this.#outboxes) void outbox.close();
+    for (const role of this.#roles())
+      drive(eraseRole(device, roleSecretName(this.stored.charter.session, role))).catch(onError);
+    this.stored.archive();
+    this.#onArchived();
+  }
+
+  /** Gives unsent events a moment to leave. */
+  async close(): Promise<void> {
+    const { time } = this.#context;
+    this.#stop();
+    await new Promise<void>((resolve) => {
+      const cancel = time.at(time.epoch() + CLOSE_WAIT_SECONDS, resolve);
+      void Promise.allSettled(this.#outboxes.flatMap(({ sending }) => sending ?? []))
+        .then(cancel)
+        .then(resolve);
+    });
+    await Promise.all(this.#outboxes.map((outbox) => outbox.close()));
+  }
+
+  #stop(): void {
+    this.#off.abort();
+    this.#cancelTimer?.();
+  }
+
+  #roles(): readonly string[] {
+    return rolesPlayedBy(this.stored.party.session?.participants ?? {}, this.#context.device.id);
+  }
+
+  async #check(): Promise<void> {
+    const { time, device } = this.#context;
+    const { charter, since, party } = this.stored;
+    const { ledger, events } = party;
+    this.#isChecking = true;
+    // A run writes its first event before it has a `result`.
+    await Promise.resolve();
+    while (this.agent.playing.length > 0)
+      await Promise.allSettled(this.agent.playing.map(({ result }) => result));
+    this.#isChecking = false;
+    this.#cancelTimer?.();
+    if (this.signal.aborted) return;
+    const isOver =
+      ["Aborted", "TimedOut"].includes(ledger.state.session(charter.session)?.status ?? "") ||
+      this.#roles().every((role) => hasEnded({ ledger, device: device.id }, charter.session, role));
+    if (!isOver && !this.isUnsolicited) return;
+    const deadline =
+      (events.findLast(({ author }) => author === device.id)?.epoch ?? since) + PATIENCE_SECONDS;
+    if (time.epoch() >= deadline || (isOver && this.#outboxes.every(({ isEmpty }) => isEmpty)))
+      this.archive();
+    else this.#cancelTimer = time.at(deadline, () => this.update());
+  }
+}

@@ -1,0 +1,114 @@
+/**
+ * Sends one session's events to one party's inbox, in order. Third parties' events go along with this device's own, so that
+ * the receiver has their causal past and can detect equivocation. After a restart, everything is sent again.
+ */
+import { ProtocolError } from "../../../dsl/errors.ts";
+import type { SignedEvent } from "../../../runtime/index.ts";
+import { connectClient } from "../../network/connect.ts";
+import { inboxChannel } from "../../network/log/inbox-address.ts";
+import type { NegotiatedClient } from "../../network/log/log-client.ts";
+import { firstBatch } from "../ledger.ts";
+import type { Card } from "./card.ts";
+import { RETRY_SECONDS } from "./context.ts";
+import type { ContactsContext } from "./context.ts";
+import { writeMessage } from "./messages.ts";
+import type { Charter } from "./messages.ts";
+
+interface OutboxOptions extends ContactsContext {
+  readonly to: Card;
+  readonly charter: Charter;
+  /** Grows with the ledger. */
+  readonly events: readonly SignedEvent[];
+  readonly onSent: () => void;
+}
+
+const IDLE_SECONDS = 5;
+
+export class Outbox {
+  /** Settles when the current attempt is over. */
+  sending: Promise<void> | undefined;
+  readonly #options: OutboxOptions;
+  #sent = 0;
+  #client: Promise<NegotiatedClient> | undefined;
+  #cancelTimer: (() => void) | undefined;
+  #isClosed = false;
+  #hasReported = false;
+
+  constructor(options: OutboxOptions) {
+    this.#options = options;
+  }
+
+  get isEmpty(): boolean {
+    const { events, device } = this.#options;
+    return events.findLastIndex(({ author }) => author === device.id) < this.#sent;
+  }
+
+  flush(): void {
+    if (!this.isEmpty && !this.#isClosed) this.sending ??= this.#sendAll();
+  }
+
+  close(): Promise<void> {
+    this.#isClosed = true;
+    this.#cancelTimer?.();
+    return this.#disconnect();
+  }
+
+  async #sendAll(): Promise<void> {
+    const { time, onSent } = this.#options;
+    this.#cancelTimer?.();
+    try {
+      while (!this.isEmpty && !this.#isClosed) await this.#sendBatch();
+    } catch (error) {
+      this.#report(error);
+    }
+    this.sending = undefined;
+    if (this.#isClosed) return;
+    this.#cancelTimer = this.isEmpty
+      ? time.at(time.epoch() + IDLE_SECONDS, () => void this.#disconnect())
+      : time.at(time.epoch() + RETRY_SECONDS, () => this.flush());
+    onSent();
+  }
+
+  async #sendBatch(): Promise<void> {
+    const { to, charter, events, access, device } = this.#options;
+    this.#client ??= connectClient(to.inbox, {
+      ...access,
+      onError: (error) => this.#report(error),
+    });
+    const logs = (await this.#client).logs?.();
+    if (logs === undefined) throw new Error("the server has no inboxes");
+    // The receiver's own events are included: they tell a restored copy that it is behind.
+    const batch = firstBatch(events.slice(this.#sent));
+    const hasCharter = this.#sent > 0 || events.some(({ author }) => author === to.id);
+    const message = await writeMessage(
+      charter,
+      batch,
+      hasCharter ? undefined : to.sealingKey,
+      device.random,
+    );
+    await logs.append(inboxChannel(to.inbox.split("-").at(-2) ?? ""), message, "until-truncated");
+    this.#sent += batch.length;
+  }
+
+  async #disconnect(): Promise<void> {
+    const client = this.#client;
+    this.#client = undefined;
+    await client?.then((each) => each.close()).catch((error: unknown) => this.#report(error));
+  }
+
+  #report(cause: unknown): void {
+    const { to, onError } = this.#options;
+    if (this.#isClosed || this.#hasReported) return;
+    this.#hasReported = true;
+    const isFull = cause instanceof ProtocolError && cause.code === "Storage";
+    onError(
+      new ProtocolError({
+        code: "InvalidState",
+        what: `the inbox of ${to.id} at ${new URL(to.inbox).host} is ${isFull ? "full" : "unreachable"}`,
+        todo: "This device keeps trying. If the contact's relay or token has changed, start a new session with its new card",
+        missing: [to.id],
+        cause,
+      }),
+    );
+  }
+}

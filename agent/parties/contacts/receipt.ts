@@ -1,0 +1,28 @@
+/** Verifies a receipt against the cards of its parties. */
+import type { Participants } from "../../../dsl/role.ts";
+import { toHex } from "../../../runtime/crypto/hash.ts";
+import { membersOf } from "../../../runtime/event/session.ts";
+import { checkReceipt } from "../../../runtime/receipt/check.ts";
+import { doesNotHold } from "../../../runtime/receipt/receipt.ts";
+import type { Receipt } from "../../../runtime/receipt/receipt.ts";
+import { parseCard } from "./card.ts";
+
+/**
+ * As `checkReceipt`, and requires that each role belongs to exactly the given cards. `outcome` says how far they got.
+ *
+ * @param cards by role; a list for a family
+ * @throws ProtocolError `NotAdmitted` if the receipt is invalid or has other participants
+ */
+export function checkPartyReceipt(text: string, cards: Participants): Receipt {
+  const receipt = checkReceipt(text);
+  const keys = new Map(receipt.members.map(({ id, key }) => [id, key]));
+  for (const role of Object.keys({ ...receipt.participants, ...cards })) {
+    const actual = membersOf(receipt.participants, role).map((id) => `${id} ${keys.get(id)}`);
+    const expected = membersOf(cards, role)
+      .map(parseCard)
+      .map(({ id, key }) => `${id} ${toHex(key)}`);
+    if (actual.toSorted().join() !== expected.toSorted().join())
+      throw doesNotHold(`its role '${role}' does not match the cards given for it`);
+  }
+  return receipt;
+}

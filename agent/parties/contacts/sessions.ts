@@ -1,0 +1,131 @@
+/** A device's sessions with contacts: loads them, and routes inbox messages to them. */
+import { ProtocolError } from "../../../dsl/errors.ts";
+import { equalBytes } from "../../../runtime/crypto/hash.ts";
+import type { ContactsContext } from "./context.ts";
+import { charterIn, eventsIn, readMessage } from "./messages.ts";
+import type { Message } from "./messages.ts";
+import { OpenSession } from "./open-session.ts";
+import { StoredPartyLedger } from "./stored-ledger.ts";
+
+interface SessionsOptions extends ContactsContext {
+  readonly sealingSecret: Uint8Array;
+  readonly onRefusal: ((error: unknown) => void) | undefined;
+  readonly onInvitation: (session: OpenSession) => void;
+}
+
+/** Beyond either limit, the oldest sessions that this device has not joined are archived. */
+const [MAX_UNSOLICITED, MAX_UNSOLICITED_BYTES] = [1000, 64 * 1024 * 1024];
+export const RESTORED = "this device was restored from a backup";
+
+export class Sessions {
+  /** By tag, oldest first. */
+  readonly open: Map<string, OpenSession> = new Map();
+  readonly #options: SessionsOptions;
+  #isClosed = false;
+
+  constructor(options: SessionsOptions) {
+    this.#options = options;
+  }
+
+  load(isRestored: boolean): void {
+    const { files, onError } = this.#options;
+    for (const tag of files.openTags()) {
+      try {
+        if (files.has("archive", tag)) {
+          files.removeOpen(tag);
+          continue;
+        }
+        const stored = files.read("open", tag);
+        const session = this.add(new StoredPartyLedger(this.#options, "open", stored));
+        if (isRestored) session.abandon(RESTORED);
+        else if (stored.isDamaged === true) session.abandon("its file is damaged");
+        else session.update();
+      } catch (error) {
+        onError(error);
+      }
+    }
+  }
+
+  add(stored: StoredPartyLedger): OpenSession {
+    const session = new OpenSession(this.#options, stored, () => this.open.delete(stored.tag));
+    this.open.set(stored.tag, session);
+    return session;
+  }
+
+  /** Open or archived. */
+  find(tag: string): StoredPartyLedger | undefined {
+    const { files } = this.#options;
+    if (this.open.has(tag) || !files.has("archive", tag)) return this.open.get(tag)?.stored;
+    return new StoredPartyLedger(this.#options, "archive", files.read("archive", tag));
+  }
+
+  /** Rejects only if the disk fails. No invalid message may block the inbox. */
+  async receive(bytes: Uint8Array): Promise<void> {
+    try {
+      const message = readMessage(bytes);
+      if (message !== undefined && !this.#deliver(message)) await this.#invite(message);
+    } catch (error) {
+      if (error instanceof ProtocolError && error.code === "Storage" && error.cause !== undefined)
+        throw error;
+      this.#options.onRefusal?.(error);
+    }
+  }
+
+  async close(): Promise<void> {
+    this.#isClosed = true;
+    await Promise.all([...this.open.values()].map((session) => session.close()));
+  }
+
+  /** Returns whether the session is known. */
+  #deliver(message: Message): boolean {
+    const stored = this.find(message.tag);
+    if (stored === undefined) return this.#options.files.has("open", message.tag);
+    const events = eventsIn(message, stored.charter);
+    if (events.some((event) => stored.hasForgotten(event)))
+      this.open.get(stored.tag)?.abandon(RESTORED);
+    stored.receive(events);
+    if (this.open.get(stored.tag)?.isUnsolicited === true) this.#evict();
+    return true;
+  }
+
+  async #invite(message: Message): Promise<void> {
+    const { sealingSecret, device, time, onInvitation } = this.#options;
+    const charter = await charterIn(message, sealingSecret);
+    // The inbox at another relay may have delivered it meanwhile.
+    if (charter === undefined || this.#isClosed || this.#deliver(message)) return;
+    const stored = new StoredPartyLedger(this.#options, "open", {
+      charter,
+      since: time.epoch(),
+      events: [],
+    });
+    const events = eventsIn(message, charter);
+    const [opening] = events;
+    if (opening?.session !== charter.session || opening.author !== stored.cards[0]?.id) return;
+    if (
+      !stored.cards.some(
+        ({ id, key }) => id === device.id && equalBytes(key, device.signing.publicKey),
+      )
+    )
+      return;
+    if (events.some((event) => stored.hasForgotten(event))) return;
+    stored.receive([opening]);
+    if (stored.party.session === undefined) return;
+    const session = this.add(stored);
+    try {
+      this.#deliver(message);
+    } finally {
+      session.update();
+      onInvitation(session);
+    }
+  }
+
+  #evict(): void {
+    let bytes = 0;
+    const newestFirst = [...this.open.values()]
+      .filter(({ isUnsolicited }) => isUnsolicited)
+      .toReversed();
+    for (const [at, session] of newestFirst.entries())
+      if ((bytes += session.stored.size) > MAX_UNSOLICITED_BYTES || at >= MAX_UNSOLICITED)
+        session.archive();
+  }
+}

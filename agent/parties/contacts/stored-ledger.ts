@@ -1,0 +1,80 @@
+/** A session's private ledger, backed by its file. */
+import { isSignedBy } from "../../../runtime/event/envelope.ts";
+import type { SignedEvent } from "../../../runtime/event/envelope.ts";
+import { PartyLedger } from "../ledger.ts";
+import { parseCard } from "./card.ts";
+import type { Card } from "./card.ts";
+import type { ContactsContext } from "./context.ts";
+import type { StoredSession } from "./files.ts";
+import { tagOf } from "./messages.ts";
+import type { Charter } from "./messages.ts";
+
+const MAX_BYTES_PER_PARTY = 64 * 1024 * 1024;
+
+export class StoredPartyLedger {
+  readonly party: PartyLedger;
+  readonly charter: Charter;
+  readonly since: number;
+  readonly tag: string;
+  /** The starter's comes first. */
+  readonly cards: readonly Card[];
+  readonly #context: ContactsContext;
+  /** By author. */
+  readonly #bytes = new Map<string, number>();
+  #shelf: "open" | "archive";
+  /** False before the first write, and after one that failed. */
+  #canAppend: boolean;
+
+  constructor(
+    context: ContactsContext,
+    shelf: "open" | "archive",
+    { charter, since, events }: StoredSession,
+  ) {
+    [this.#context, this.#shelf, this.charter, this.since] = [context, shelf, charter, since];
+    this.#canAppend = events.length > 0;
+    this.tag = tagOf(charter.session);
+    this.cards = charter.cards.map(parseCard);
+    this.party = new PartyLedger(this.cards, context.device.id, (added) => this.#store(added));
+    for (const bytes of events) this.party.restore(bytes);
+    this.#count(this.party.events);
+  }
+
+  get size(): number {
+    return [...this.#bytes.values()].reduce((sum, bytes) => sum + bytes, 0);
+  }
+
+  receive(events: readonly SignedEvent[]): void {
+    this.party.receive(
+      events.filter(({ author }) => (this.#bytes.get(author) ?? 0) < MAX_BYTES_PER_PARTY),
+    );
+  }
+
+  /** Whether this device signed the event and no longer has it. */
+  hasForgotten(event: SignedEvent): boolean {
+    const { id, signing } = this.#context.device;
+    if (event.author !== id || event.session !== this.charter.session) return false;
+    return this.party.ledger.get(event.hash) === undefined && isSignedBy(event, signing.publicKey);
+  }
+
+  archive(): void {
+    this.#shelf = "archive";
+    this.#store([]);
+    this.#context.files.removeOpen(this.tag);
+  }
+
+  #store(added: readonly SignedEvent[]): void {
+    const [{ files }, { charter, since }] = [this.#context, this];
+    const isAppend = this.#canAppend && this.#shelf === "open";
+    const events = (isAppend ? added : [...this.party.events, ...added]).map(({ bytes }) => bytes);
+    this.#canAppend = false;
+    if (isAppend) files.append(this.tag, events);
+    else files.write(this.#shelf, { charter, since, events });
+    this.#canAppend = true;
+    this.#count(added);
+  }
+
+  #count(events: readonly SignedEvent[]): void {
+    for (const { author, bytes } of events)
+      this.#bytes.set(author, (this.#bytes.get(author) ?? 0) + bytes.length);
+  }
+}

@@ -1,0 +1,30 @@
+/** Reads versioned CBOR that another party wrote. */
+import * as v from "valibot";
+import { readCbor } from "../../runtime/event/cbor.ts";
+import { refuseNewer } from "../../runtime/format/version.ts";
+
+/** Of cards, messages and stored sessions. */
+export const VERSION = 2;
+
+export function binary(length?: number): v.GenericSchema<Uint8Array> {
+  return v.custom<Uint8Array>(
+    (value) => value instanceof Uint8Array && value.length === (length ?? value.length),
+  );
+}
+
+/**
+ * Returns nothing for malformed bytes.
+ *
+ * @throws ProtocolError `Outdated` for a newer version
+ */
+export function readAs<Value>(
+  schema: v.GenericSchema<Value>,
+  bytes: Uint8Array,
+  subject: string,
+): Value | undefined {
+  const reading = readCbor(bytes, { maxBytes: 1 << 20, maxDepth: 4 });
+  if (!reading.ok) return undefined;
+  const value: unknown = reading.value;
+  refuseNewer(subject, value, VERSION);
+  return v.is(schema, value) ? value : undefined;
+}

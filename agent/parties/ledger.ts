@@ -1,0 +1,98 @@
+/** The private ledger of one session between parties. Its roster is fixed, and it holds no account events. */
+import type { Device } from "../../runtime/event/device.ts";
+import { EVENT_LIMITS, readEvent } from "../../runtime/event/envelope.ts";
+import type { SignedEvent } from "../../runtime/event/envelope.ts";
+import { openedStep, readRecord } from "../../runtime/event/record.ts";
+import { secretOfKey } from "../../runtime/event/sealed.ts";
+import type { Session } from "../../runtime/event/session.ts";
+import { assumeCurrentFormat } from "../../runtime/format/support.ts";
+import { MemoryLedger } from "../../runtime/ledger/memory.ts";
+import type { WriteEvents } from "../../runtime/ledger/memory.ts";
+import { fixedKeys } from "../../runtime/session/offers.ts";
+import { PARTY_KEY, rosterOf } from "./roster.ts";
+import type { Party } from "./roster.ts";
+
+export function withSealingSecret(device: Device, secret: Uint8Array): Device {
+  const { erasable } = device;
+  const load: typeof erasable.load = (name) =>
+    name === secretOfKey(PARTY_KEY) ? secret : erasable.load(name);
+  return { ...device, erasable: { ...erasable, load } };
+}
+
+export class PartyLedger {
+  readonly ledger: MemoryLedger;
+  /** In the order of admission. */
+  readonly events: SignedEvent[] = [];
+  /** Set by the first opening event. */
+  session: Omit<Session, "account" | "origin"> | undefined;
+  readonly #parties: readonly Party[];
+  readonly #self: string;
+
+  /** @param store makes events durable before anything acts on them */
+  constructor(parties: readonly Party[], self: string, store?: WriteEvents) {
+    [this.#parties, this.#self] = [parties, self];
+    this.ledger = assumeCurrentFormat(
+      new MemoryLedger(rosterOf(parties), (events) => {
+        store?.(events);
+        for (const event of events) this.#add(event);
+      }),
+    );
+    const offers = parties.flatMap(({ id, sealingKey: key }) =>
+      key === undefined ? [] : [[id, { serial: 0, name: PARTY_KEY, key }] as const],
+    );
+    fixedKeys.set(this.ledger, new Map(offers));
+  }
+
+  restore(bytes: Uint8Array): void {
+    const admission = this.ledger.restore(bytes);
+    if (admission.status === "admitted") this.#add(admission.event);
+  }
+
+  /** Admits the other parties' events of this session and its calls. Returns whether the ledger now has them all. */
+  receive(events: readonly SignedEvent[]): boolean {
+    const opening = this.session === undefined ? 1 : 0;
+    for (const batch of [events.slice(0, opening), events.slice(opening)])
+      this.ledger.receive(
+        batch.filter((event) => this.#belongs(event)).map(({ bytes }) => bytes),
+        [],
+      );
+    return events.every(({ hash }) => this.ledger.get(hash) !== undefined);
+  }
+
+  #add(event: SignedEvent): void {
+    this.events.push(event);
+    this.session ??= openedBy(event);
+  }
+
+  #belongs(event: SignedEvent): boolean {
+    const { author, session, authorization } = event;
+    const ids = this.#parties.map(({ id }) => id);
+    if (author === this.#self || !ids.includes(author)) return false;
+    if (session === this.ledger.account || authorization.kind !== "device") return false;
+    const opened = openedBy(event);
+    if (this.session !== undefined) return opened === undefined || session === this.session.id;
+    // No member of the roster may read along without a role.
+    const players = new Set(Object.values(opened?.participants ?? {}).flat());
+    return players.size === ids.length && ids.every((id) => players.has(id));
+  }
+}
+
+/** Leaves out malformed events. */
+export function readEvents(encoded: readonly Uint8Array[]): readonly SignedEvent[] {
+  return encoded.flatMap((bytes) => {
+    const reading = readEvent(bytes, EVENT_LIMITS);
+    return reading.ok ? [reading.event] : [];
+  });
+}
+
+/** The bytes of the first events that fit into one message. */
+export function firstBatch(events: readonly SignedEvent[]): Uint8Array[] {
+  let size = 0;
+  const end = events.findIndex(({ bytes }) => (size += bytes.length) > 2 * EVENT_LIMITS.maxBytes);
+  return events.slice(0, end < 0 ? undefined : end).map(({ bytes }) => bytes);
+}
+
+function openedBy(event: SignedEvent): PartyLedger["session"] {
+  const record = event.step === openedStep ? readRecord(event) : undefined;
+  return record?.kind === "opened" && record.origin.kind === "opened" ? record.session : undefined;
+}

@@ -1,0 +1,197 @@
+/** One client session: the handshake, the run, and the exchange of the last events. */
+import { ProtocolError } from "../../../dsl/errors.ts";
+import { present } from "../../../dsl/present.ts";
+import { sealingKeyOf } from "../../../runtime/crypto/hpke.ts";
+import { signatures } from "../../../runtime/crypto/signature.ts";
+import { systemEntropy as random } from "../../../runtime/crypto/system-entropy.ts";
+import { memorySecrets } from "../../../runtime/event/erasable.ts";
+import { printable } from "../../../runtime/event/show.ts";
+import type { Receipt } from "../../../runtime/receipt/receipt.ts";
+import { DeviceAgent } from "../../../runtime/session/agent.ts";
+import type { Observer } from "../../../runtime/session/notices.ts";
+import { isSealed } from "../../../runtime/session/offers.ts";
+import type { TimeSource } from "../../../runtime/time/time-source.ts";
+import { wallClock } from "../../../runtime/time/wall-clock.ts";
+import { withSealingSecret } from "../ledger.ts";
+import type { AnyProtocol } from "../requirements.ts";
+import { inSeconds } from "../seconds.ts";
+import { ClientSocket } from "./client-socket.ts";
+import { FINISHED, subprotocolOf } from "./frames.ts";
+import type { Frame } from "./frames.ts";
+import { Link } from "./link.ts";
+import { SERVER, participantsOf } from "./roles.ts";
+import { completedStep } from "../../../runtime/event/record.ts";
+import { rolesPlayedBy } from "../../../runtime/event/session.ts";
+import type { Session } from "../../../runtime/event/session.ts";
+import type { Ledger } from "../../../runtime/ledger/ledger.ts";
+
+export interface ClientSessionOptions {
+  readonly url: string;
+  readonly role: string | readonly string[];
+  readonly credential?: string | undefined;
+  readonly params?: unknown;
+  readonly signal?: AbortSignal;
+  readonly observe?: Observer;
+  readonly time?: TimeSource;
+}
+
+export class ClientSession {
+  readonly #protocol: AnyProtocol;
+  readonly #options: ClientSessionOptions;
+  readonly #time: TimeSource;
+  readonly #signing = signatures.keyPair(random(32));
+  readonly #sealingSecret = random(32);
+  readonly #waiting: (() => void)[] = [];
+  #socket: ClientSocket | undefined;
+  #joined: { readonly link: Link; readonly agent: DeviceAgent } | undefined;
+  #failure: unknown;
+  #isClosed = false;
+
+  constructor(protocol: AnyProtocol, options: ClientSessionOptions) {
+    [this.#protocol, this.#options] = [protocol, options];
+    this.#time = inSeconds(options.time ?? wallClock({ epochMs: 1000 }));
+  }
+
+  async run(): Promise<unknown> {
+    const { role, signal } = this.#options;
+    signal?.addEventListener("abort", () => this.#wake());
+    try {
+      await this.#connect();
+      await this.#until(() => this.#joined !== undefined || signal?.aborted === true);
+      if (this.#joined === undefined) throw cancelled();
+      const { link, agent } = this.#joined;
+      const participants = participantsOf(this.#protocol, [role].flat(), agent.device.id);
+      const run = agent.start(this.#protocol, { ...this.#options, participants });
+      const result = await run.result.finally(() => link.finish());
+      await this.#until(() => signal?.aborted === true);
+      if (isCompleted(agent.ledger, run.session)) return result;
+      throw link.isPeerDone ? unfinished() : cancelled();
+    } catch (error) {
+      // An open connection stays until the server has the abort.
+      if (this.#joined?.link.isDone !== true || this.#socket?.isOpen !== true) this.#close(error);
+      throw this.#failure ?? error;
+    }
+  }
+
+  async receipt(): Promise<Receipt> {
+    await this.#until(() => false);
+    const party = this.#joined?.link.party;
+    if (party?.session === undefined) throw this.#failure;
+    const { makeReceipt } = await import("../../../runtime/receipt/make.ts");
+    return makeReceipt(party.ledger, party.session.id);
+  }
+
+  async #connect(): Promise<void> {
+    const { url, role, credential } = this.#options;
+    const { scripts, digest } = this.#protocol;
+    const sealingKey = isSealed(Object.values(scripts))
+      ? await sealingKeyOf(this.#sealingSecret)
+      : undefined;
+    const [token, key] = [random(32), this.#signing.publicKey];
+    const hello: Frame = {
+      type: "hello",
+      token,
+      digest,
+      roles: [role].flat(),
+      key,
+      ...present({ credential, sealingKey }),
+    };
+    this.#socket = new ClientSocket({
+      url,
+      subprotocol: subprotocolOf(this.#protocol),
+      time: this.#time,
+      greeting: () =>
+        this.#joined === undefined
+          ? hello
+          : { type: "resume", token, have: this.#joined.link.received },
+      ping: () => this.#joined?.link.flush(),
+      onFailure: (error) => this.#close(error),
+      onFrame: (frame, send) => {
+        if (frame.type === "refusal")
+          throw new ProtocolError({
+            code: frame.code,
+            what: printable(frame.what),
+            todo: printable(frame.todo),
+          });
+        if (frame.type === "welcome")
+          (this.#joined ??= this.#join(frame, sealingKey)).link.attach(send, frame.have);
+        if (frame.type === "events" && this.#joined !== undefined)
+          this.#receive(this.#joined.link, frame);
+        this.#wake();
+      },
+    });
+  }
+
+  #join(
+    welcome: Frame<"welcome">,
+    sealingKey: Uint8Array | undefined,
+  ): { readonly link: Link; readonly agent: DeviceAgent } {
+    const [id, signing] = [welcome.client, this.#signing];
+    const link = new Link({ id, key: signing.publicKey, sealingKey }, { ...welcome, id: SERVER });
+    const device = withSealingSecret(
+      { id, signing, random, erasable: memorySecrets() },
+      this.#sealingSecret,
+    );
+    const { observe } = this.#options;
+    return {
+      link,
+      agent: new DeviceAgent({
+        device,
+        ledger: link.party.ledger,
+        time: this.#time,
+        ...present({ observe }),
+      }),
+    };
+  }
+
+  #receive(link: Link, frame: Frame<"events">): void {
+    if (!link.receive(frame))
+      throw new ProtocolError({
+        code: "NotAdmitted",
+        what: "the server sent an invalid event",
+        todo: "Check the URL, and connect with TLS",
+      });
+    if (link.isDone && link.isPeerDone && link.isDelivered) this.#close();
+  }
+
+  #close(failure?: unknown): void {
+    if (this.#isClosed) return;
+    [this.#isClosed, this.#failure] = [true, failure];
+    this.#socket?.close(FINISHED);
+    for (const run of this.#joined?.agent.playing ?? []) run.cancel("the connection was lost");
+    this.#wake();
+  }
+
+  /** Also returns when the session is closed. */
+  async #until(condition: () => boolean): Promise<void> {
+    while (!condition() && !this.#isClosed)
+      await new Promise<void>((resolve) => void this.#waiting.push(resolve));
+  }
+
+  #wake(): void {
+    for (const resolve of this.#waiting.splice(0)) resolve();
+  }
+}
+
+function isCompleted(ledger: Ledger, { id, participants }: Session): boolean {
+  return rolesPlayedBy(participants, SERVER).every(
+    (role) =>
+      ledger.events({ session: id, step: completedStep(role), authors: [SERVER] }).length > 0,
+  );
+}
+
+function unfinished(): ProtocolError {
+  return new ProtocolError({
+    code: "Aborted",
+    what: "the server did not complete its role",
+    todo: "See the server's onError for the cause",
+  });
+}
+
+function cancelled(): ProtocolError {
+  return new ProtocolError({
+    code: "Aborted",
+    what: "the session was cancelled before the server answered",
+    todo: "Call connect again to start a new one",
+  });
+}

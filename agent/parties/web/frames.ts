@@ -1,0 +1,54 @@
+/** The messages between a client and a server: one CBOR map per WebSocket message. */
+import * as v from "valibot";
+import { SEALING_KEY_BYTES } from "../../../runtime/crypto/hpke.ts";
+import { encode } from "../../../runtime/event/cbor.ts";
+import { VERSION, binary, readAs } from "../encoding.ts";
+
+export const MAX_FRAME_BYTES: number = 160 * 1024;
+/** How long either side keeps a session without hearing from the other. A hidden tab's timers fire once a minute. */
+export const RESUME_SECONDS = 150;
+/** The close code by which a client says that it has everything. */
+export const FINISHED = 4000;
+
+/** How many of the receiver's events the sender has. */
+const have = v.pipe(v.number(), v.safeInteger(), v.minValue(0));
+const keys = { key: binary(32), sealingKey: v.optional(binary(SEALING_KEY_BYTES)) };
+const token = binary(32);
+const frame = v.union([
+  v.object({ type: v.literal("events"), events: v.array(binary()), have, isDone: v.boolean() }),
+  v.object({
+    type: v.literal("hello"),
+    token,
+    digest: v.string(),
+    roles: v.array(v.string()),
+    credential: v.optional(v.string()),
+    ...keys,
+  }),
+  v.object({ type: v.literal("resume"), token, have }),
+  v.object({ type: v.literal("welcome"), client: v.string(), have, ...keys }),
+  v.object({
+    type: v.literal("refusal"),
+    code: v.picklist(["NotAdmitted", "Outdated", "InvalidInput", "Aborted"]),
+    what: v.string(),
+    todo: v.string(),
+  }),
+]);
+
+type AnyFrame = v.InferOutput<typeof frame>;
+export type Frame<Type extends AnyFrame["type"] = AnyFrame["type"]> = Extract<
+  AnyFrame,
+  { type: Type }
+>;
+
+export function writeFrame(value: Frame): Uint8Array {
+  return encode({ version: VERSION, ...value });
+}
+
+export function readFrame(bytes: Uint8Array): Frame | undefined {
+  return readAs(frame, bytes, "the peer's message");
+}
+
+/** The WebSocket subprotocol, by which several protocols share one URL. */
+export function subprotocolOf({ name }: { readonly name: string }): string {
+  return `aura.${encodeURIComponent(name)}`;
+}

@@ -1,0 +1,44 @@
+/** Divides a protocol's roles between a client and a server. */
+import { ProtocolError } from "../../../dsl/errors.ts";
+import type { Participants } from "../../../dsl/role.ts";
+import type { AnyProtocol } from "../requirements.ts";
+
+export const SERVER = "server";
+
+/** The role or roles of one side. The other side plays the rest. */
+export type RolesOf<Who> = (keyof Who & string) | readonly (keyof Who & string)[];
+
+/** @throws ProtocolError `InvalidInput` for an unknown role, or if either side would have none */
+export function otherRoles(
+  { name, roles }: AnyProtocol,
+  role: string | readonly string[],
+): readonly string[] {
+  const [own, all] = [[role].flat(), Object.keys(roles)];
+  const [unknown, rest] = [
+    own.filter((each) => !all.includes(each)),
+    all.filter((each) => !own.includes(each)),
+  ];
+  if (unknown.length === 0 && own.length > 0 && rest.length > 0) return rest;
+  throw new ProtocolError({
+    code: "InvalidInput",
+    what:
+      unknown.length > 0
+        ? `the protocol has no role '${unknown[0]}'`
+        : "the client and the server each need a role",
+    todo: `Divide these roles between them: ${all.join(", ")}`,
+    where: { protocol: name },
+  });
+}
+
+export function participantsOf(
+  { roles }: AnyProtocol,
+  clientRoles: readonly string[],
+  client: string,
+): Participants {
+  return Object.fromEntries(
+    Object.entries(roles).map(([role, kind]) => {
+      const id = clientRoles.includes(role) ? client : SERVER;
+      return [role, kind === "one" ? id : [id]];
+    }),
+  );
+}

@@ -1,0 +1,53 @@
+/** Shares an HTTP server's WebSocket upgrades among the served protocols and the application's own listeners. */
+import type { IncomingMessage, Server } from "node:http";
+import type { Duplex } from "node:stream";
+import { ProtocolError } from "../../../dsl/errors.ts";
+import { getOrMake } from "../../../runtime/event/get-or-make.ts";
+
+type Upgrade = (request: IncomingMessage, stream: Duplex, head: Buffer) => void;
+
+const routers = new WeakMap<
+  Server,
+  { readonly routes: Map<string, Upgrade>; readonly listener: Upgrade }
+>();
+
+/** Without a path, the route takes every path. Returns how to remove it. */
+export function route(
+  server: Server,
+  subprotocol: string,
+  path: string | undefined,
+  upgrade: Upgrade,
+): () => void {
+  const { routes, listener } = getOrMake(routers, server, () => {
+    const all = new Map<string, Upgrade>();
+    return { routes: all, listener: dispatcher(server, all) };
+  });
+  const name = `${subprotocol} ${path ?? ""}`;
+  if (routes.has(name))
+    throw new ProtocolError({
+      code: "InvalidState",
+      what: "the server already serves this protocol",
+      todo: "Give each call its own path, or combine versions with withVersions",
+    });
+  if (routes.set(name, upgrade).size === 1) server.on("upgrade", listener);
+  return () => {
+    if (routes.get(name) === upgrade && routes.delete(name) && routes.size === 0)
+      server.off("upgrade", listener);
+  };
+}
+
+function dispatcher(server: Server, routes: ReadonlyMap<string, Upgrade>): Upgrade {
+  return (request, stream, head) => {
+    const subprotocol = request.headers["sec-websocket-protocol"] ?? "";
+    const upgrade =
+      routes.get(`${subprotocol} ${request.url?.split("?")[0]}`) ?? routes.get(`${subprotocol} `);
+    if (upgrade !== undefined) upgrade(request, stream, head);
+    else if (subprotocol.startsWith("aura.") || server.listenerCount("upgrade") === 1)
+      refuseUpgrade(stream, "404 Not Found");
+  };
+}
+
+export function refuseUpgrade(stream: Duplex, status: string): void {
+  stream.on("error", () => stream.destroy());
+  stream.end(`HTTP/1.1 ${status}\r\nConnection: close\r\n\r\n`, () => stream.destroy());
+}

@@ -1,0 +1,116 @@
+/** Where the terminals of `aura run` exchange cards: a channel at a temporary relay, which the first of them hosts. */
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
+import * as v from "valibot";
+import { WebSocketLogClient } from "../../agent/network/log/client.ts";
+import { startRelay } from "../../agent/relay/index.ts";
+import type { RelayServer } from "../../agent/relay/index.ts";
+import { ProtocolError } from "../../dsl/errors.ts";
+import { systemEntropy } from "../../runtime/crypto/system-entropy.ts";
+import { wallClock } from "../../runtime/index.ts";
+import { invalid } from "./seats.ts";
+import type { Entry, Seat } from "./seats.ts";
+
+const [TOKEN, CHANNEL] = ["aura-run", "lobby"];
+/** How long the host keeps the relay up for terminals that have not finished. */
+const LINGER_MS = 60_000;
+const entry = v.union([
+  v.string(),
+  v.object({
+    card: v.string(),
+    digest: v.string(),
+    roles: v.array(v.string()),
+    params: v.optional(v.unknown()),
+    terminals: v.number(),
+  }),
+]);
+
+export class Lobby {
+  readonly url: string;
+  readonly entries: Entry[] = [];
+  wake: () => void = () => undefined;
+  readonly #relay: RelayServer | undefined;
+  readonly #client: WebSocketLogClient;
+  readonly #clock = wallClock({ epochMs: 1 });
+  #card: string | undefined;
+  #failure: ProtocolError | undefined;
+
+  private constructor(port: number, relay: RelayServer | undefined, signal: AbortSignal) {
+    const onError = (): void =>
+      this.#fail(
+        invalid(
+          `no aura run answers at port ${port}`,
+          "Keep the first terminal running, or use another --port",
+        ),
+      );
+    this.url = `ws://127.0.0.1:${port}/${TOKEN}`;
+    this.#relay = relay;
+    this.#client = new WebSocketLogClient({
+      url: this.url,
+      clock: this.#clock,
+      random: systemEntropy,
+      onError,
+      onAutomerge: onError,
+    });
+    this.#client.read(CHANNEL, "", ({ messages }) => {
+      this.entries.push(
+        ...messages.map((bytes) => v.parse(entry, JSON.parse(Buffer.from(bytes).toString()))),
+      );
+      this.wake();
+    });
+    signal.addEventListener("abort", () =>
+      this.#fail(invalid("interrupted before the session started", "Run the command again")),
+    );
+  }
+
+  static async enter(port: number, folder: string, signal: AbortSignal): Promise<Lobby> {
+    writeFileSync(join(folder, "token"), TOKEN);
+    const relay = await startRelay({ port, folder }).catch((error: unknown) => {
+      // The port is in use.
+      if (error instanceof ProtocolError && error.code === "InvalidInput") return undefined;
+      throw error;
+    });
+    return new Lobby(port, relay, signal);
+  }
+
+  sit(seat: Seat): void {
+    this.#card = seat.card;
+    this.#append(seat);
+  }
+
+  async until<Found>(look: () => Found | undefined): Promise<Found> {
+    for (;;) {
+      const found = look();
+      if (found !== undefined) return found;
+      if (this.#failure !== undefined) throw this.#failure;
+      await new Promise<void>((resolve) => (this.wake = resolve));
+    }
+  }
+
+  async leave(): Promise<void> {
+    const { entries } = this;
+    const deadline = this.#clock.epoch() + (this.#relay === undefined ? 0 : LINGER_MS);
+    const cancel = this.#clock.at(deadline, () => this.wake());
+    const isEmpty = (): boolean =>
+      entries.every((each) => typeof each === "string" || entries.includes(each.card));
+    if (this.#card !== undefined) this.#append(this.#card);
+    await this.until(
+      () =>
+        isEmpty() || this.#failure !== undefined || this.#clock.epoch() >= deadline || undefined,
+    );
+    cancel();
+    await this.#client.close();
+    await this.#relay?.close();
+  }
+
+  #append(value: Entry): void {
+    this.#client
+      .append(CHANNEL, Buffer.from(JSON.stringify(value)))
+      .catch((error: unknown) => error instanceof ProtocolError && this.#fail(error));
+  }
+
+  #fail(error: ProtocolError): void {
+    this.#failure ??= error;
+    this.wake();
+  }
+}

@@ -1,0 +1,86 @@
+/** Decides who plays what. Every terminal reads the same log, so they all decide alike. */
+import { isDeepStrictEqual } from "node:util";
+import type { AnyProtocol } from "../../agent/parties/requirements.ts";
+import { ProtocolError } from "../../dsl/errors.ts";
+import type { Participants } from "../../dsl/role.ts";
+
+export interface Seat {
+  readonly card: string;
+  readonly digest: string;
+  readonly roles: string[];
+  readonly params?: unknown;
+  readonly terminals: number;
+}
+
+/** A terminal arrives, or the one with this card leaves. */
+export type Entry = Seat | string;
+
+interface Cast {
+  readonly starter: string;
+  readonly participants: Participants;
+  readonly params: unknown;
+}
+
+/**
+ * Returns nothing while a terminal is missing.
+ *
+ * @throws ProtocolError `InvalidInput` if there is no place for `own`
+ */
+export function castOf(
+  protocol: AnyProtocol,
+  entries: readonly Entry[],
+  own: Seat,
+): Cast | undefined {
+  let seats: readonly Seat[] = [];
+  const players = (role: string): string[] =>
+    seats.filter(({ roles }) => roles.includes(role)).map(({ card }) => card);
+  for (const entry of entries) {
+    if (typeof entry === "string") {
+      seats = seats.filter(({ card }) => card !== entry);
+      continue;
+    }
+    const conflict = conflictOf(protocol, seats, entry);
+    if (conflict !== undefined && entry.card === own.card)
+      throw invalid(conflict, "Match the other terminals, or use another --port");
+    if (conflict === undefined) seats = [...seats, entry];
+    const roles = Object.entries(protocol.roles);
+    if (
+      roles.some(([role]) => players(role).length === 0) ||
+      seats.length < Math.max(...seats.map(({ terminals }) => terminals))
+    )
+      continue;
+    if (seats.every(({ card }) => card !== own.card))
+      throw invalid(
+        "a session is already running at this port",
+        "Wait for its end, or use another --port",
+      );
+    return {
+      starter: seats[0]?.card ?? own.card,
+      participants: Object.fromEntries(
+        roles.map(([role, kind]) => [role, kind === "one" ? players(role).join() : players(role)]),
+      ),
+      params: seats.find(({ params }) => params !== undefined)?.params ?? {},
+    };
+  }
+  return undefined;
+}
+
+function conflictOf(
+  protocol: AnyProtocol,
+  seats: readonly Seat[],
+  { digest, roles, params }: Seat,
+): string | undefined {
+  if (seats.some((seat) => seat.digest !== digest))
+    return "another terminal runs a different protocol or version";
+  const taken = seats
+    .flatMap((seat) => seat.roles)
+    .find((role) => protocol.roles[role] === "one" && roles.includes(role));
+  if (taken !== undefined) return `another terminal already plays '${taken}'`;
+  const differs =
+    params !== undefined && seats.some((seat) => !isDeepStrictEqual(seat.params ?? params, params));
+  return differs ? "another terminal has different --params" : undefined;
+}
+
+export function invalid(what: string, todo: string): ProtocolError {
+  return new ProtocolError({ code: "InvalidInput", what, todo });
+}

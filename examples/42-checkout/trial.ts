@@ -1,0 +1,11 @@
+/** One order. */
+import { trialOf } from "../../runtime/simulator/index.ts";
+import { checkout } from "./generated/checkout.protocol.ts";
+
+export const trial = trialOf({
+  scripts: checkout.scripts,
+  begin: () => ({
+    params: { item: "tea" },
+    inputs: () => ({ cents: 450, address: "12 Elm Street" }),
+  }),
+});

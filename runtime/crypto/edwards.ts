@@ -1,0 +1,28 @@
+/** Apart from FROST, so that a bundle that only verifies group signatures leaves FROST out. */
+import { ed25519, ristretto255 } from "@noble/curves/ed25519.js";
+import { ProtocolError } from "../../dsl/errors.ts";
+
+const { Point } = ed25519;
+
+/**
+ * The Edwards point of a ristretto255 element, in the subgroup of prime order. The scalars of the
+ * two groups are the same, so a key over the one is a key over the other. An element stands for
+ * points that differ by torsion: times 8 and divided by 8 takes that away.
+ *
+ * @throws ProtocolError `InvalidInput` for bytes that are no element, or the identity
+ */
+export function edwardsOf(element: Uint8Array): Uint8Array {
+  try {
+    const { x, y } = ristretto255.Point.fromBytes(Uint8Array.from(element)).toAffine();
+    const cleared = Point.fromAffine({ x, y }).multiplyUnsafe(8n);
+    const point = cleared.multiplyUnsafe(Point.Fn.inv(8n));
+    if (!point.is0()) return point.toBytes();
+  } catch {
+    // Refused below, with the identity.
+  }
+  throw new ProtocolError({
+    code: "InvalidInput",
+    what: "a key is not a ristretto255 element",
+    todo: "pass the public package from key generation",
+  });
+}

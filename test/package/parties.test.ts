@@ -1,0 +1,155 @@
+/** Parties in processes of their own, and in a browser. Reads dist/. */
+import { execFile, fork, spawn } from "node:child_process";
+import { once } from "node:events";
+import { cpSync, readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { promisify } from "node:util";
+import { brotliCompressSync, gzipSync } from "node:zlib";
+import { build } from "esbuild";
+import { expect, it, onTestFinished } from "vitest";
+import { checkPartyReceipt } from "../../agent/parties/contacts/receipt.ts";
+import { localServer } from "../agent/parties/http.ts";
+import { relayWith, temporaryFolder } from "../agent/relay/harness.ts";
+import { browserTest as test, openBrowser } from "../browser.ts";
+import { install } from "./project.ts";
+
+const PATIENT = { timeout: 60_000 };
+
+async function freePort(): Promise<string> {
+  const { server, port } = await localServer();
+  await once(server.close(), "close");
+  return String(port);
+}
+
+function party(relay: string, folder = temporaryFolder()) {
+  const child = fork("dist/test/agent/parties/escrow-party.js", [folder, relay], { execArgv: [] });
+  const news: Record<string, string> = {};
+  child.on("message", (message: object) => Object.assign(news, message));
+  onTestFinished(() => void child.kill("SIGKILL"));
+  const heard = async (name: string, value?: string): Promise<string> => {
+    while (news[name] === undefined || news[name] !== (value ?? news[name]))
+      await once(child, "message");
+    return news[name];
+  };
+  return { child, folder, news, heard };
+}
+
+it(
+  "escrow runs between three accounts on two relays, with one killed halfway",
+  PATIENT,
+  async () => {
+    const [near, far] = [await relayWith(), await relayWith()];
+    const [buyer, killed, arbiter] = [
+      party(await near.issue("buyer")),
+      party(far.url),
+      party(await near.issue("arbiter")),
+    ];
+    const cards = {
+      buyer: await buyer.heard("card"),
+      seller: await killed.heard("card"),
+      arbiter: await arbiter.heard("card"),
+    };
+    buyer.child.send(cards);
+    killed.child.send("handle");
+    await killed.heard("step", "Decide");
+    killed.child.kill("SIGKILL");
+    await once(killed.child, "exit");
+    const seller = party(far.url, killed.folder);
+    expect(await seller.heard("card")).toBe(cards.seller);
+    for (const { child } of [seller, arbiter]) child.send("handle");
+    for (const { heard, news } of [buyer, seller, arbiter])
+      expect([await heard("result"), news["error"]]).toEqual(["buyer", undefined]);
+    const receipt = async () => {
+      seller.child.send(await buyer.heard("session"));
+      return checkPartyReceipt(await seller.heard("receipt"), cards);
+    };
+    await expect
+      .poll(receipt, PATIENT)
+      .toMatchObject({ outcome: { status: "completed" }, faults: [], doubts: [] });
+  },
+);
+
+it("aura run plays a protocol between two terminals", PATIENT, async () => {
+  const command = [
+    "aura.js",
+    "run",
+    "dist/examples/42-checkout/generated/checkout.protocol.js",
+    "--port",
+    await freePort(),
+  ];
+  const run = (...flags: string[]) => promisify(execFile)(process.execPath, [...command, ...flags]);
+  const ends = await Promise.all([
+    run("--role", "shop", "--inputs", '{"cents":450}'),
+    run("--role", "customer", "--params", '{"item":"tea"}', "--inputs", '{"address":"Elm"}'),
+  ]);
+  for (const { stdout } of ends) expect(JSON.parse(stdout)).toEqual({ order: "tea to Elm" });
+});
+
+/** A project with the packed package, the checkout, and the manual's server and client. */
+function checkoutProject(port: string): string {
+  const project = temporaryFolder();
+  install(project);
+  cpSync("dist/examples/42-checkout", project, { recursive: true });
+  const file = join(project, "events.js");
+  writeFileSync(
+    file,
+    readFileSync(file, "utf8").replaceAll(
+      /(?:\.\.\/){2}(.*?)(?:\/index)?\.js/g,
+      "aura-choreography/$1",
+    ),
+  );
+  const blocks = readFileSync("docs/parties.md", "utf8").split(/```(?:ts)?\n/);
+  for (const side of ["server", "client"]) {
+    const code = blocks.find((block) => block.includes(`"aura-choreography/${side}"`)) ?? "";
+    expect(code.split("\n").length).toBeLessThanOrEqual(15);
+    writeFileSync(
+      join(project, `${side}.js`),
+      code.replace("8080", port).replace(/\.\.\/examples\/42-checkout(.*)\.ts/, ".$1.js"),
+    );
+  }
+  return project;
+}
+
+test("the manual's client runs in Chromium, in 100 kB", PATIENT, async () => {
+  const project = checkoutProject(await freePort());
+  const shop = spawn(
+    process.execPath,
+    ["-e", 'import("./server.js").then(() => console.log("ready"))'],
+    { cwd: project, stdio: ["ignore", "pipe", "inherit"] },
+  );
+  onTestFinished(() => void shop.kill());
+  expect(String(await Promise.race([once(shop.stdout, "data"), once(shop, "exit")]))).toBe(
+    "ready\n",
+  );
+  const { outputFiles } = await build({
+    entryPoints: [join(project, "client.js")],
+    outdir: "/",
+    bundle: true,
+    splitting: true,
+    minify: true,
+    write: false,
+    format: "esm",
+    external: ["crypto"],
+  });
+  const { server, port } = await localServer();
+  const size = { brotli: 0, gzip: 0 };
+  server.on("request", ({ url }, response) => {
+    const script = outputFiles.find(({ path }) => path === url)?.contents;
+    if (script === undefined)
+      return void response.end('<!doctype html><script type="module" src="/client.js"></script>');
+    size.brotli += brotliCompressSync(script).length;
+    size.gzip += gzipSync(script).length;
+    response.setHeader("content-type", "text/javascript").end(script);
+  });
+  const browser = await openBrowser();
+  onTestFinished(() => browser.close().then(() => void server.close()));
+  const page = await browser.newPage();
+  page.on("pageerror", console.error);
+  const [printed] = await Promise.all([
+    page.waitForEvent("console", PATIENT),
+    page.goto(`http://127.0.0.1:${port}`, PATIENT),
+  ]);
+  expect(printed.text()).toBe("tea to 12 Elm Street");
+  console.info(`bundle: a client takes ${size.brotli} bytes with Brotli, ${size.gzip} with gzip`);
+  expect(size.brotli).toBeLessThan(100_000);
+});

@@ -1,0 +1,26 @@
+/** `serve` and `connect` take their types from the protocol. */
+import type { Server } from "node:http";
+import { expectError, expectType } from "tsd";
+import { connect } from "../../agent/parties/web/client.ts";
+import { serve } from "../../agent/parties/web/server.ts";
+import { checkout } from "../../examples/42-checkout/generated/checkout.protocol.ts";
+
+declare const server: Server;
+const client = { url: "", role: "customer", params: { item: "tea" }, inputs: {} } as const;
+expectType<string>((await connect(checkout, client).result).order);
+expectError(connect(checkout, { ...client, role: "clerk" }));
+expectError(connect(checkout, { ...client, params: { item: 1 } }));
+expectError(connect(checkout, { ...client, inputs: { address: 1 } }));
+
+serve(checkout, {
+  server,
+  role: "shop",
+  authenticate: async ({ credential }) => credential !== undefined && { name: credential },
+  inputs: ({ user, params }) => ({ cents: user.name.length + params.item.length }),
+  save: ({ order }, { user }) => expectType<string[]>([order, user.name]),
+});
+const shop = { server, role: "shop", authenticate: () => true } as const;
+expectError(serve(checkout, shop));
+expectError(serve(checkout, { ...shop, inputs: { cents: "1" } }));
+expectError(serve(checkout, { ...shop, inputs: () => ({ cents: "1" }) }));
+expectError(serve(checkout, { server, role: "shop", inputs: {} }));
