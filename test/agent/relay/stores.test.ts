@@ -8,6 +8,7 @@ import { testWith } from "../../tools.ts";
 import { about, visit } from "../network/wire.ts";
 import { bytesOf, clientOf, eventually, follow, readAll, relayWith, textOf } from "./harness.ts";
 import { Postgres, postgresBin } from "./postgres.ts";
+import { inboxChannel, inboxUrl } from "../../../agent/network/log/inbox-address.ts";
 
 let cluster: Promise<Postgres> | undefined;
 afterAll(async () => (await cluster)?.remove());
@@ -29,6 +30,15 @@ const stores = [
 ] as const;
 
 describe.each(stores)("logs on %s", (store, it) => {
+  it("lets guests fill an inbox up to half of the quota", async () => {
+    const url = await (await deploy(store)).one.issue("shop", 100_000);
+    const id = "ab".repeat(16);
+    const [guest, channel] = [clientOf(inboxUrl(url, id)), inboxChannel(id)];
+    await guest.append(channel, bytesOf("hello"));
+    await expect(guest.append(channel, new Uint8Array(60_000))).rejects.toThrow(/quota/);
+    expect((await readAll(clientOf(url), channel)).texts).toEqual(["hello"]);
+  });
+
   it("gives every reader the same order, once, across pages and writers", async () => {
     const { alice, bob } = await deploy(store);
     const live = [follow(alice, "c"), follow(bob, "c")];
