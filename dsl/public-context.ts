@@ -8,7 +8,7 @@ import type { Participants } from "./role.ts";
 type Added = "idempotencyKey" | "cast";
 
 /** The context of a computation at `everyone`. Use `Required<CommonContext<…>>` to read `idempotencyKey`. */
-interface CommonContext<Params, Who = Participants>
+export interface CommonContext<Params, Who = Participants>
   extends
     Omit<given.CommonContext<Params, Who>, Added>,
     Partial<Pick<given.CommonContext<Params, Who>, Added>> {}

@@ -3,6 +3,11 @@
  * the compiler, which names them in the declarations of a project that exports choreographies.
  */
 export type * from "./action.ts";
+export type {
+  ActionContext as GivenActionContext,
+  CommonContext as GivenCommonContext,
+} from "./action.ts";
+export type { ActionContext, CommonContext } from "./public-context.ts";
 export type * from "./amount.ts";
 export type * from "./errors.ts";
 export type * from "./event.ts";

@@ -5,7 +5,7 @@ import * as v from "valibot";
 import { z } from "zod";
 import { choreography, event, everyone, one, type } from "../../dsl/index.ts";
 import type { ActionContext, InputOf, ProtocolOf } from "../../dsl/index.ts";
-import type { EventType, PayloadSchema } from "../../dsl/types.ts";
+import type { CommonContext, EventType, PayloadSchema } from "../../dsl/types.ts";
 import type { DeviceAgent } from "../../runtime/index.ts";
 import { Abort as abort } from "./events.ts";
 
@@ -74,6 +74,7 @@ export const declared = <T>(schema: PayloadSchema<T>): EventType<"E", T> =>
 // Contexts that tests for format 1 build by hand.
 const common = { params: {}, session: "00", participants: {} };
 declare const own: Pick<ActionContext<object, null>, "entropy" | "signal" | "account">;
+expectAssignable<CommonContext<object>>(common);
 expectAssignable<ActionContext<object, null>>({
   ...common,
   ...own,
