@@ -124,7 +124,7 @@ void main();
 `;
 
 const main = `/** Runs NAME between two devices of this process. */
-import { localAgents } from "aura-choreography";
+import { localAgents } from "aura-choreography/runtime";
 import { CONSTANT } from "./generated/NAME.protocol.js";
 
 async function main(): Promise<void> {

@@ -11,7 +11,7 @@ import type { AccountFork } from "./forks.ts";
 import type { OpenDevice } from "./lifecycle.ts";
 import type { LossStatus, Losses } from "./lost.ts";
 
-export interface MemberStatus {
+interface MemberStatus {
   readonly id: string;
   readonly kind: Member["kind"];
   /** Whether it is this device or connected to it. */

@@ -118,7 +118,7 @@ function channelOf(socket: WebSocket): Channel {
   });
 }
 
-export function unreachable(what: string, cause: unknown): ProtocolError {
+function unreachable(what: string, cause: unknown): ProtocolError {
   const why = cause instanceof Error ? cause.message : "unknown";
   return new ProtocolError({
     code: "InvalidInput",

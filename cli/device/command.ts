@@ -16,7 +16,7 @@ interface CommandInput {
   readonly signal: AbortSignal;
 }
 
-export interface Command {
+interface Command {
   /** `<required> [optional]` */
   readonly usage: string;
   readonly summary: string;

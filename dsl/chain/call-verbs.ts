@@ -222,7 +222,7 @@ export interface AcquireVerb<
         Views,
         Snoc<Steps, CallStep<L, HeadOf<G>, M, never>>,
         Declared & Known<L, ResultOf<G>> & LocksCalled<Open, DeclaredOf<G>> & LockUse<Open, Lock>,
-        Open | HeldLock<Lock> | LockHolder<Lock, HolderOf<G, M>>
+        Open | HeldLock<Lock> | LockHolder<Lock, HolderOf<G, M> & H["ones"]>
       >
     : Halted;
 }

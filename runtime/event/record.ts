@@ -27,7 +27,7 @@ const originShape = v.strictObject({
 });
 
 /** `result` is a commitment to the agreed values; `sealed` is the same, sealed to each participant. */
-export const confirmedShape = v.strictObject({
+const confirmedShape = v.strictObject({
   role: text,
   result: v.optional(
     v.pipe(
@@ -37,6 +37,17 @@ export const confirmedShape = v.strictObject({
   ),
   sealed: v.optional(byName(v.unknown())),
 });
+
+export interface Commitment {
+  readonly result?: Uint8Array | undefined;
+  readonly sealed?: Record<string, unknown> | undefined;
+}
+
+export function isConfirmation(
+  payload: unknown,
+): payload is Commitment & { readonly role: string } {
+  return v.is(confirmedShape, payload);
+}
 
 /**
  * A role has come to the end of its script and waits for the others to say the same. Like every event it

@@ -13,7 +13,7 @@ import type { Schema } from "../schema.ts";
 import type { TimeSource } from "../time/time-source.ts";
 import type { Ledger } from "./ledger.ts";
 
-export interface NoteAuthor {
+interface NoteAuthor {
   readonly ledger: Ledger;
   readonly device: Pick<Device, "id" | "signing">;
   readonly time: TimeSource;

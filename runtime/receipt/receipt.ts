@@ -2,7 +2,6 @@
  * A receipt of a session: who said what, in which order, and who cheated. All that it says follows from the signed
  * events that it holds, so that whoever has it can work it out again.
  */
-import * as v from "valibot";
 import { ProtocolError } from "../../dsl/errors.ts";
 import { present } from "../../dsl/present.ts";
 import type { Participants } from "../../dsl/role.ts";
@@ -12,7 +11,7 @@ import type { SessionOutcome } from "../account/outcome.ts";
 import { toHex } from "../crypto/hash.ts";
 import { isSignedBy } from "../event/envelope.ts";
 import type { SignedEvent } from "../event/envelope.ts";
-import { confirmedShape, openedStep, readRecord, recordStep } from "../event/record.ts";
+import { isConfirmation, openedStep, readRecord, recordStep } from "../event/record.ts";
 import { getOrMake } from "../event/get-or-make.ts";
 import { callerOf, membersOf } from "../event/session.ts";
 import { counted, printable } from "../event/show.ts";
@@ -219,7 +218,7 @@ function doubtsOnResults(
   for (const { author, step, payload } of events) {
     const { kind, role = "" } = recordStep(step) ?? {};
     if (kind !== "confirmed" || !membersOf(participants, role).includes(author)) continue;
-    if (v.is(confirmedShape, payload) && payload.result !== undefined)
+    if (isConfirmation(payload) && payload.result !== undefined)
       getOrMake(groups, toHex(payload.result), () => new Set()).add(author);
   }
   const sides = [...groups.values()].map((devices) => [...devices].toSorted().join(", "));

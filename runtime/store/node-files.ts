@@ -66,7 +66,7 @@ function syncOpened(path: string, flags: string): void {
 }
 
 /** Windows and some network file systems cannot sync a directory. A real I/O error has another code. */
-const NO_FOLDER_SYNC: readonly string[] = [
+const NO_FOLDER_SYNC: ReadonlySet<string> = new Set([
   "EPERM",
   "EACCES",
   "EISDIR",
@@ -74,13 +74,13 @@ const NO_FOLDER_SYNC: readonly string[] = [
   "ENOTSUP",
   "ENOSYS",
   "EBADF",
-];
+]);
 
 function syncFolder(folder: string): void {
   try {
     syncOpened(folder, "r");
   } catch (error) {
-    if (!NO_FOLDER_SYNC.includes(errorCode(error))) throw error;
+    if (!NO_FOLDER_SYNC.has(errorCode(error))) throw error;
   }
 }
 

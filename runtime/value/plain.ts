@@ -45,8 +45,15 @@ export function partOf(value: unknown, key: string): unknown {
   return isContainer(value) && Object.hasOwn(value, key) ? Reflect.get(value, key) : undefined;
 }
 
+/** Declared here, so that users need no types for Node. */
+interface BufferClass {
+  isBuffer(value: unknown): boolean;
+  from(bytes: ArrayBuffer): Uint8Array;
+  from(text: string, encoding: "hex"): Uint8Array;
+}
+
 /** Node's subclass of `Uint8Array`; browsers have none. */
-export const nodeBuffer: typeof Buffer | undefined = "Buffer" in globalThis ? Buffer : undefined;
+export const nodeBuffer: BufferClass | undefined = "Buffer" in globalThis ? Buffer : undefined;
 
 /** A `Buffer` stays one, since its `toString` differs. The copy is never part of Node's shared pool. */
 export function copyBytes(bytes: Uint8Array): Uint8Array {

@@ -32,7 +32,9 @@ it.each(releases.filter((file) => file !== "format-0.txt"))("keeps everything in
 it("lists exactly the missing format 0 names in docs/upgrading.md, each with a replacement", () => {
   const table =
     read("../../docs/upgrading.md").split("### Removed names")[1]?.split("\n#")[0] ?? "";
-  const rows = [...table.matchAll(/^\| `(\w+)` +\| `([\w/]+)` +\| .*`.+`/gm)];
+  const rows = [
+    ...table.matchAll(/^\| `(\w+)` +\| `(?:aura-choreography\/)?([\w/]+)` +\| .*`.+`/gm),
+  ];
   const gone = goneSince("format-0.txt").map((name) => name.replace(/ (?:type|value) /, " "));
   expect(new Set(rows.map(([, name, entry]) => `./${entry}: ${name}`))).toEqual(new Set(gone));
 });

@@ -20,7 +20,10 @@ const no = `No: (b) => b.broadcast("No", { by: "chair", ${sent} })`;
 const choice = (branches: string) =>
   `${told}.choice("Yes or No", { by: "chair", decide: () => "Yes", branches: { ${branches} } })`;
 
-const known = "account device entropy epoch params participants self session signal".split(" ");
+const known =
+  "account cast device entropy epoch idempotencyKey params participants self session signal".split(
+    " ",
+  );
 
 const places: readonly (readonly [string, string, readonly string[]])[] = [
   ["the next label", 'open.broadcast("|")', ["Ask"]],

@@ -35,6 +35,7 @@ const sent: Row = {
   payload: ["ask", "() => 5", "({ Later }) => Later"],
   within: ["5", '"soon"'],
   accept: ["isFair", "() => true"],
+  once: ["true", '"yes"'],
 };
 const family: Row = { ...sent, by: ['"voter"', '"chair"', '"guest"'] };
 const late: Row = { onTimeout: ['"absent"', '"later"'] };
@@ -60,6 +61,13 @@ const chosen = ["({ session }) => session", "5"] as const;
 
 const samples: readonly Sample[] = [
   {
+    session: "Plan",
+    verb: "local",
+    label: "Plan",
+    options: { action: ['() => 1, at: "chair"'], once: ["true", '"yes"'] },
+    optional: ["once"],
+  },
+  {
     session: "Ask",
     verb: "broadcast",
     label: "Ask",
@@ -73,7 +81,7 @@ const samples: readonly Sample[] = [
     options: { event: ['Asked, by: "voter", to: "chair", payload: ask, within: 5'], only: chosen },
     optional: ["only"],
   },
-  { session: "Ask", verb: "broadcast", label: "Ask", options: sent, optional: ["accept"] },
+  { session: "Ask", verb: "broadcast", label: "Ask", options: sent, optional: ["once", "accept"] },
   {
     session: "Vote* . Pin",
     verb: "broadcast",
@@ -90,21 +98,21 @@ const samples: readonly Sample[] = [
     verb: "broadcast",
     label: "Ask",
     options: { ...sent, ...late },
-    optional: ["accept"],
+    optional: ["once", "accept"],
   },
   {
     session: "Ask?",
     verb: "send",
     label: "Ask",
     options: { ...sent, ...late, to: ['"clerk"', '"chair"', '"guest"'], sealed: ["true", "false"] },
-    optional: ["accept", "sealed"],
+    optional: ["once", "accept", "sealed"],
   },
   {
     session: "Ask*?",
     verb: "collect",
     label: "Ask",
     options: { ...family, ...late, atLeast: ['"all"', '"most"', "true"] },
-    optional: ["accept"],
+    optional: ["once", "accept"],
   },
   {
     session: "Ask*?",
@@ -117,7 +125,7 @@ const samples: readonly Sample[] = [
       atLeast: ['"all"', '"most"'],
       sealed: ["true", "false"],
     },
-    optional: ["accept", "sealed"],
+    optional: ["once", "accept", "sealed"],
   },
   {
     session: "Vote* . Count",

@@ -85,7 +85,10 @@ describe("a project as tsc --init makes it", () => {
       writeFileSync(join(project, "main.mts"), blockOf("mts"));
       writeFileSync(join(project, "results.ts"), results);
       writeFileSync(join(project, "callable.ts"), callable);
-      writeFileSync(join(project, "rename.ts"), blockOf("ts", lockingPage));
+      writeFileSync(
+        join(project, "rename.ts"),
+        blockOf("ts", lockingPage.slice(lockingPage.lastIndexOf("```ts"))),
+      );
       writeFileSync(join(project, "renaming.mts"), renaming);
       tsc(compiler, project, ["--init"]);
       expect(generate(folder, join(version, "rename.ts"))).toMatchObject({ status: 0, stderr: "" });

@@ -1,6 +1,6 @@
 import type { Segment } from "./archive.ts";
 
-export type Entries<Value> = readonly (readonly [string, Value])[];
+type Entries<Value> = readonly (readonly [string, Value])[];
 
 /** With the bytes of the events in memory, all that restores a replica without reading its archive or verifying a signature. */
 export interface Checkpoint {

@@ -9,7 +9,8 @@ import { event } from "../../../dsl/event.ts";
 import { allNodes } from "../../../dsl/projection/script.ts";
 import type { Script, ScriptNode } from "../../../dsl/projection/script.ts";
 import type { SignedEvent } from "../../event/envelope.ts";
-import { SessionConfirmed, confirmedShape, confirmedStep } from "../../event/record.ts";
+import { SessionConfirmed, isConfirmation, confirmedStep } from "../../event/record.ts";
+import type { Commitment } from "../../event/record.ts";
 import { openPayload, sealPayload } from "../../event/sealed.ts";
 import type { Acting } from "../action-context.ts";
 import { offeredBy } from "../offers.ts";
@@ -17,7 +18,7 @@ import { settled } from "../task.ts";
 import type { Task } from "../task.ts";
 
 /** The fields that the record gains. */
-export type Commitment = Omit<v.InferOutput<typeof confirmedShape>, "role">;
+export type { Commitment };
 
 /** A sealed hash takes 1.2 kB of the event's 64. */
 const MAX_RECEIVERS = 40;
@@ -50,7 +51,7 @@ export function* committedHash(
   { payload, step, author: from }: SignedEvent,
   { session, device }: Acting,
 ): Task<Uint8Array | "none" | "unreadable"> {
-  if (!v.is(confirmedShape, payload)) return "unreadable";
+  if (!isConfirmation(payload)) return "unreadable";
   if (payload.sealed === undefined) return payload.result ?? "none";
   if (session.sealingKeys === undefined) return "unreadable";
   const place = { session, step, iteration: 0, event: SealedHash, from, to: device.id };

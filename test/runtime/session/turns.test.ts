@@ -80,7 +80,7 @@ it("are counted by a role that learns of the end only afterwards", async () => {
 it("are as many as the bound for all, and one more is too many for all", async () => {
   const { endings } = await play(...late(3, 4, []));
   for (const ending of endings) {
-    expect(errorOf(ending).message).toContain("may take 3 at most");
+    expect(errorOf(ending).message).toContain("exceeded its limit of 3 iterations");
   }
 });
 
