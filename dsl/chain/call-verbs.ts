@@ -92,6 +92,13 @@ type HolderRole<Role, All = Role> = Role extends "holder"
     ? Role
     : never;
 
+/** After a mistake in `roles` the holder is any role: the release must not report that mistake again. */
+type Single<Role, All = Role> = Role extends unknown
+  ? [All] extends [Role]
+    ? Role
+    : never
+  : never;
+
 type FaultOr<Fault, T> = [Fault] extends [never] ? T : Fault;
 
 type PlayerFault<G, H extends HeadType, M, K extends keyof M> = K extends HeadOf<G>["roles"]
@@ -222,7 +229,7 @@ export interface AcquireVerb<
         Views,
         Snoc<Steps, CallStep<L, HeadOf<G>, M, never>>,
         Declared & Known<L, ResultOf<G>> & LocksCalled<Open, DeclaredOf<G>> & LockUse<Open, Lock>,
-        Open | HeldLock<Lock> | LockHolder<Lock, HolderOf<G, M> & H["ones"]>
+        Open | HeldLock<Lock> | LockHolder<Lock, Single<HolderOf<G, M> & H["ones"]>>
       >
     : Halted;
 }
