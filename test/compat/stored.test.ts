@@ -1,10 +1,11 @@
 /** What each release stored still opens, and the account still works. */
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { expect, it, onTestFinished } from "vitest";
+import { expect, it, onTestFinished, vi } from "vitest";
 import { Home } from "../../agent/index.ts";
 import { RelaySocket } from "../../agent/network/relay-socket.ts";
 import { startRelay } from "../../agent/relay/server.ts";
+import { keysOfLedger } from "../../cli/ledger-keys.ts";
 import { accepted } from "../../dsl/index.ts";
 import { supportsFormat } from "../../runtime/format/support.ts";
 import { FORMAT } from "../../runtime/format/version.ts";
@@ -28,8 +29,13 @@ it.each(formats)("format %i opens whole, derives, signs and votes", async (forma
   const folder = unpacked(format);
   const expected: Expected = JSON.parse(readFileSync(join(folder, "expected.json"), "utf8"));
   const both = ["laptop", "phone"];
+  vi.stubEnv("AURA_PASSPHRASE", expected.passphrase);
+  const phoneKeys = format === 1 ? undefined : keysOfLedger(join(folder, "phone", "ledger"));
+  vi.unstubAllEnvs();
   for (const id of both)
-    expect(inspectLedger(join(folder, id, "ledger"))).toMatchObject({
+    expect(
+      inspectLedger(join(folder, id, "ledger"), undefined, id === "phone" ? phoneKeys : undefined),
+    ).toMatchObject({
       ...expected.ledgers[id],
       problems: [],
       lost: 0,
@@ -45,7 +51,11 @@ it.each(formats)("format %i opens whole, derives, signs and votes", async (forma
   const onError = (error: unknown): void => void errors.push(error);
   const time = clockAt(expected.epoch + 60);
   // The stored address has the port of another day.
-  const common = { time, policy, onError, relayAdapter: () => new RelaySocket(relay.url, onError) };
+  const address =
+    format === 1
+      ? { relayAdapter: () => new RelaySocket(relay.url, onError) }
+      : { relay: relay.url };
+  const common = { time, policy, onError, ...address };
 
   const phone = await Home.open({
     ...common,

@@ -7,6 +7,7 @@ import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { pathToFileURL } from "node:url";
+import { keysOfLedger } from "../../../cli/ledger-keys.ts";
 import { accepted } from "../../../dsl/index.ts";
 import { FORMAT } from "../../../runtime/format/version.ts";
 import { pack } from "./archive.ts";
@@ -75,8 +76,11 @@ await sleep(3000);
 await laptop.close();
 await relay.close();
 
+process.env["AURA_PASSPHRASE"] = passphrase;
 const ledgers = members.map((id) => {
-  const { events, stateHash } = node.inspectLedger(join(folder, id, "ledger"));
+  const path = join(folder, id, "ledger");
+  const keys = id === "phone" ? keysOfLedger(path) : undefined;
+  const { events, stateHash } = node.inspectLedger(path, undefined, keys);
   return [id, { events, stateHash }] as const;
 });
 const expected: Expected = {
