@@ -1,6 +1,7 @@
 /** One device's part in keeping the account: it proposes, asks its holder, and votes with the others; in sessions, too. */
 import { ProtocolError } from "../../dsl/errors.ts";
 import type { Awaitable } from "../../dsl/action.ts";
+import { present } from "../../dsl/present.ts";
 import { amended } from "../account/constitution.ts";
 import type { Constitution, ConstitutionChange } from "../account/constitution.ts";
 import type { Device } from "../event/device.ts";
@@ -48,6 +49,12 @@ export interface ChangeOptions {
   readonly signal?: AbortSignal | undefined;
   /** The epoch from which no device approves the proposal. A proposal that expires is also withdrawn by a restart. */
   readonly expires?: number | undefined;
+  /**
+   * The caller repeats this call after a restart. The proposal then stays open, and keeps the agreement it has collected.
+   *
+   * @internal
+   */
+  readonly resumable?: boolean;
 }
 
 /** Of one device's proposals for what comes next, so many are shown to the holder: nobody reads thousands. */
@@ -96,19 +103,18 @@ export class AccountKeeper {
     const proposal = successorPayload(before, next);
     requireSuccessorSupport(ledger, proposal);
     this.#wanted.add(next.hash);
-    const { device, time } = this.#options;
-    const event = factEvent(ledger, device, "ProposeConstitution", proposal, time.epoch());
-    requireAdmitted(ledger, event);
-    this.#proposed.add(event.hash);
-    if (options.expires !== undefined)
-      expiries.write(this.#options, { event: event.hash, at: options.expires });
+    const event =
+      (options.resumable === true ? this.#ownOpenProposal(next) : undefined) ??
+      this.#propose(proposal, options);
+    this.#proposed.add(event);
+    this.#look();
     const isDecided = (): boolean => ledger.state.constitution.hash !== before.hash;
-    await this.#until(() => isDecided() || blockedBy(ledger, event.hash).length > 0, options);
+    await this.#until(() => isDecided() || blockedBy(ledger, event).length > 0, options);
     if (ledger.state.past(next.hash) !== undefined) return next;
     if (!isDecided() && !this.#closing.signal.aborted) {
       this.#wanted.delete(next.hash);
-      withdrawals.write(this.#options, { event: event.hash });
-      const refusers = blockedBy(ledger, event.hash);
+      withdrawals.write(this.#options, { event });
+      const refusers = blockedBy(ledger, event);
       throw refusers.length > 0 ? refused(refusers) : withdrawn(notAgreed(ledger, next.hash));
     }
     throw new ProtocolError({
@@ -188,6 +194,26 @@ export class AccountKeeper {
     this.#cancelRetry();
     this.#closing.abort();
     for (const question of this.#asking.values()) question.abort();
+  }
+
+  /** Returns the hash of the proposal event. */
+  #propose(
+    proposal: ReturnType<typeof successorPayload>,
+    { expires, resumable }: ChangeOptions,
+  ): string {
+    const { ledger, device, time } = this.#options;
+    const event = factEvent(ledger, device, "ProposeConstitution", proposal, time.epoch());
+    requireAdmitted(ledger, event);
+    if (expires !== undefined)
+      expiries.write(this.#options, { event: event.hash, at: expires, ...present({ resumable }) });
+    return event.hash;
+  }
+
+  #ownOpenProposal({ hash }: Constitution): string | undefined {
+    const { ledger, device, time } = this.#options;
+    return stillOpen(ledger, proposalEventsIn(ledger), time.epoch()).find(
+      ({ proposal }) => proposal.from === device.id && proposal.next.hash === hash,
+    )?.event;
   }
 
   #subscribe(listener: () => void): () => void {
@@ -314,7 +340,7 @@ export class AccountKeeper {
     return closed;
   }
 
-  /** Withdraws the expiring proposals that this device made before it restarted. */
+  /** Withdraws the expiring proposals that this device made before it restarted, unless their caller resumes. */
   #withdrawOrphans(all: readonly ProposalEvent[]): void {
     const { ledger, device, time } = this.#options;
     const orphans = all.filter(
@@ -324,7 +350,10 @@ export class AccountKeeper {
       if (
         expiries
           .read(ledger)
-          .some(({ author, payload }) => author === device.id && payload.event === event)
+          .some(
+            ({ author, payload }) =>
+              author === device.id && payload.event === event && payload.resumable !== true,
+          )
       )
         withdrawals.write(this.#options, { event });
   }

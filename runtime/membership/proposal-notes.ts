@@ -6,7 +6,7 @@ import { formatOf } from "../format/support.ts";
 import type { Ledger } from "../ledger/ledger.ts";
 import { noteType } from "../ledger/notes.ts";
 import { factsIn } from "../ledger/propose.ts";
-import { integer, record, text } from "../schema.ts";
+import { boolean, integer, optional, record, text } from "../schema.ts";
 import type { ProposalEvent } from "./proceedings.ts";
 
 const about = record<{ readonly event: string }>({ event: text() });
@@ -17,7 +17,11 @@ export const withdrawals = noteType("proposals", "ProposalWithdrawn", about);
 export const expiries = noteType(
   "proposals",
   "ProposalExpires",
-  record<{ readonly event: string; readonly at: number }>({ event: text(), at: integer() }),
+  record<{ readonly event: string; readonly at: number; readonly resumable?: boolean }>({
+    event: text(),
+    at: integer(),
+    resumable: optional(boolean()),
+  }),
 );
 
 /** The proposals that their authors have not withdrawn, and that have not expired. */

@@ -115,7 +115,7 @@ export class KeyGeneration {
         this.#context.packages.record(made);
         await keeper.change(
           { keys: [groupKeyOf(made, lock?.token ?? 0)], remove: params.remove },
-          { signal },
+          { signal, resumable: true },
         );
       }
     } finally {

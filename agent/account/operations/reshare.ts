@@ -79,7 +79,7 @@ export class Resharings {
       await this.run(key.keyset, key, { isReady, remove, pace: params.pace, signal });
     }
     const remove = params.remove.filter((id) => ledger.state.member(id) !== undefined);
-    if (remove.length > 0) await keeper.change({ remove }, { signal });
+    if (remove.length > 0) await keeper.change({ remove }, { signal, resumable: true });
   }
 
   /** Reshares one key under the lock, and has the account adopt the new package. */
@@ -136,7 +136,10 @@ export class Resharings {
         if (show(keys.named(next.keyset)) === show(next)) return;
         // A format 1 voter says no by silence, which must not hold up later changes beyond the lease.
         const expires = ledger.state.lock("resharing")?.until;
-        await keeper.change({ keys: [next], remove }, present({ signal: asking?.signal, expires }));
+        await keeper.change(
+          { keys: [next], remove },
+          { signal: asking?.signal, expires, resumable: true },
+        );
       },
     };
   }
