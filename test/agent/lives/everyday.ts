@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import type { Home, HomeStatus } from "../../../agent/index.ts";
 import { pingPong } from "../../../examples/01-ping-pong/generated/ping-pong.protocol.ts";
 import { verifyStatement } from "../../../protocols/index.ts";
+import { makeReceipt } from "../../../runtime/receipt/make.ts";
 import { DAY } from "../world/world.ts";
 import type { Life, Operation } from "./life.ts";
 
@@ -127,6 +128,28 @@ function skew(life: Life, id: string): Promise<void> {
   return life.world.settle();
 }
 
+/** Once every device has chosen a retention, an old session is deleted on all of them. */
+async function expireHistory(life: Life, id: string): Promise<void> {
+  const { world } = life;
+  const takeLock = (): Promise<unknown> =>
+    life.call(id, "lock and release", async (home) => (await home.lock("history")).release());
+  await takeLock();
+  const old = life.home(id).account.agent.ledger.state.lock("history")?.session;
+  assert(old !== undefined, "the lock has no session");
+  // Enough later history for that session to be archived.
+  for (let left = 14; left > 0; left -= 1) await takeLock();
+  await world.settle();
+  for (const device of life.devices) {
+    life.log.push(`${device}: restart with a retention of one day`);
+    await world.close(device);
+    await world.run(life.open(device, { retention: DAY }));
+  }
+  await world.pass(4 * DAY);
+  await world.settle();
+  for (const device of life.devices)
+    assert.throws(() => makeReceipt(life.home(device).account.agent.ledger, old), /retention/);
+}
+
 /** An operation on any device that has a share of these keys. */
 function onDevice(
   weight: number,
@@ -154,4 +177,6 @@ export const everyday = {
   tickets: onDevice(2, tickets),
   session: onDevice(2, session),
   skew: onDevice(1, skew),
+  // Scripted lives only: it assumes that there are no faults.
+  expireHistory: onDevice(0, expireHistory),
 };

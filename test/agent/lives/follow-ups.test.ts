@@ -12,6 +12,7 @@ const entrusted = ["addGuardian", "makeKey", "entrust"] as const;
 const scripts: Readonly<Record<string, readonly OperationName[]>> = {
   rewrap: ["encrypt", "addDevice"],
   "revoke-tickets": ["addDevice", "tickets"],
+  retention: ["addDevice", "expireHistory"],
   consent: ["addDevice", "makeKey"],
   "key-change": ["addDevice", "makeKey", "reshareSlowly"],
   reshare: ["addDevice", "addDevice", "makeKey", "lost"],

@@ -68,9 +68,9 @@ export class Life {
   }
 
   /** Starts the application, which registers its handler once. */
-  async open(id: string): Promise<void> {
+  async open(id: string, options: { readonly retention?: number } = {}): Promise<void> {
     const device = this.world.device(id);
-    device.home = await Home.open(device.options());
+    device.home = await Home.open({ ...device.options(), ...options });
     device.home.handle(pingPong, () => ({ onRun: () => undefined }));
     this.homes.set(id, device.home);
   }

@@ -97,7 +97,10 @@ describe("guardians", () => {
     const without = changedByHand(scene.stage.ledger("bob"), { remove: ["dave"] });
     const ledger = new MemoryLedger(without);
     const changed = { ...scene, stage: { ...scene.stage, ledger: () => ledger } };
-    expect(() => begin(changed)).toThrow(/no device 'dave'/);
+    const participants = { guardian: scene.cast.guardians };
+    expect(() => begin(changed, { participants })).toThrow(/no device 'dave'/);
+    const { session } = begin(changed, { off: without.constitution.members.map(({ id }) => id) });
+    expect(session.participants["guardian"]).toEqual(["bob", "carol"]);
   });
 
   it("who say no, or nothing, keep their shares, and the others are enough", async () => {
