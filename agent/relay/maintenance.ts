@@ -12,16 +12,20 @@ export function maintain(
   retentionSeconds: number,
 ): () => Promise<void> {
   let expiring: Promise<void> | undefined;
+  let checks = 0;
   const expire = async (): Promise<void> => {
     while (!clients.isStopping) {
+      const checksBefore = checks;
       const count = await expireSome(database, time.epoch() - retentionSeconds);
-      if (count === 0) return;
+      // A check that fell due during the query has a later cutoff, and relies on this loop.
+      if (count === 0 && checks === checksBefore) return;
       metrics.expired.inc(count);
       await new Promise<void>(soon);
     }
   };
   const run = (): void => {
     cancel = time.at(time.epoch() + CHECK_SECONDS, run);
+    checks += 1;
     clients.checkLiveness();
     void clients.disconnectRevoked();
     if (retentionSeconds !== Infinity)
