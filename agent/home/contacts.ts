@@ -6,9 +6,7 @@ import type { Contacts } from "../parties/contacts/contacts.ts";
 import { INBOXES_RECORD } from "../parties/contacts/identity.ts";
 import { openWithContacts, pendingRun } from "../parties/contacts/opening.ts";
 import type { OpenDevice } from "./lifecycle.ts";
-
-/** Kept, because even a repeated import takes real time, in which a virtual clock runs on. */
-let code: { readonly Contacts: typeof Contacts } | undefined;
+import { loadOnDemand } from "./load.ts";
 
 export class LazyContacts {
   loaded: Contacts | undefined;
@@ -29,7 +27,7 @@ export class LazyContacts {
   }
 
   async load(): Promise<Contacts> {
-    code ??= await import("../parties/contacts/contacts.ts");
+    const code = await loadOnDemand();
     this.#open.requireOpen();
     if (this.loaded !== undefined) return this.loaded;
     const contacts = new code.Contacts(this.#open);

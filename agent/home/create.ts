@@ -9,11 +9,11 @@ import { keptDevice, renameDevice } from "../disk/kept-device.ts";
 import type { KeyStore } from "../disk/key-store.ts";
 import { enableLedgerEncryption } from "../disk/ledger-keys.ts";
 import { isPassphraseProtected } from "../disk/vault-key.ts";
-import { join } from "../network/invitation.ts";
-import { readAddress, readInvitationCode } from "../network/pasted.ts";
+import { readAddress } from "../network/pasted.ts";
 import { ROOM_KEY_BYTES } from "../network/place.ts";
 import { keepsAccount, readAccount, requireEmpty, saveAccount, storeOf } from "./folder.ts";
 import type { HomeFolder } from "./folder.ts";
+import { loadOnDemand } from "./load.ts";
 import { defaultTime } from "./options.ts";
 import { platformOf, relayAccess } from "./platform.ts";
 import { stampFolder } from "./stamp.ts";
@@ -61,6 +61,7 @@ export async function joinAccount(
   time: TimeSource = defaultTime(),
 ): Promise<void> {
   requireName(id);
+  const { join, readInvitationCode } = await loadOnDemand();
   readInvitationCode(code);
   await withDisk(home, async (disk, store) => {
     const recovering = unfinishedRecovery(home, id, store);

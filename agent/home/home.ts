@@ -36,12 +36,11 @@ import type { DeviceNetwork } from "../network/network.ts";
 import { requireAdoptable, watchForks } from "./forks.ts";
 import { Handlers } from "./handlers.ts";
 import type { Handler } from "./handlers.ts";
-import { DeviceInvitations } from "./invitations.ts";
-import type { DeviceRecovery, InviteOptions } from "./invitations.ts";
+import type { DeviceInvitations, DeviceRecovery, InviteOptions } from "./invitations.ts";
 import { OpenDevice } from "./lifecycle.ts";
 import { Losses } from "./lost.ts";
 import type { LostOptions } from "./lost.ts";
-import { moveRelay } from "./move-relay.ts";
+import { loadOnDemand } from "./load.ts";
 import { defaultTime, requirePolicy } from "./options.ts";
 import type { OpenHomeOptions } from "./options.ts";
 import { closeAll } from "./parts.ts";
@@ -56,7 +55,7 @@ export class Home {
   readonly #open: OpenDevice;
   readonly #contacts: LazyContacts;
   readonly #handlers: Handlers;
-  readonly #invitations: DeviceInvitations;
+  #invitations: DeviceInvitations | undefined;
   readonly #losses: Losses;
   #closing: Promise<void> | undefined;
 
@@ -64,7 +63,6 @@ export class Home {
     this.#open = open;
     this.#contacts = new LazyContacts(open);
     this.#handlers = new Handlers(open, this.#contacts);
-    this.#invitations = new DeviceInvitations(open);
     this.#losses = new Losses(open);
     watchForks(open);
   }
@@ -153,8 +151,11 @@ export class Home {
    * @param kind a guardian has no vote, and no share until `entrust` gives it one
    * @throws ProtocolError `InvalidState` if the account has no relay
    */
-  invite(kind: Member["kind"] = "device", options: InviteOptions = {}): Promise<DeviceInvitation> {
-    return this.#invitations.invite(kind, options);
+  async invite(
+    kind: Member["kind"] = "device",
+    options: InviteOptions = {},
+  ): Promise<DeviceInvitation> {
+    return (await this.#loadInvitations()).invite(kind, options);
   }
 
   /**
@@ -164,8 +165,9 @@ export class Home {
    * @throws ProtocolError `Aborted` if it is refused; `InvalidState` for one device of two, or if a key would be
    * left with too few shares: both take a recovery
    */
-  lost(id: string, options: LostOptions = {}): Promise<void> {
-    return this.#losses.remove(id, options);
+  async lost(id: string, options: LostOptions = {}): Promise<void> {
+    const { LossReporter } = await loadOnDemand();
+    return new LossReporter(this.#open, this.#losses).remove(id, options);
   }
 
   /**
@@ -174,8 +176,8 @@ export class Home {
    * @param lost defaults to all devices with a vote
    * @throws ProtocolError `InvalidState` if this device was not entrusted with a share
    */
-  recover(lost?: readonly string[], options: InviteOptions = {}): Promise<DeviceRecovery> {
-    return this.#invitations.recover(lost, options);
+  async recover(lost?: readonly string[], options: InviteOptions = {}): Promise<DeviceRecovery> {
+    return (await this.#loadInvitations()).recover(lost, options);
   }
 
   /** On a guardian: withdraws from any recovery that is not committed. The sponsor's withdrawal ends it for all. */
@@ -303,15 +305,20 @@ export class Home {
    *
    * @throws ProtocolError `Outdated` if a member has not been upgraded, `InvalidState` or `Timeout` if a relay is unreachable
    */
-  moveRelay(url: string, options: { readonly signal?: AbortSignal } = {}): Promise<void> {
-    return moveRelay(this.#open, url, options.signal);
+  async moveRelay(url: string, options: { readonly signal?: AbortSignal } = {}): Promise<void> {
+    return (await loadOnDemand()).moveRelay(this.#open, url, options.signal);
   }
 
   /** Withdraws this device's invitations and disconnects. Its sessions resume when it is opened again. */
   close(): Promise<void> {
     return (this.#closing ??= closeAll([
-      () => this.#invitations.close(),
+      async () => this.#invitations?.close(),
       () => this.#open.close(),
     ]));
+  }
+
+  async #loadInvitations(): Promise<DeviceInvitations> {
+    const code = await loadOnDemand();
+    return (this.#invitations ??= new code.DeviceInvitations(this.#open));
   }
 }

@@ -1,7 +1,7 @@
 /** Invites devices and guardians, and the new device of a recovery. */
-import { recoveringRoster } from "../../protocols/index.ts";
+import { recoveringRoster } from "../../protocols/recovery/account.ts";
 import type { Asking } from "../../protocols/index.ts";
-import { changedByHand } from "../../runtime/index.ts";
+import { changedByHand } from "../../runtime/membership/by-hand.ts";
 import type { Member, VotingKey } from "../../runtime/index.ts";
 import { lossesIn } from "../../runtime/membership/loss.ts";
 import { askWhileWanted, isYes } from "../account/asking.ts";

@@ -11,14 +11,15 @@ import { SEALING_KEY_BYTES, open, seal, sealingKeyOf } from "../../runtime/crypt
 import { signatures } from "../../runtime/crypto/signature.ts";
 import { encode, readCbor } from "../../runtime/event/cbor.ts";
 import { DEVICE_ID } from "../../runtime/event/envelope.ts";
-import { encodeRoster, readRoster, memberAgain } from "../../runtime/index.ts";
+import { encodeRoster, readRoster } from "../../runtime/membership/by-hand.ts";
+import { memberAgain } from "../../runtime/membership/voting-memory.ts";
 import type { AccountRoster, Device, DeviceMember, TimeSource } from "../../runtime/index.ts";
 import { bytes, fits, integer, optional, record, text } from "../../runtime/schema.ts";
 import type { Schema } from "../../runtime/schema.ts";
 import type { Channel } from "../../runtime/sync/channel.ts";
 import { Inbox } from "../../runtime/sync/inbox.ts";
 import { markClosed, meetAtRelay } from "./relay.ts";
-import { invitationCode, readInvitationCode } from "./pasted.ts";
+import { invitationCode, readInvitationCode } from "./invitation-code.ts";
 import { ROOM_KEY_BYTES, roomFields } from "./place.ts";
 import type { RelayAccess, RoomSecret } from "./place.ts";
 import type { AccountPlace, RelayConnection } from "./relay.ts";

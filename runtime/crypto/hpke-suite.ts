@@ -8,8 +8,8 @@ import { HkdfSha256Native, toArrayBuffer, toUint8Array } from "@hpke/common";
 import { XWing } from "@hpke/hybridkem-x-wing";
 import { expand, extract } from "@noble/hashes/hkdf.js";
 import { sha256 } from "@noble/hashes/sha2.js";
-import { Chacha20Poly1305 } from "@hpke/chacha20poly1305";
-import { CipherSuite } from "@hpke/core";
+import { chacha20poly1305 } from "@noble/ciphers/chacha.js";
+import { AeadId, type AeadInterface, CipherSuite } from "@hpke/core";
 
 type Bytes = ArrayBufferLike | ArrayBufferView;
 
@@ -30,5 +30,23 @@ class Hkdf extends HkdfSha256Native {
   }
 }
 
+/** hpke-js ships a copy of this cipher, which a page would load beside the original. */
+const aead: AeadInterface = {
+  id: AeadId.Chacha20Poly1305,
+  keySize: 32,
+  nonceSize: 12,
+  tagSize: 16,
+  createEncryptionContext: (key) => {
+    const secret = toUint8Array(key).slice();
+    const run =
+      (operation: "encrypt" | "decrypt") =>
+      async (nonce: Bytes, data: Bytes, aad: Bytes): Promise<ArrayBuffer> => {
+        const cipher = chacha20poly1305(secret, toUint8Array(nonce), toUint8Array(aad));
+        return toArrayBuffer(cipher[operation](toUint8Array(data)));
+      };
+    return { seal: run("encrypt"), open: run("decrypt") };
+  },
+};
+
 export const kem = new XWing();
-export const suite = new CipherSuite({ kem, kdf: new Hkdf(), aead: new Chacha20Poly1305() });
+export const suite = new CipherSuite({ kem, kdf: new Hkdf(), aead });

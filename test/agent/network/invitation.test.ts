@@ -9,7 +9,7 @@ import { documentId } from "../../../agent/network/automerge-client.ts";
 import { Home, KeyStore, createAccount, joinAccount, keptDevice } from "../../../agent/index.ts";
 import type { Policy } from "../../../agent/index.ts";
 import { join } from "../../../agent/network/invitation.ts";
-import { invitationCode } from "../../../agent/network/pasted.ts";
+import { invitationCode } from "../../../agent/network/invitation-code.ts";
 import { meetAtRelay } from "../../../agent/network/relay.ts";
 import type { RelayPlace } from "../../../agent/network/place.ts";
 import { startRelay } from "../../../agent/relay/server.ts";

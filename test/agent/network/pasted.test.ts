@@ -1,5 +1,6 @@
 import { expect, it } from "vitest";
-import { invitationCode, readAddress, readInvitationCode } from "../../../agent/network/pasted.ts";
+import { invitationCode, readInvitationCode } from "../../../agent/network/invitation-code.ts";
+import { readAddress } from "../../../agent/network/pasted.ts";
 import { webSocketUrl } from "../../../agent/network/web-socket.ts";
 
 const token = "0123456789abcdef".repeat(2);

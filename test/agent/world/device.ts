@@ -1,4 +1,5 @@
 /** One simulated machine with its disk, clock, network and user. */
+import { loadOnDemand } from "../../../agent/home/load.ts";
 import { PLATFORM } from "../../../agent/home/platform.ts";
 import type { Platform } from "../../../agent/home/platform.ts";
 import type { Home, OpenHomeOptions, Policy, RecoveryPolicy } from "../../../agent/index.ts";
@@ -11,6 +12,9 @@ import { atOnce } from "../../../runtime/store/files.ts";
 import type { WorldClock } from "./clock.ts";
 import { DeviceDisk } from "./disk.ts";
 import type { MemoryRelay } from "./relay.ts";
+
+// An import takes real time, in which the virtual clock would run on.
+await loadOnDemand();
 
 /** The user's answers. A question without one is approved. */
 type Answers = Partial<Omit<Policy, "recovery"> & { recovery: RecoveryPolicy["isWanted"] }>;

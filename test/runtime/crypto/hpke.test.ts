@@ -67,6 +67,12 @@ describe("what is sealed", () => {
     expect(await seal({ ...message, entropy: seed(4, 64) })).not.toEqual(sealed);
   });
 
+  it("is the ciphertext that version 0.1 produced", () => {
+    expect(sealed.subarray(1120)).toEqual(
+      fromHex("558955f871723fd552c99ce1cbc5fbcf05ec7d197a84be87b17e982cd587"),
+    );
+  });
+
   it("is the same in a browser", async () => {
     expect(await inBrowser().seal(message)).toEqual(sealed);
   });
