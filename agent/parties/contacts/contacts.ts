@@ -29,6 +29,7 @@ import { SessionFiles } from "./files.ts";
 import { INBOXES_RECORD, partyDevice, partySecret } from "./identity.ts";
 import { readInbox } from "./inbox.ts";
 import { signCharter, tagOf } from "./messages.ts";
+import { NewerMessages } from "./newer-messages.ts";
 import type { OpenSession } from "./open-session.ts";
 import type { Opening } from "./opening.ts";
 import { RESTORED, Sessions } from "./sessions.ts";
@@ -76,6 +77,7 @@ export class Contacts {
     this.#sessions = new Sessions({
       ...this.#context,
       sealingSecret,
+      newer: new NewerMessages(disk.files, `${options.folder}/parties/newer`),
       onRefusal: options.onRefusal,
       onInvitation,
     });
@@ -181,6 +183,7 @@ export class Contacts {
       for (const session of this.#sessions.open.values()) session.abandon(RESTORED);
       return;
     }
+    void this.#sessions.retryNewer();
     for (const url of this.#relays)
       void getOrMake(this.#inboxes, url, () =>
         readInbox(url, inboxChannel(this.#inboxId), this.#context, (bytes) =>

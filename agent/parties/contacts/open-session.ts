@@ -8,6 +8,7 @@ import { eraseRole, hasEnded, roleSecretName } from "../../../runtime/session/se
 import { drive } from "../../../runtime/session/task.ts";
 import type { ContactsContext } from "./context.ts";
 import { Outbox } from "./outbox.ts";
+import { lastDue } from "./routing.ts";
 import type { StoredPartyLedger } from "./stored-ledger.ts";
 
 /** How long an invitation waits for an answer, and a finished session for an unreachable inbox. */
@@ -44,6 +45,7 @@ export class OpenSession {
             to,
             charter: stored.charter,
             events,
+            lastDue: () => lastDue(stored, device.id, to),
             onSent: () => this.update(),
           }),
       );

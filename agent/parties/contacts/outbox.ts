@@ -19,6 +19,8 @@ interface OutboxOptions extends ContactsContext {
   readonly charter: Charter;
   /** Grows with the ledger. */
   readonly events: readonly SignedEvent[];
+  /** The index of the last event that must be delivered. */
+  readonly lastDue: () => number;
   readonly onSent: () => void;
 }
 
@@ -39,8 +41,7 @@ export class Outbox {
   }
 
   get isEmpty(): boolean {
-    const { events, device } = this.#options;
-    return events.findLastIndex(({ author }) => author === device.id) < this.#sent;
+    return this.#options.lastDue() < this.#sent;
   }
 
   flush(): void {

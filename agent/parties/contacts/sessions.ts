@@ -4,11 +4,13 @@ import { equalBytes } from "../../../runtime/crypto/hash.ts";
 import type { ContactsContext } from "./context.ts";
 import { charterIn, eventsIn, readMessage } from "./messages.ts";
 import type { Message } from "./messages.ts";
+import type { NewerMessages } from "./newer-messages.ts";
 import { OpenSession } from "./open-session.ts";
 import { StoredPartyLedger } from "./stored-ledger.ts";
 
 interface SessionsOptions extends ContactsContext {
   readonly sealingSecret: Uint8Array;
+  readonly newer: NewerMessages;
   readonly onRefusal: ((error: unknown) => void) | undefined;
   readonly onInvitation: (session: OpenSession) => void;
 }
@@ -21,6 +23,10 @@ export class Sessions {
   /** By tag, oldest first. */
   readonly open: Map<string, OpenSession> = new Map();
   readonly #options: SessionsOptions;
+  /** Open sessions that a newer release wrote, by tag. */
+  readonly #newerFiles = new Map<string, unknown>();
+  #retrying: Promise<void> | undefined;
+  #hasReportedNewer = false;
   #isClosed = false;
 
   constructor(options: SessionsOptions) {
@@ -41,6 +47,8 @@ export class Sessions {
         else if (stored.isDamaged === true) session.abandon("its file is damaged");
         else session.update();
       } catch (error) {
+        if (error instanceof ProtocolError && error.code === "Outdated")
+          this.#newerFiles.set(tag, error);
         onError(error);
       }
     }
@@ -61,14 +69,21 @@ export class Sessions {
 
   /** Rejects only if the disk fails. No invalid message may block the inbox. */
   async receive(bytes: Uint8Array): Promise<void> {
-    try {
-      const message = readMessage(bytes);
-      if (message !== undefined && !this.#deliver(message)) await this.#invite(message);
-    } catch (error) {
-      if (error instanceof ProtocolError && error.code === "Storage" && error.cause !== undefined)
-        throw error;
-      this.#options.onRefusal?.(error);
-    }
+    await this.retryNewer();
+    if (!(await this.#take(bytes)) && !this.#isClosed) this.#options.newer.add(bytes);
+  }
+
+  /** Reads the messages that an earlier release could not, once, and before any from the inbox. */
+  retryNewer(): Promise<void> {
+    const { newer, onError } = this.#options;
+    const retry = async (): Promise<void> => {
+      for (const name of newer.names()) {
+        const isRead = await this.#take(newer.read(name));
+        if (this.#isClosed) return;
+        if (isRead) newer.remove(name);
+      }
+    };
+    return (this.#retrying ??= retry().catch(onError));
   }
 
   async close(): Promise<void> {
@@ -76,9 +91,29 @@ export class Sessions {
     await Promise.all([...this.open.values()].map((session) => session.close()));
   }
 
+  /** Returns false if the message needs a newer release. */
+  async #take(bytes: Uint8Array): Promise<boolean> {
+    if (this.#isClosed) return true;
+    try {
+      const message = readMessage(bytes);
+      if (message !== undefined && !this.#deliver(message)) await this.#invite(message);
+    } catch (error) {
+      if (error instanceof ProtocolError && error.code === "Outdated") {
+        if (!this.#hasReportedNewer) this.#options.onError(error);
+        this.#hasReportedNewer = true;
+        return false;
+      }
+      if (error instanceof ProtocolError && error.code === "Storage" && error.cause !== undefined)
+        throw error;
+      this.#options.onRefusal?.(error);
+    }
+    return true;
+  }
+
   /** Returns whether the session is known. */
   #deliver(message: Message): boolean {
     const stored = this.find(message.tag);
+    if (this.#newerFiles.has(message.tag)) throw this.#newerFiles.get(message.tag);
     if (stored === undefined) return this.#options.files.has("open", message.tag);
     const events = eventsIn(message, stored.charter);
     if (events.some((event) => stored.hasForgotten(event)))

@@ -1,16 +1,20 @@
-import { expect, it } from "vitest";
+import { expect, it, vi } from "vitest";
 import { checkPartyReceipt, contact, createAccount, readCard } from "../../../agent/index.ts";
 import type { Home } from "../../../agent/index.ts";
 import { SessionFiles } from "../../../agent/parties/contacts/files.ts";
 import { partySecret } from "../../../agent/parties/contacts/identity.ts";
 import { eventsIn, readMessage, tagOf } from "../../../agent/parties/contacts/messages.ts";
+import { NewerMessages } from "../../../agent/parties/contacts/newer-messages.ts";
+import { parseCard } from "../../../agent/parties/contacts/card.ts";
 import { readEvents } from "../../../agent/parties/ledger.ts";
 import { requireAccountless } from "../../../agent/parties/requirements.ts";
 import { twoBuyer } from "../../../examples/06-two-buyer/generated/two-buyer.protocol.ts";
 import { protectedUpdate } from "../../../examples/23-protected-update/generated/protected-update.protocol.ts";
+import { auction } from "../../../examples/28-auction/generated/auction.protocol.ts";
 import { escrow } from "../../../examples/33-escrow/generated/escrow.protocol.ts";
 import { payment } from "../../../examples/38-payment/generated/payment.protocol.ts";
 import { checkout } from "../../../examples/42-checkout/generated/checkout.protocol.ts";
+import { encode } from "../../../runtime/event/cbor.ts";
 import { Chance } from "../../../runtime/simulator/world/chance.ts";
 import { sized } from "../../seed.ts";
 import { DAY, World } from "../world/world.ts";
@@ -19,9 +23,9 @@ const person = { complaint: "it does not tick", decides: "buyer" } as const;
 const sale = { params: { item: "a clock", cents: 9900 }, inputs: person, pace: 86_400 };
 
 /** An account with a relay of its own. Every device has the same name. */
-async function party(world: World, name: string): Promise<string> {
+async function party(world: World, name: string, scheme = "ws"): Promise<string> {
   await world.run(
-    createAccount(world.device(name).options(), "phone", `ws://${name}.invalid/token`),
+    createAccount(world.device(name).options(), "phone", `${scheme}://${name}.invalid/token`),
   );
   return (await world.open(name)).card();
 }
@@ -250,4 +254,129 @@ it("durations follow an account's epoch length, and a different one is named", a
   await expect(world.run(laptop.start(checkout, starting).result)).rejects.toThrow(
     /clock of phone has epochs of 1000 ms/,
   );
+});
+
+it("keeps a newer release's message, reads past it, and delivers kept messages after an upgrade", async () => {
+  const world = new World();
+  const shop = await party(world, "shop");
+  await party(world, "ann");
+  const { inbox } = parseCard(shop);
+  const channel = `inbox-${inbox.split("-").at(-2)}`;
+  const logs = world.relay.connect(() => true, inbox).logs?.();
+  const newer = new NewerMessages(
+    world.device("shop").disk.mount(
+      () => true,
+      () => undefined,
+    ),
+    "/aura/parties/newer",
+  );
+  const future = encode({ version: 3 });
+  void logs?.append(channel, future);
+  world.home("shop").handle(checkout, () => ({ inputs: {} }));
+  expect(await world.run(order(world.home("ann"), shop).result)).toEqual({
+    order: "tea to Elm Street",
+  });
+  expect(world.device("shop").errors).toMatchObject([{ code: "Outdated" }]);
+
+  await world.close("shop");
+  const run = order(world.home("ann"), shop, "Oak Street", { pace: 100 });
+  // Stands in for an earlier release, which could not read this order.
+  const stop = logs?.read(channel, "", ({ messages, cursor }) => {
+    for (const message of messages) newer.add(message);
+    void logs.truncate(channel, cursor);
+  });
+  await world.settle();
+  stop?.();
+  (await world.open("shop")).handle(checkout, () => ({ inputs: {} }));
+  expect(await world.run(run.result)).toEqual({ order: "tea to Oak Street" });
+  expect(newer.names().map((name) => [...newer.read(name)])).toEqual([[...future]]);
+});
+
+it.each(["handler", "version"])(
+  "a decline (%s) reaches third parties through the starter only",
+  async (cause) => {
+    const world = new World();
+    const cards = await three(world);
+    const run = world.home("buyer").start(escrow, { ...sale, participants: cards });
+    await world.pass(20);
+    world.offline("buyer");
+    const connect = vi.spyOn(world.relay, "connect");
+    world.home("seller").handle(cause === "handler" ? escrow : { ...escrow, digest: "00" }, () => ({
+      decline: "no",
+    }));
+    await world.settle();
+    expect(connect.mock.calls.map(([, url]) => url)).toEqual([parseCard(cards.buyer).inbox]);
+    world.online("buyer");
+    await world.settle();
+    for (const name of Object.keys(cards)) {
+      expect(world.home(name).receipt(run.session.id).outcome.status).toBe("aborted");
+      expect(filesOf(world, name).openTags()).toEqual([]);
+    }
+  },
+);
+
+it("a stranger cannot pass for an account device, or make a device with TLS dial without it", async () => {
+  const world = new World();
+  const shop = await party(world, "shop", "wss");
+  const { id } = readCard(await party(world, "ann"));
+  const askers: unknown[] = [];
+  world.home("shop").handle(checkout, ({ from, contact: asker, session }) => {
+    askers.push(from, asker?.id, session.participants.customer);
+    return { decline: "unknown" };
+  });
+  await expect(world.run(order(world.home("ann"), shop).result)).rejects.toMatchObject({
+    code: "Timeout",
+  });
+  expect(askers).toEqual([id, id, id]);
+  expect(id).not.toBe(world.home("shop").id);
+  expect(world.relay.inboxes.has("ann.invalid")).toBe(false);
+});
+
+it("an invitation under a built-in protocol's name never reaches the account", async () => {
+  const world = new World();
+  const shop = await party(world, "shop");
+  const customer = await party(world, "ann");
+  const scripts = Object.fromEntries(
+    Object.entries(checkout.scripts).map(([role, script]) => [
+      role,
+      { ...script, protocol: "dkd" },
+    ]),
+  );
+  world
+    .home("ann")
+    .start(
+      { ...checkout, name: "dkd", scripts },
+      { participants: { customer, shop }, params: { item: "tea" }, inputs: {} },
+    );
+  await world.settle();
+  expect(world.relay.inboxes.has("shop.invalid")).toBe(true);
+  expect(world.relay.inboxes.has("ann.invalid")).toBe(false);
+  expect(world.device("shop").questions).toEqual([]);
+  expect(world.home("shop").account.agent.ledger.state.sessions()).toEqual([]);
+});
+
+it("a family spans parties, with the starter in it and a member that comes late", async () => {
+  const world = new World();
+  const { buyer, seller, arbiter } = await three(world);
+  const participants = { seller, bidder: [buyer, arbiter] };
+  const terms = {
+    params: { item: "a clock", least: 10 },
+    inputs: { limit: 20, address: "Elm" },
+    pace: 1000,
+  };
+  const home = world.home("buyer");
+  expect(() =>
+    home.start(auction, { ...terms, participants: { seller, bidder: [buyer, home.id] } }),
+  ).toThrow(/twice|more than once/);
+  await world.close("arbiter");
+  world.home("seller").handle(auction, () => ({ inputs: terms.inputs }));
+  const run = home.start(auction, { ...terms, participants });
+  await world.pass(600);
+  (await world.open("arbiter")).handle(auction, () => ({ inputs: { limit: 30, address: "Oak" } }));
+  expect(await world.run(run.result)).toEqual({ price: 30, address: "Oak" });
+  await world.settle();
+  const text = JSON.stringify(home.receipt(run.session.id));
+  expect(checkPartyReceipt(text, participants).outcome.status).toBe("completed");
+  expect(() => checkPartyReceipt(text, { seller, bidder: [buyer] })).toThrow(/does not match/);
+  expect(world.errors).toEqual([]);
 });

@@ -19,7 +19,7 @@ async function site() {
   onTestFinished(drop);
   const shop = { server, role: "shop", authenticate: () => true, inputs: { cents: 450 } } as const;
   const customer = { url, role: "customer", params: { item: "tea" }, inputs: {} } as const;
-  return { server, url, drop, shop, customer };
+  return { server, url, sockets, drop, shop, customer };
 }
 
 it("serves each authenticated client in a ledger of its own, beside another protocol", async () => {
@@ -129,4 +129,29 @@ it("limits handshakes, message sizes and session bytes", async () => {
     inputs: { address: "x".repeat(9000) },
   };
   await expect(connect(checkout, long).result).rejects.toThrow(/limits.sessionBytes/);
+});
+
+it.each(["client", "server"])("the %s detects a half-open connection", async (side) => {
+  const { shop, customer, sockets } = await site();
+  const [clientTime, serverTime] = [virtualClock(), virtualClock()];
+  let isStalled = false;
+  const service = serve(checkout, {
+    ...shop,
+    time: serverTime,
+    inputs: () => {
+      // The connection stays open, but carries nothing in either direction.
+      for (const socket of sockets) socket.pause().cork();
+      isStalled = true;
+      return {};
+    },
+  });
+  const run = connect(checkout, { ...customer, time: clientTime });
+  await eventually(() => isStalled).toBe(true);
+  if (side === "server") serverTime.advance(150);
+  expect(service.sessions).toBe(side === "server" ? 0 : 1);
+  for (let second = 0; second < 21; second += 1) clientTime.advance(1);
+  expect(await run.result.then(({ order }) => order, String)).toMatch(
+    side === "server" ? /no longer has the session/ : /^tea to/,
+  );
+  expect(sockets).toHaveLength(2);
 });

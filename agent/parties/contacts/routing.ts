@@ -1,0 +1,40 @@
+/** Decides which events this device must deliver to a party. An invitation alone must not make it dial any address. */
+import type { SignedEvent } from "../../../runtime/event/envelope.ts";
+import { readRecord, recordStep } from "../../../runtime/event/record.ts";
+import type { Card } from "./card.ts";
+import type { StoredPartyLedger } from "./stored-ledger.ts";
+
+/** The index of the last event that `self` must deliver to `to`, or -1. */
+export function lastDue(
+  { cards, party: { events } }: StoredPartyLedger,
+  self: string,
+  to: Card,
+): number {
+  const [starter, own] = [cards[0], cards.find(({ id }) => id === self)];
+  if (starter === undefined || own === undefined) return -1;
+  // The starter forwards declines, which may have reached no one else.
+  if (starter === own)
+    return events.findLastIndex(
+      (event) => event.author === self || (event.author !== to.id && isDecline(event)),
+    );
+  const hasJoined = events.some((event) => event.author === self && !isDecline(event));
+  return hasJoined || receivesDecline(to, own, starter)
+    ? events.findLastIndex(({ author }) => author === self)
+    : -1;
+}
+
+/** Requiring TLS keeps a stranger's card from pointing a deployed device at services on its own network. */
+function receivesDecline(to: Card, own: Card, starter: Card): boolean {
+  if (own.inbox.startsWith("wss:") && !to.inbox.startsWith("wss:")) return false;
+  return [own, starter].some(({ inbox }) => relayOf(inbox) === relayOf(to.inbox));
+}
+
+function relayOf(inbox: string): string {
+  return inbox.slice(0, inbox.lastIndexOf("/"));
+}
+
+/** A cancellation looks the same. Timeouts and rejections come only from a party that has joined. */
+function isDecline(event: SignedEvent): boolean {
+  const record = recordStep(event.step)?.kind === "aborted" ? readRecord(event) : undefined;
+  return record?.kind === "aborted" && /^(?:Aborted|Outdated):/.test(record.reason);
+}
