@@ -71,10 +71,15 @@ class RelayMove {
 
   async to(url: string): Promise<void> {
     const relay = this.#relay;
-    const [from, { moves }] = [relay.place().url, relay.room];
+    const [from, room] = [relay.place().url, relay.room];
+    const { moves } = room;
     const { arrival, departure } = moves.announce(from, url, this.#open.time.epoch());
     await this.#store(url, moves.channel, arrival, "new");
-    if (url !== from) await this.#store(from, moves.channel, departure, "current");
+    if (url !== from) {
+      await this.#store(from, moves.channel, departure, "current");
+      // Nobody will refill the old mailbox. This comes second so that it cannot use up the announcement's quota.
+      room.postMembership();
+    }
     await this.#wait(
       () => relay.place().url === url && this.#hasRead(),
       "the move was announced, but the new relay stopped answering or another change came first",

@@ -100,6 +100,10 @@ export class AccountRoom {
     return this.mailboxes.state;
   }
 
+  postMembership(): void {
+    this.#board.postMembership();
+  }
+
   close(): void {
     this.#isClosed = true;
     this.mailboxes.flush();

@@ -117,7 +117,7 @@ export class Board {
   async write(room: RoomSecret): Promise<void> {
     const { ledger, device } = this.#reader;
     this.#post(this.#lastOffer(device.id));
-    this.#post(ledger.events({ session: ledger.account, type: "AdoptConstitution" }));
+    this.postMembership();
     const { voters, former } = ledger.state.constitution;
     if (!voters.some(({ id }) => id === device.id)) return;
     const roomKey = room.left === former.length ? room.roomKey : device.random(ROOM_KEY_BYTES);
@@ -128,6 +128,12 @@ export class Board {
       requesters(this.#reader, this.#requests),
     );
     this.#log.append(this.#room.seal(notice));
+  }
+
+  /** Lets a member that was offline past the relay's retention learn who may sign announcements. */
+  postMembership(): void {
+    const { ledger } = this.#reader;
+    this.#post(ledger.events({ session: ledger.account, type: "AdoptConstitution" }));
   }
 
   #post(events: readonly SignedEvent[]): void {

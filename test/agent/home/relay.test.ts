@@ -98,6 +98,22 @@ it("moves an account with an offline device and without a removed one, and back"
   expect(world.errors).toEqual([]);
 });
 
+it("follows a move by a device whose joining has expired at the old relay", async () => {
+  const world = new World();
+  await world.account(["laptop"], ["friend"]);
+  await world.settle();
+  await world.close("friend");
+  const phone = await world.add("laptop", "phone");
+  await world.settle();
+  await world.run(phone.moveRelay(NEW));
+  await world.settle();
+  world.relay.expire();
+  const friend = await world.open("friend");
+  await world.pass(60);
+  expect(friend.network.connected.toSorted()).toEqual(["laptop", "phone"]);
+  expect(world.errors).toEqual([]);
+});
+
 it("saves the relay that is given on opening, and settles simultaneous moves", async () => {
   const world = new World();
   await world.run(createAccount(world.device("laptop").options(), "laptop"));
