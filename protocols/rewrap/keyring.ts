@@ -1,12 +1,13 @@
 /** What a device keeps of its account's secrets: the keys that it was given, and what to do with them. */
 import { ProtocolError } from "../../dsl/index.ts";
 import type { RandomBytes } from "../../dsl/index.ts";
-import { concatBytes, utf8ToBytes } from "../../runtime/crypto/hash.ts";
+import { concatBytes, equalBytes, toHex, utf8ToBytes } from "../../runtime/crypto/hash.ts";
 import { openAtRest, sealAtRest } from "../../runtime/crypto/vault.ts";
 import { encode } from "../../runtime/event/cbor.ts";
 import { loadValues } from "../../runtime/event/erasable.ts";
 import type { ErasableSecrets } from "../../runtime/event/erasable.ts";
 import { oneByOne } from "../../runtime/event/one-by-one.ts";
+import { bytes, list } from "../../runtime/schema.ts";
 import { keyNamed, memberKeys, merged, nameOfKey } from "./member-keys.ts";
 import type { MemberKeys } from "./member-keys.ts";
 
@@ -17,6 +18,8 @@ export interface NamedSecret {
 }
 
 const FILE = "member-keys";
+/** Keys that no longer fit the event that hands them out. They still decrypt on this device. */
+const OVERFLOW = "member-keys-overflow";
 const NAME_BYTES = 16;
 const damaged = {
   what: "what is stored as this device's keys is damaged, or of another version",
@@ -41,7 +44,12 @@ export class Keyring {
   /** Keeps more keys, for good before it answers. */
   add(given: MemberKeys): Promise<void> {
     return this.#inTurn(async () => {
-      const { earlier, ...keys } = merged(await this.keys(), given);
+      const own = await this.keys();
+      const { earlier, ...keys } = merged(own, given);
+      const remaining = new Set([keys.present, ...earlier].map((key) => toHex(key)));
+      const displaced = own?.earlier.filter((key) => !remaining.has(toHex(key))) ?? [];
+      if (displaced.length > 0)
+        await this.#store.save(OVERFLOW, encode([...displaced, ...(await this.#overflow())]));
       await this.#store.save(FILE, encode({ ...keys, earlier: [...earlier] }));
     });
   }
@@ -70,9 +78,16 @@ export class Keyring {
    *   changed bytes
    */
   async unwrap(name: string, wrapped: Uint8Array): Promise<Uint8Array> {
-    const key = keyNamed(await this.keys(), wrapped.subarray(0, NAME_BYTES));
+    const id = wrapped.subarray(0, NAME_BYTES);
+    const key =
+      keyNamed(await this.keys(), id) ??
+      (await this.#overflow()).find((old) => equalBytes(nameOfKey(old), id));
     if (key === undefined) throw lacking("the key that this secret is under");
     return openAtRest(wrapped.subarray(NAME_BYTES), key, aadOf(name));
+  }
+
+  async #overflow(): Promise<readonly Uint8Array[]> {
+    return (await loadValues(this.#store, OVERFLOW, list(bytes(32)), damaged)) ?? [];
   }
 }
 

@@ -12,7 +12,7 @@ export interface MemberKeys {
   readonly earlier: readonly Uint8Array[];
 }
 
-/** So many fit into one event. Beyond that, the oldest are forgotten. */
+/** So many fit into one event. Beyond that, the oldest are not handed out. */
 export const MAX_EARLIER = 1200;
 
 export const memberKeys: Schema<MemberKeys> = record<MemberKeys>({

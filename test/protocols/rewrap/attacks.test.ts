@@ -145,6 +145,19 @@ it("who hands out more keys than there is room for takes nothing from anybody", 
   expect(await ring.unwrap("link", wrapped)).toEqual(secret);
 });
 
+it("a full keyring still decrypts with its oldest key after more rotations", async () => {
+  const [first, ring] = [new Keyring(memorySecrets()), new Keyring(memorySecrets())];
+  const random = seededEntropy("oldest key");
+  const [oldest, secret] = [random(32), random(32)];
+  await first.add({ constitution: "first", present: oldest, earlier: [] });
+  const wrapped = await first.wrap("first", { name: "link", secret }, random);
+  const earlier = [...Array.from({ length: MAX_EARLIER - 1 }, () => random(32)), oldest];
+  for (const constitution of ["full", "next", "last"])
+    await ring.add({ constitution, present: random(32), earlier });
+  expect((await ring.keys())?.earlier).not.toContainEqual(oldest);
+  expect(await ring.unwrap("link", wrapped)).toEqual(secret);
+});
+
 it("a keeper that hands one of them another key is blamed by that one, and the other has the right one", async () => {
   const script = lying(keeper, "Hand", (honest: HandKeys, { to }: { readonly to: string }) =>
     to === "carol" ? { ...honest, present: new Uint8Array(32) } : honest,
