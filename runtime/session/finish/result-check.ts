@@ -15,6 +15,7 @@ import { abortedStep, completedStep, confirmedStep, openedStep } from "../../eve
 import { membersOf } from "../../event/session.ts";
 import { isFormat1 } from "../../format/format1-script.ts";
 import type { ScriptsByRole } from "../../monitor/local-types.ts";
+import type { SessionMonitor } from "../../monitor/monitor.ts";
 import { canonicalText, sameValue } from "../../value/canonical.ts";
 import { isPlainObject } from "../../value/plain.ts";
 import { fromWire } from "../../value/wire.ts";
@@ -36,6 +37,7 @@ interface ResultCheckOptions extends Acting {
   readonly scripts: ScriptsByRole;
   readonly hasSealedParams: boolean;
   readonly past: CausalPast;
+  readonly monitor: Pick<SessionMonitor, "judge">;
   readonly agreement: Pick<Agreement, "isOptional">;
   readonly notices: Pick<Notices, "blamed">;
 }
@@ -121,15 +123,17 @@ export class ResultCheck {
   }
 
   *#statusOf({ device, role }: Peer): Task<Peer["status"]> {
-    const { ledger, session, past } = this.#options;
+    const { ledger, session, past, monitor } = this.#options;
     // Only with its causal past, which shows whether an equivocation caused the difference.
     const record = (step: string): SignedEvent | undefined =>
       ledger
         .events({ session: session.id, step, iteration: 0, authors: [device] })
         .find((event) => past.isWhole(event));
     const confirmed = record(confirmedStep(role));
-    if (confirmed === undefined && record(completedStep(role)) === undefined)
-      return record(abortedStep(role)) === undefined ? "pending" : "unknown";
+    const end = confirmed ?? record(completedStep(role));
+    if (end === undefined) return record(abortedStep(role)) === undefined ? "pending" : "unknown";
+    // A record that breaks the protocol is evidence against its author, not against this result.
+    if ("violation" in monitor.judge(end)) return "unknown";
     const hash = confirmed === undefined ? "none" : yield* committedHash(confirmed, this.#options);
     if (typeof hash !== "string") return equalBytes(hash, this.#hash) ? "same" : "differs";
     // The peer's schema left the payload as it was, and this device's did not.

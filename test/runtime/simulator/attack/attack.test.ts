@@ -39,6 +39,7 @@ beforeAll(async () => {
 it.each([
   ["lottery server:omit:Commit", ["all: Timeout at Commit"]],
   ["lottery server:hurry:Commit", ["all: TooSoon", "evidence: Skipped"]],
+  ["lottery server:hurry:Reveal", ["evidence: TooSoon"]],
   ["lottery server:early:Reveal:write-Commit", ["all: Skipped"]],
   ["lottery server:late:Commit", ["all: Timeout at Commit"]],
   ["lottery server:repeat:Reveal", ["evidence: WrongBranch"]],
