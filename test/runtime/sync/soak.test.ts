@@ -39,3 +39,10 @@ test.each([1901711484, 1262, 900374, 192324905])(
     expect([...said.states]).toEqual([said.expected]);
   },
 );
+
+test.each([4, 1901711484])(
+  "every replica reports the fork when a quorum votes twice (seed %i)",
+  (number) => {
+    expect(new World(number, { votesTwice: true }).run(120).isForkReported).toBe(true);
+  },
+);

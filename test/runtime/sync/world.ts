@@ -36,6 +36,8 @@ export interface Verdict {
   readonly states: ReadonlySet<string>;
   /** What a replica says that was given everything that any of them ever admitted. */
   readonly expected: string;
+  /** Every replica reports a rival constitution. */
+  readonly isForkReported: boolean;
   readonly events: number;
   /** Frames that brought the replicas together in the end, and events that somebody lacked. */
   readonly frames: number;
@@ -54,7 +56,13 @@ export class World {
   #epoch = 1;
   readonly #seen = new Map<string, SignedEvent>();
 
-  constructor(seed: number) {
+  /** The votes cast on each constitution, by its hash. */
+  readonly #votes = new Map<string, readonly SignedEvent[]>();
+  readonly #votesTwice: boolean;
+
+  /** With `votesTwice`, the quorum may elect two successors of one constitution, which honest voters never do. */
+  constructor(seed: number, { votesTwice = false } = {}) {
+    this.#votesTwice = votesTwice;
     this.#draw = drawing(seed);
     const names = NAMES.slice(0, 3 + this.#below(5));
     this.#replicas = names.map((name) => ({
@@ -67,7 +75,7 @@ export class World {
     );
     for (const replica of this.#replicas.slice(0, 2)) this.#start(replica);
     const added = names.slice(5).map(deviceMember);
-    if (added.length > 0) for (const vote of adopted({ add: added }).votes) this.#write(vote);
+    if (added.length > 0) this.#elect(ROSTER.constitution.hash, adopted({ add: added }).votes);
   }
 
   /** Lets things happen, then heals all links, and says how the replicas stand. */
@@ -89,6 +97,7 @@ export class World {
     return {
       states: new Set(this.#ledgers().map(viewOf)),
       expected: this.#expected(),
+      isForkReported: this.#ledgers().every((ledger) => ledger.rivals().length > 0),
       events: this.#seen.size,
       frames,
       missing,
@@ -202,7 +211,14 @@ export class World {
     const id = this.#pick(left);
     const [last] = ledger.ends(id);
     const seen = last === undefined ? {} : { [id]: last };
-    for (const vote of adopted({ remove: [id] }, constitution, seen).votes) this.#write(vote);
+    this.#elect(constitution.hash, adopted({ remove: [id] }, constitution, seen).votes);
+  }
+
+  /** Honest voters who have already voted on this constitution repeat their votes. */
+  #elect(on: string, proposed: readonly SignedEvent[]): void {
+    const votes = this.#votesTwice ? proposed : (this.#votes.get(on) ?? proposed);
+    this.#votes.set(on, votes);
+    for (const vote of votes) this.#write(vote);
   }
 
   #write(event: SignedEvent): void {
