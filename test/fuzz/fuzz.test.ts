@@ -1,4 +1,4 @@
-/** Random choreographies do what they mean, or are refused: 20 seconds of them, and 10,000 with `npm run soak`. */
+/** Random choreographies do what they mean, or are refused: 100 of them, and 10,000 with `npm run soak`. */
 import { expect, it } from "vitest";
 import { checkGlobal } from "../../dsl/check/check.ts";
 import type { Global } from "./steps.ts";
@@ -11,7 +11,7 @@ import { smallest } from "./smaller.ts";
 const first = seedOfRun();
 const soak = Number(process.env["SOAK"] ?? 0);
 const schedules = soak > 0 ? 20 : 3;
-const milliseconds = 20_000;
+const count = soak > 0 ? soak : 100;
 
 /**
  * What is known to go wrong, and is not yet mended: where a recursion of one name stands in two branches, its second
@@ -34,10 +34,7 @@ async function fault(global: Global): Promise<string | undefined> {
 it("what is accepted does what it says", { timeout: 1e9 }, async () => {
   let accepted = 0;
   const found: string[] = [];
-  const start = performance.now();
-  const goesOn = (seed: number) =>
-    soak > 0 ? seed < first + soak : performance.now() < start + milliseconds;
-  for (let seed = first; goesOn(seed); seed += 1) {
+  for (let seed = first; seed < first + count; seed += 1) {
     const global = randomChoreography(seed);
     if (checkGlobal(global).length > 0) continue;
     accepted += 1;

@@ -12,6 +12,9 @@ import { runProgram } from "./run.ts";
 const programs = Number(process.env["SOAK"] ?? 40);
 const first = Number(process.env["SEED"] ?? 1);
 
+/** Bypasses the reporter, which may hold console output until the test ends. */
+const progress = (line: string): void => void process.stderr.write(`${line}\n`);
+
 const isAccepted = (global: Global): boolean =>
   checkGlobal(global).length === 0 && !isBlurred(global);
 
@@ -32,7 +35,12 @@ it("no two results differ, and no honest device is blamed", { timeout: 1e9 }, as
     totals.programs += 1;
     totals.completed += Number(isCompleted);
     totals.restarts += restarts;
+    if (totals.programs % 100 === 0) {
+      const heapMB = Math.round(process.memoryUsage().heapUsed / 2 ** 20);
+      progress(JSON.stringify({ ...totals, faults: faults.length, seed, heapMB }));
+    }
     if (fault === undefined) continue;
+    progress(`SEED=${seed} ${fault}`);
     const fails = async (each: Global) =>
       isAccepted(each) && (await runProgram(each, seed)).fault !== undefined;
     const small = faults.length < 10 ? await smallest(global, fails) : global;

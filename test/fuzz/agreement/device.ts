@@ -32,6 +32,7 @@ export class FuzzedDevice {
   hasDeclined = false;
   /** Absent after a crash. */
   agent: DeviceAgent | undefined;
+  #off: AbortController | undefined;
   readonly #setting: Setting;
   readonly #secrets = new Map<string, Uint8Array>();
 
@@ -43,6 +44,7 @@ export class FuzzedDevice {
   boot(participants?: Participants): void {
     const { program, chance, time } = this.#setting;
     const off = new AbortController();
+    this.#off = off;
     let ticks = Infinity;
     const tick = (): boolean => {
       ticks -= 1;
@@ -78,6 +80,11 @@ export class FuzzedDevice {
     this.agent = agent;
     if (this.crashes < 3 && chance.happens(0.6))
       ticks = chance.between(1, chance.happens(0.7) ? 25 : 100);
+  }
+
+  /** Node retains a combined abort signal while it has listeners, and with it an agent that awaits invitations. */
+  stop(): void {
+    this.#off?.abort();
   }
 
   #served(process: Process): AnyProtocol {

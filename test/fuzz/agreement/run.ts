@@ -53,11 +53,13 @@ export async function runProgram(global: Global, seed: number): Promise<Verdict>
     await drainMicrotasks();
   } while (isBusy() || time.jump());
   program.checkValues(devices.map(({ results }) => results));
-  return {
+  const verdict: Verdict = {
     fault: program.faults[0] ?? faultAtEnd(global, devices),
     isCompleted: devices.every(({ results }) => results.length > 0),
     restarts: devices.reduce((sum, { crashes }) => sum + crashes, 0),
   };
+  for (const device of devices) device.stop();
+  return verdict;
 }
 
 function faultAtEnd(global: Global, devices: readonly FuzzedDevice[]): string | undefined {
