@@ -16,6 +16,10 @@ import { supportsFormat } from "../../../runtime/format/support.ts";
 import { Meeting } from "./meeting.ts";
 import type { RoomSecret } from "../place.ts";
 import type { NegotiatedClient } from "../log/log-client.ts";
+import { encode } from "../../../runtime/event/cbor.ts";
+import { batches } from "../../../runtime/sync/replicator.ts";
+import { MAX_BATCH_BYTES, MAX_BATCH_EVENTS } from "./event-batch.ts";
+import { removalProof } from "./removal-proof.ts";
 import { Room } from "./room.ts";
 
 export interface AccountRoomOptions {
@@ -181,6 +185,19 @@ export class AccountRoom {
 
   async #write(): Promise<void> {
     if (this.#isClosed || this.#options.isRestoring?.() === true) return;
-    if (!this.#board.isSettled(this.#kept)) await this.#board.write(this.#kept);
+    if (this.#board.isSettled(this.#kept)) return;
+    await this.#board.write(this.#kept);
+    this.#leaveProof();
+  }
+
+  /** Nobody will refill the mailbox of the old key, so these messages are permanent. An Automerge mailbox never expires. */
+  #leaveProof(): void {
+    const { relay, ledger, device } = this.#options;
+    const isVoter = ledger.state.constitution.voters.some(({ id }) => id === device.id);
+    if (this.#isClosed || !isVoter || relay.logs?.() === undefined) return;
+    const room = new Room(this.#kept.roomKey, device.random);
+    const events = removalProof(ledger, this.#kept.left).map(({ bytes }) => bytes);
+    for (const batch of batches(events, MAX_BATCH_EVENTS, MAX_BATCH_BYTES, ({ length }) => length))
+      relay.log(room.document("events")).append(room.seal(encode(batch)));
   }
 }

@@ -3,7 +3,7 @@ import { expect, it } from "vitest";
 import { createAccount } from "../../../agent/index.ts";
 import { offerNext } from "../../../runtime/session/one-time-keys.ts";
 import { drive } from "../../../runtime/session/task.ts";
-import { World } from "../world/world.ts";
+import { DAY, World } from "../world/world.ts";
 
 const [OLD, NEW] = ["ws://relay.invalid", "ws://new.invalid"];
 
@@ -113,6 +113,34 @@ it("follows a move by a device whose joining has expired at the old relay", asyn
   expect(friend.network.connected.toSorted()).toEqual(["laptop", "phone"]);
   expect(world.errors).toEqual([]);
 });
+
+it.each(["loss", "recovery"])(
+  "a guardian follows a %s that is older than the retention",
+  async (kind) => {
+    const world = new World();
+    const members = kind === "loss" ? ["laptop", "phone", "tablet"] : ["laptop", "tablet"];
+    const laptop = await world.account(members, kind === "loss" ? ["friend"] : ["friend", "bob"]);
+    await world.settle();
+    await world.close("friend");
+    if (kind === "loss") {
+      await world.close("tablet");
+      await world.run(laptop.lost("tablet"));
+    } else {
+      await world.run(laptop.makeKey("dkd", { members, threshold: 2 }));
+      await world.run(laptop.entrust("dkd", { members: ["bob"], threshold: 1 }));
+      await world.settle();
+      await world.close(...members);
+      await world.run((await world.recover("bob", "phone")).recovered);
+    }
+    await world.pass(100);
+    world.relay.expire();
+    const friend = await world.open("friend");
+    await world.pass(3 * DAY);
+    expect(friend.constitution.hash).toBe(world.home("phone").constitution.hash);
+    expect(friend.network.connected).toContain("phone");
+    expect(world.errors).toEqual([]);
+  },
+);
 
 it("saves the relay that is given on opening, and settles simultaneous moves", async () => {
   const world = new World();
