@@ -2,7 +2,8 @@
  * Recomputes the keys that format 0 derived. Its PRF had other inputs than today's, so `derive` cannot return them. Each
  * device evaluates its own share, and the shared key is never reconstructed.
  */
-import { ristretto255_oprf, x25519 } from "@noble/curves/ed25519.js";
+import { x25519 } from "@hpke/common";
+import { ristretto255_oprf } from "@noble/curves/ed25519.js";
 import { ProtocolError } from "../dsl/errors.ts";
 import type { DerivedKey } from "../protocols/dkd/context.ts";
 import { deriveKey } from "../protocols/dkd/prf.ts";
