@@ -1,7 +1,7 @@
 /** What modules export that the simulator can run: a trial, or scripts. */
 import * as v from "valibot";
 import type { Trial } from "../runtime/simulator/trial.ts";
-import type { AnyProtocol } from "../agent/parties/requirements.ts";
+import type { AnyProtocol } from "../runtime/parties/requirements.ts";
 
 const scriptShape = v.looseObject({
   protocol: v.string(),

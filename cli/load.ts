@@ -11,7 +11,7 @@ import type { Trial } from "../runtime/simulator/trial.ts";
 import { byRole, isProtocol, scriptsIn, trialIn } from "./exported.ts";
 import type { Exports } from "./exported.ts";
 import * as hooks from "./typescript-hooks.ts";
-import type { AnyProtocol } from "../agent/parties/requirements.ts";
+import type { AnyProtocol } from "../runtime/parties/requirements.ts";
 
 /** A trial, and the modules that it is in. */
 export interface FoundTrial {

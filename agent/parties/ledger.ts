@@ -1,23 +1,14 @@
 /** The private ledger of one session between parties. Its roster is fixed, and it holds no account events. */
-import type { Device } from "../../runtime/event/device.ts";
 import { EVENT_LIMITS, readEvent } from "../../runtime/event/envelope.ts";
 import type { SignedEvent } from "../../runtime/event/envelope.ts";
 import { openedStep, readRecord } from "../../runtime/event/record.ts";
-import { secretOfKey } from "../../runtime/event/sealed.ts";
 import type { Session } from "../../runtime/event/session.ts";
 import { assumeCurrentFormat } from "../../runtime/format/support.ts";
 import { MemoryLedger } from "../../runtime/ledger/memory.ts";
 import type { WriteEvents } from "../../runtime/ledger/memory.ts";
-import { fixedKeys } from "../../runtime/session/offers.ts";
-import { PARTY_KEY, rosterOf } from "./roster.ts";
-import type { Party } from "./roster.ts";
-
-export function withSealingSecret(device: Device, secret: Uint8Array): Device {
-  const { erasable } = device;
-  const load: typeof erasable.load = (name) =>
-    name === secretOfKey(PARTY_KEY) ? secret : erasable.load(name);
-  return { ...device, erasable: { ...erasable, load } };
-}
+import { fixSealingKeys } from "../../runtime/parties/sealing.ts";
+import { rosterOf } from "../../runtime/parties/roster.ts";
+import type { Party } from "../../runtime/parties/roster.ts";
 
 export class PartyLedger {
   readonly ledger: MemoryLedger;
@@ -37,10 +28,7 @@ export class PartyLedger {
         for (const event of events) this.#add(event);
       }),
     );
-    const offers = parties.flatMap(({ id, sealingKey: key }) =>
-      key === undefined ? [] : [[id, { serial: 0, name: PARTY_KEY, key }] as const],
-    );
-    fixedKeys.set(this.ledger, new Map(offers));
+    fixSealingKeys(this.ledger, parties);
   }
 
   restore(bytes: Uint8Array): void {

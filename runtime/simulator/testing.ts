@@ -20,6 +20,8 @@ import type { End, Trial } from "./trial.ts";
 /** What a session is about, who plays what, and what each device brings, by its id and its keeper of the account. */
 export type Play<Params, Who, Brought> = {
   readonly participants: Who;
+  /** The participants share no account: the session gets a private ledger. */
+  readonly parties?: boolean;
 } & (object extends Params ? { readonly params?: Params } : { readonly params: Params }) &
   (unknown extends Brought
     ? { readonly inputs?: undefined }
@@ -57,7 +59,7 @@ export function fleet(...devices: readonly string[]): Fleet {
       Protocol<unknown, Participants, unknown, unknown>,
       "name" | "params" | "roles" | "scripts"
     >,
-    { participants, params, inputs }: AnyPlay,
+    { participants, params, inputs, parties = false }: AnyPlay,
   ): Promise<Played<unknown>> {
     requireProtocol(protocol);
     requireRoles(protocol, participants);
@@ -73,7 +75,7 @@ export function fleet(...devices: readonly string[]): Fleet {
       params: given,
       inputs: ({ id }: Device, _: TimeSource, keeper: AccountKeeper) => inputs?.(id, keeper),
     });
-    const trial = trialOf({ scripts: protocol.scripts, begin });
+    const trial = trialOf({ scripts: protocol.scripts, begin, parties });
     const roles = await simulation.start(trial);
     const ends = await simulation.run(roles);
     const error = ends.find((end) => end.error !== undefined)?.error;
@@ -102,6 +104,7 @@ function requireOneResult(
 }
 
 interface AnyPlay {
+  readonly parties?: boolean;
   readonly participants: Participants;
   readonly params?: unknown;
   readonly inputs?: ((device: string, keeper: AccountKeeper) => unknown) | undefined;

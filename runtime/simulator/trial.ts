@@ -15,10 +15,14 @@ import type { AccountKeeper } from "../membership/keeper.ts";
 import type { ScriptsByRole } from "../monitor/local-types.ts";
 import type { TimeSource } from "../time/time-source.ts";
 import { isOfGroup } from "../session/group.ts";
-import { sealingKeysFor } from "../session/offers.ts";
+import { requireAccountless } from "../parties/requirements.ts";
+import { PARTY_KEY } from "../parties/roster.ts";
+import { isSealed, sealingKeysFor } from "../session/offers.ts";
 import type { FactsOf, ResultOf } from "../session/outcome-type.ts";
 import type { InputsOf, ParamsOf } from "./needs-type.ts";
 import { simulatedGroupKey } from "./world/group.ts";
+import { privateRoster } from "./world/parties.ts";
+import type { PrivateRoster } from "./world/parties.ts";
 
 /** The world that a session begins in. */
 export interface Setting {
@@ -60,6 +64,8 @@ export type End<Scripts extends ScriptsByRole = ScriptsByRole> = {
 export interface TrialFor<Scripts extends ScriptsByRole> {
   /** The local scripts of all roles. */
   readonly scripts: Scripts;
+  /** The participants share no account: the session gets a private ledger. */
+  readonly parties?: boolean;
   /** Called once a session. */
   readonly begin?: (setting: Setting) => Awaitable<Beginning<ParamsOf<Scripts>, InputsOf<Scripts>>>;
   /**
@@ -84,6 +90,8 @@ export function trialOf(trial: Trial): Trial {
 
 export interface Begun {
   readonly session: Session;
+  /** Present between parties. */
+  readonly between?: PrivateRoster;
   readonly inputs: (device: Device, time: TimeSource, keeper: AccountKeeper) => unknown;
   readonly cancels: (device: Device) => number | undefined;
 }
@@ -110,6 +118,21 @@ export async function beginTrial(trial: Trial, setting: Setting, ledger?: Ledger
   const { inputs = () => ({}), cancels = () => undefined } = begun;
   const [script] = Object.values(scripts);
   if (script === undefined) throw new TypeError("a trial needs at least one script");
+  if (trial.parties === true) {
+    requireAccountless({ name: script.protocol, scripts });
+    const players = devices.filter(({ id }) => Object.values(participants).flat().includes(id));
+    const between = await privateRoster(players, scripts);
+    const sealingKeys = isSealed(Object.values(scripts))
+      ? Object.fromEntries(players.map(({ id }) => [id, PARTY_KEY]))
+      : undefined;
+    const about = { params, participants, nonce: random(16), sealingKeys };
+    return {
+      session: openSession({ roster: between.roster, script, ...about }),
+      inputs,
+      cancels,
+      between,
+    };
+  }
   const sealingKeys = ledger && sealingKeysFor(Object.values(scripts), participants, ledger);
   const groupKey = isOfGroup(Object.values(scripts)) ? simulatedGroupKey : undefined;
   const about = { params, participants, nonce: random(16), sealingKeys, groupKey };

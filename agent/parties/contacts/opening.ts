@@ -14,9 +14,9 @@ import {
 } from "../../../runtime/session/beginning.ts";
 import { isSealed } from "../../../runtime/session/offers.ts";
 import type { TimeSource } from "../../../runtime/time/time-source.ts";
-import { PARTY_KEY, rosterOf } from "../roster.ts";
-import { requireAccountless } from "../requirements.ts";
-import type { AnyProtocol } from "../requirements.ts";
+import { PARTY_KEY, rosterOf } from "../../../runtime/parties/roster.ts";
+import { requireAccountless } from "../../../runtime/parties/requirements.ts";
+import type { AnyProtocol } from "../../../runtime/parties/requirements.ts";
 import { CARD_PREFIX, parseCard } from "./card.ts";
 import type { Card } from "./card.ts";
 import { partyDevice } from "./identity.ts";

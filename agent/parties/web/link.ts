@@ -1,7 +1,7 @@
 /** Replicates a private ledger between two parties, over one connection after another. */
 import type { SignedEvent } from "../../../runtime/event/envelope.ts";
 import { PartyLedger, firstBatch, readEvents } from "../ledger.ts";
-import type { Party } from "../roster.ts";
+import type { Party } from "../../../runtime/parties/roster.ts";
 import type { Frame } from "./frames.ts";
 
 export class Link {

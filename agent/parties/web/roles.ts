@@ -1,7 +1,7 @@
 /** Divides a protocol's roles between a client and a server. */
 import { ProtocolError } from "../../../dsl/errors.ts";
 import type { Participants } from "../../../dsl/role.ts";
-import type { AnyProtocol } from "../requirements.ts";
+import type { AnyProtocol } from "../../../runtime/parties/requirements.ts";
 
 export const SERVER = "server";
 

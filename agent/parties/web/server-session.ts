@@ -8,7 +8,7 @@ import { makeReceipt } from "../../../runtime/receipt/make.ts";
 import { DeviceAgent } from "../../../runtime/session/agent.ts";
 import type { TimeSource } from "../../../runtime/time/time-source.ts";
 import { sameValue } from "../../../runtime/value/canonical.ts";
-import type { AnyProtocol } from "../requirements.ts";
+import type { AnyProtocol } from "../../../runtime/parties/requirements.ts";
 import { FINISHED, RESUME_SECONDS, readFrame, writeFrame } from "./frames.ts";
 import type { Frame } from "./frames.ts";
 import { Link } from "./link.ts";

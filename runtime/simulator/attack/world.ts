@@ -54,7 +54,8 @@ export async function playOut(
   liar?: string,
 ): Promise<Course> {
   const { simulation } = world;
-  const roles = await simulation.start(trial, threshold);
+  // Replay attacks need earlier sessions on the same ledger.
+  const roles = await simulation.start({ ...trial, parties: false }, threshold);
   const honest = roles.filter(({ place }) => place.device !== liar);
   const isOpen = ({ end }: SimulatedRole): boolean => end === undefined;
   const { scheduler } = simulation;

@@ -66,12 +66,16 @@ export const properties = Object.freeze({
   quorums: ({ quorums }) => quorums,
 
   /** Replicas that hear each other hold the same. */
-  convergence: ({ healthy: [first, ...others] }) => {
-    if (first === undefined) return [];
-    const digest = ({ ledger }: SimulatedDevice) => toHex(ledger.shared().digest());
-    return others
-      .filter((other) => digest(other) !== digest(first))
-      .map(({ id }) => `the ledgers of ${first.id} and ${id} differ although they are connected`);
+  convergence: ({ healthy }) => {
+    const replicas = healthy.flatMap(({ id, ledgers }) =>
+      [...ledgers].map(([name, ledger]) => ({ id, name, digest: toHex(ledger.shared().digest()) })),
+    );
+    return replicas.flatMap((replica) => {
+      const first = replicas.find(({ name }) => name === replica.name) ?? replica;
+      return first.digest === replica.digest
+        ? []
+        : `the ledgers of ${first.id} and ${replica.id} differ although they are connected`;
+    });
   },
 
   /** To be slow, silent or without power is no fault. */

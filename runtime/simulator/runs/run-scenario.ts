@@ -150,9 +150,9 @@ async function finish(
 }
 
 function eventsIn({ devices }: Simulation): readonly SignedEvent[] {
-  const all = devices.flatMap(({ ledger }) =>
-    ledger.sessions().flatMap((session) => ledger.events({ session })),
-  );
+  const all = devices
+    .flatMap(({ ledgers }) => [...ledgers.values()])
+    .flatMap((ledger) => ledger.sessions().flatMap((session) => ledger.events({ session })));
   return [...new Map(all.map((event) => [event.hash, event])).values()];
 }
 
@@ -197,9 +197,8 @@ class Witness {
     }
     const written =
       kind === "wrote"
-        ? this.world
-            ?.device(device)
-            .ledger.events({ session, step, authors: [device] })
+        ? [...(this.world?.device(device).ledgers.values() ?? [])]
+            .flatMap((ledger) => ledger.events({ session, step, authors: [device] }))
             .at(-1)
         : undefined;
     this.#onlooker?.notice(notice, written);

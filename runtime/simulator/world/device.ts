@@ -6,9 +6,13 @@ import { MemoryLedger } from "../../ledger/memory.ts";
 import { AccountKeeper } from "../../membership/keeper.ts";
 import { openFolder } from "../../store/open.ts";
 import type { SimulatedDisk } from "./disk.ts";
+import { fixSealingKeys } from "../../parties/sealing.ts";
+import type { PrivateRoster } from "./parties.ts";
 import type { SimulatedRole } from "./role.ts";
 import type { SimulatedTimeSource } from "./scheduler.ts";
 import { assumeCurrentFormat } from "../../format/support.ts";
+
+const ACCOUNT_LEDGER = "ledger";
 
 export interface DeviceOptions {
   readonly keys: Device;
@@ -26,13 +30,15 @@ export class SimulatedDevice {
   readonly #roster: AccountRoster;
   /** What was to happen to it while it paused. */
   readonly #delayed: (() => void)[] = [];
+  /** By session id. */
+  readonly #private = new Map<string, PrivateRoster & { readonly ledger: MemoryLedger }>();
   #ledger: MemoryLedger;
   #keeper: AccountKeeper | undefined;
   #state: "on" | "paused" | "off" = "on";
 
   constructor({ keys, roster, time, disk }: DeviceOptions) {
     [this.keys, this.time, this.disk, this.#roster] = [keys, time, disk, roster];
-    this.#ledger = assumeCurrentFormat(this.#open());
+    this.#ledger = assumeCurrentFormat(this.#open(ACCOUNT_LEDGER, roster));
   }
 
   get id(): string {
@@ -46,6 +52,24 @@ export class SimulatedDevice {
   /** Its replica; what it was when the device went off, until it is on again. */
   get ledger(): MemoryLedger {
     return this.#ledger;
+  }
+
+  /** All its replicas: the account's, then each private ledger under its session's id. */
+  get ledgers(): ReadonlyMap<string, MemoryLedger> {
+    const all = new Map([[ACCOUNT_LEDGER, this.#ledger]]);
+    for (const [session, { ledger }] of this.#private) all.set(session, ledger);
+    return all;
+  }
+
+  /** Called by `Simulation.start`. A device that is off touches its disk only when it restarts. */
+  openPrivateLedger(session: string, { roster, parties }: PrivateRoster): void {
+    const ledger = assumeCurrentFormat(
+      this.#state === "off"
+        ? new MemoryLedger(roster)
+        : this.#open(session, roster, this.#private.get(session)?.ledger),
+    );
+    fixSealingKeys(ledger, parties);
+    this.#private.set(session, { roster, parties, ledger });
   }
 
   /** Its part in the account, while it is on. */
@@ -91,16 +115,17 @@ export class SimulatedDevice {
   restart(): void {
     if (this.#state !== "off") return;
     this.disk?.reboot();
-    this.#ledger = assumeCurrentFormat(this.#open(this.#ledger));
+    this.#ledger = assumeCurrentFormat(this.#open(ACCOUNT_LEDGER, this.#roster, this.#ledger));
     this.#state = "on";
+    for (const [session, between] of this.#private) this.openPrivateLedger(session, between);
     for (const role of this.roles) role.begin();
   }
 
-  #open(before?: MemoryLedger): MemoryLedger {
+  #open(folder: string, roster: AccountRoster, before?: MemoryLedger): MemoryLedger {
     if (this.disk !== undefined) {
-      return openFolder(this.disk, "ledger", { roster: this.#roster, device: this.id }).ledger;
+      return openFolder(this.disk, folder, { roster, device: this.id }).ledger;
     }
-    const ledger = new MemoryLedger(this.#roster);
+    const ledger = new MemoryLedger(roster);
     for (const session of before?.sessions() ?? []) {
       for (const { bytes } of before?.events({ session }) ?? []) ledger.restore(bytes);
     }

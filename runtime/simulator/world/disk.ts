@@ -35,7 +35,7 @@ export class SimulatedDisk implements Files {
   #names = new Map<string, Node>();
   #syncedNames = new Map<string, Node>();
   #dead = false;
-  #locked = false;
+  readonly #locked = new Set<string>();
   readonly #draw: () => number;
 
   /** @param draw a number from 0 to 1, below 1 */
@@ -67,7 +67,8 @@ export class SimulatedDisk implements Files {
     }
     this.#names = names;
     this.#syncedNames = new Map(names);
-    [this.#dead, this.#locked, this.isFull, this.plan] = [false, false, false, undefined];
+    this.#locked.clear();
+    [this.#dead, this.isFull, this.plan] = [false, false, undefined];
   }
 
   /** Copies of all files, for tests that corrupt them. */
@@ -79,7 +80,7 @@ export class SimulatedDisk implements Files {
     const nodes = [...files].map(([name, bytes]) => [name, { bytes, synced: bytes }] as const);
     this.#names = new Map(nodes);
     this.#syncedNames = new Map(nodes);
-    this.#locked = false;
+    this.#locked.clear();
   }
 
   makeFolder(): void {
@@ -88,7 +89,9 @@ export class SimulatedDisk implements Files {
 
   list(folder: string): readonly string[] {
     this.#alive();
-    return [...this.#names.keys()].map((path) => path.slice(folder.length + 1));
+    return [...this.#names.keys()]
+      .filter((path) => path.startsWith(`${folder}/`))
+      .map((path) => path.slice(folder.length + 1));
   }
 
   read(path: string): Uint8Array {
@@ -156,11 +159,11 @@ export class SimulatedDisk implements Files {
     this.#step(() => this.#names.delete(path));
   }
 
-  lock(): () => void {
+  lock(folder: string = ""): () => void {
     this.#alive();
-    if (this.#locked) throw new Error("locked");
-    this.#locked = true;
-    return () => (this.#locked = false);
+    if (this.#locked.has(folder)) throw new Error("locked");
+    this.#locked.add(folder);
+    return () => void this.#locked.delete(folder);
   }
 
   #step(work: () => unknown, half: () => unknown = () => undefined): void {

@@ -30,6 +30,8 @@ import { SimulatedDisk } from "./disk.ts";
 import { SimulatedGroup } from "./group.ts";
 import { SimulatedNetwork } from "./network.ts";
 import type { NetworkOptions, NetworkStats } from "./network.ts";
+import { withSealingSecret } from "../../parties/sealing.ts";
+import { sealingSecretOf } from "./parties.ts";
 import { SimulatedRole } from "./role.ts";
 import type { Waiter } from "./role.ts";
 import { SimulatedTimeSource, SimulationScheduler } from "./scheduler.ts";
@@ -180,7 +182,7 @@ export class Simulation {
   async start(trial: Trial, threshold?: number): Promise<readonly SimulatedRole[]> {
     this.#sessions += 1;
     const devices = this.devices.map(({ keys }) => keys);
-    if (isSealed(Object.values(trial.scripts))) await this.#offerKeys();
+    if (trial.parties !== true && isSealed(Object.values(trial.scripts))) await this.#offerKeys();
     const setting = {
       devices,
       roster: this.roster,
@@ -193,10 +195,17 @@ export class Simulation {
         .filter(([role]) => membersOf(begun.session.participants, role).includes(device.id))
         .map(([, script]) => ({ device, script })),
     );
+    if (begun.between !== undefined) {
+      const players = new Set(parts.map(({ device }) => device));
+      for (const device of players) device.openPrivateLedger(begun.session.id, begun.between);
+      for (const link of this.#links)
+        if (link.ends.every((end) => players.has(end))) this.#connect(link);
+    }
     const [first] = parts;
     if (first !== undefined) {
       // One device says what the session is, and the others join.
-      const { keys, ledger, time } = first.device;
+      const { keys, ledgers, time } = first.device;
+      const ledger = ledgers.get(begun.session.id) ?? first.device.ledger;
       announce({ session: begun.session, device: keys, ledger, time });
     }
     const group = new SimulatedGroup(setting.threshold);
@@ -345,13 +354,15 @@ export class Simulation {
     const { notice: observe, scriptOf } = this.#options;
     const script = scriptOf?.(part.script, device, part.session) ?? part.script;
     const play = function* (signal: AbortSignal): Task<Outcome> {
-      const { ledger, keeper } = device;
+      const { ledgers, keeper } = device;
+      const ledger = ledgers.get(part.session.id) ?? device.ledger;
       const inputs = part.inputs(keys, time, keeper);
       const drafts = group.draftsOf(device.id);
       const world = {
         ...part,
         script,
-        device: keys,
+        device:
+          part.between === undefined ? keys : withSealingSecret(keys, sealingSecretOf(keys.id)),
         inputs,
         ledger,
         time,
@@ -393,13 +404,17 @@ export class Simulation {
     disconnect(link);
     const [left, right] = link.ends;
     if (left.state === "off" || right.state === "off") return;
-    const [near, far] = this.network.connect(left.id, right.id);
     const repeated = ({ time }: SimulatedDevice) =>
       this.#compares ? { every: { time: time.idle(), epochs: COMPARE_EVERY } } : {};
-    link.replicators = [
-      replicate(left.ledger, near, right.id, repeated(left)),
-      replicate(right.ledger, far, left.id, repeated(right)),
-    ];
+    link.replicators = [...left.ledgers].flatMap(([name, ledger]) => {
+      const other = right.ledgers.get(name);
+      if (other === undefined) return [];
+      const [near, far] = this.network.connect(left.id, right.id);
+      return [
+        replicate(ledger, near, right.id, repeated(left)),
+        replicate(other, far, left.id, repeated(right)),
+      ];
+    });
   }
 }
 

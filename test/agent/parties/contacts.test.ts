@@ -7,7 +7,7 @@ import { eventsIn, readMessage, tagOf } from "../../../agent/parties/contacts/me
 import { NewerMessages } from "../../../agent/parties/contacts/newer-messages.ts";
 import { parseCard } from "../../../agent/parties/contacts/card.ts";
 import { readEvents } from "../../../agent/parties/ledger.ts";
-import { requireAccountless } from "../../../agent/parties/requirements.ts";
+import { requireAccountless } from "../../../runtime/parties/requirements.ts";
 import { twoBuyer } from "../../../examples/06-two-buyer/generated/two-buyer.protocol.ts";
 import { protectedUpdate } from "../../../examples/23-protected-update/generated/protected-update.protocol.ts";
 import { auction } from "../../../examples/28-auction/generated/auction.protocol.ts";

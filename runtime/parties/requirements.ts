@@ -2,16 +2,16 @@
 import { ProtocolError } from "../../dsl/errors.ts";
 import type { Protocol } from "../../dsl/protocol.ts";
 import type { Participants } from "../../dsl/role.ts";
-import { nodesWithin } from "../../runtime/monitor/local-types.ts";
-import { requireProtocol } from "../../runtime/session/beginning.ts";
-import { GIVE_LOCK, TAKE_LOCK } from "../../runtime/session/held-locks.ts";
+import { nodesWithin } from "../monitor/local-types.ts";
+import { requireProtocol } from "../session/beginning.ts";
+import { GIVE_LOCK, TAKE_LOCK } from "../session/held-locks.ts";
 
 export type AnyProtocol = Protocol<unknown, Participants, unknown, unknown>;
 
 const LOCKS: ReadonlySet<string> = new Set([TAKE_LOCK, GIVE_LOCK]);
 
 /** @throws ProtocolError `InvalidInput` if a step needs an account */
-export function requireAccountless(protocol: AnyProtocol): void {
+export function requireAccountless(protocol: Pick<AnyProtocol, "name" | "scripts">): void {
   requireProtocol(protocol);
   const refuse = (step: string, needs: string): never => {
     throw new ProtocolError({

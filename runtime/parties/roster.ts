@@ -1,6 +1,6 @@
 /** The members of a private ledger. */
-import { accountRoster } from "../../runtime/account/authority.ts";
-import type { AccountRoster } from "../../runtime/account/authority.ts";
+import { accountRoster } from "../account/authority.ts";
+import type { AccountRoster } from "../account/authority.ts";
 
 export interface Party {
   readonly id: string;

@@ -1,0 +1,33 @@
+/** The private ledger of a simulated session between parties. */
+import type { AccountRoster } from "../../account/authority.ts";
+import { seededEntropy } from "../../crypto/entropy.ts";
+import { sealingKeyOf } from "../../crypto/hpke.ts";
+import type { Device } from "../../event/device.ts";
+import type { ScriptsByRole } from "../../monitor/local-types.ts";
+import { rosterOf } from "../../parties/roster.ts";
+import type { Party } from "../../parties/roster.ts";
+import { isSealed } from "../../session/offers.ts";
+
+export interface PrivateRoster {
+  readonly roster: AccountRoster;
+  readonly parties: readonly Party[];
+}
+
+export function sealingSecretOf(id: string): Uint8Array {
+  return seededEntropy("simulated party", id)(32);
+}
+
+export async function privateRoster(
+  players: readonly Device[],
+  scripts: ScriptsByRole,
+): Promise<PrivateRoster> {
+  const hasSealing = isSealed(Object.values(scripts));
+  const parties = await Promise.all(
+    players.map(async ({ id, signing }) => ({
+      id,
+      key: signing.publicKey,
+      sealingKey: hasSealing ? await sealingKeyOf(sealingSecretOf(id)) : undefined,
+    })),
+  );
+  return { parties, roster: rosterOf(parties) };
+}
