@@ -5,21 +5,23 @@ import type { SignedEvent } from "../../../runtime/event/envelope.ts";
 import type { MemoryLedger } from "../../../runtime/ledger/memory.ts";
 import { factsIn } from "../../../runtime/ledger/propose.ts";
 
-const PROTOCOLS = ["recovery", "resharing", "protected-resharing"];
+const PROTOCOLS = new Set(["recovery", "resharing", "protected-resharing"]);
 
 /** Empty if every change after the first `left` removals was voted for. No retention deletes these events. */
 export function removalProof(ledger: MemoryLedger, left: number): readonly SignedEvent[] {
   const { state } = ledger;
-  const voted = factsIn(ledger, "AdoptConstitution").map(
-    ({ payload }) => successorIn(payload, (hash) => state.past(hash)).hash,
+  const voted = new Set(
+    factsIn(ledger, "AdoptConstitution").map(
+      ({ payload }) => successorIn(payload, (hash) => state.past(hash)).hash,
+    ),
   );
   let at = state.past(state.constitution.hash);
-  while (at !== undefined && voted.includes(at.hash)) at = state.past(at.previous ?? "");
+  while (at !== undefined && voted.has(at.hash)) at = state.past(at.previous ?? "");
   if (at === undefined || at.former.length <= left) return [];
   const isNeeded = ({ type, session }: SignedEvent): boolean => {
     if (session === ledger.account) return type === "AdoptConstitution";
     const isNote = !EVENT_HASH.test(session);
-    return isNote || PROTOCOLS.includes(state.session(session)?.protocol ?? "");
+    return isNote || PROTOCOLS.has(state.session(session)?.protocol ?? "");
   };
   return ledger
     .shared()
