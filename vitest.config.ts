@@ -5,6 +5,18 @@ import { defineConfig } from "vitest/config";
 // Big integers and compilers make short-lived garbage.
 const youngGeneration = "--max-semi-space-size=64";
 
+/** Long end-to-end scenarios. `npm test` keeps shorter ones of each area; CI and `npm run soak` run these too. */
+const long = [
+  "agent/{account-device,apart,killing,lost,replaced-key,tab}",
+  "agent/account/{crashes,interference,key-changes,recovery}",
+  "agent/home/{ageing,backup,lost}",
+  "agent/network/{relay,room/account-room,room/mailbox}",
+  "examples/{24-derive,39-account}",
+  "package/{declarations,explorer-page,explorer-server,first-day,parties,programs,relay}",
+].map((name) => `test/${name}.test.ts`);
+const timeout = process.env["SOAK"] === undefined ? 180_000 : 0;
+const install = ["test/install/*.test.ts"];
+
 export default defineConfig({
   resolve: {
     // The package's own name leads to its sources, as it does for the type-checker of examples.
@@ -32,9 +44,16 @@ export default defineConfig({
     ],
   },
   test: {
-    include: ["test/**/*.test.ts"],
-    testTimeout: 60_000,
-    hookTimeout: 60_000,
+    projects: [
+      {
+        extends: true,
+        test: { name: "quick", include: ["test/**/*.test.ts"], exclude: [...long, ...install] },
+      },
+      { extends: true, test: { name: "long", include: long } },
+      { extends: true, test: { name: "install", include: install } },
+    ],
+    testTimeout: timeout,
+    hookTimeout: timeout,
     // A busy machine needs more than the second that is usual.
     expect: { poll: { timeout: 20_000 } },
     // A worker loads the sources once, and not for each of its files.
