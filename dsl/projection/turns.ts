@@ -47,8 +47,19 @@ function walksIn<Code>({ steps }: Pick<GlobalType<Code>, "steps">, body: readonl
   const taken = new Set(own.flatMap(({ label }) => label ?? []));
   return allSteps(steps)
     .filter((step) => step.verb === "rec")
+    .filter((rec, index, all) => all.findIndex((other) => isCopy(other, rec)) === index)
     .map((rec) => ({ rec, ...new TurnWalk(rec, taken).through(steps) }))
     .filter(({ recursion }) => recursion.steps.length > 0);
+}
+
+/** A recursion that several branches repeat is one recursion: its steps do not tell the copies apart. */
+function isCopy<Code>(one: Rec<Code>, other: Rec<Code>): boolean {
+  if (one === other) return true;
+  const outline = (rec: Rec<Code>): string =>
+    JSON.stringify(rec, ["verb", "label", "last", "steps", "branches", "blocks"]);
+  return (
+    one.label === other.label && one.atMost === other.atMost && outline(one) === outline(other)
+  );
 }
 
 /** What the next turn reads, of one role and of everyone. */
@@ -138,7 +149,7 @@ class TurnWalk<Code> {
         return new Set(ends.flatMap((end) => [...end]));
       }
       case "rec":
-        return step === this.#rec
+        return isCopy(step, this.#rec)
           ? this.#leave(this.#repeat(step, since(before, "entered"), true))
           : this.#repeat(step, before, isInside);
       case "again":

@@ -7,7 +7,13 @@ import type { List, Step } from "./steps.ts";
 
 const roles = { p: "one", q: "one", r: "one" } as const;
 
+const loop = (): Step =>
+  rec("Loop", tell("A3", "q"), choice("p", [tell("A4", "p"), again("Loop")], [tell("A5", "p")]));
+
 const found: Readonly<Record<string, List>> = {
+  "two branches contain the same loop": [
+    choice("p", [tell("A1", "p"), loop()], [tell("A2", "p"), loop()]),
+  ],
   "a loop stands in one of the branches that a role is not told of": [
     choice(
       "p",

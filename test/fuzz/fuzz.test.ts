@@ -13,15 +13,9 @@ const soak = Number(process.env["SOAK"] ?? 0);
 const schedules = soak > 0 ? 20 : 3;
 const count = soak > 0 ? soak : 100;
 
-/**
- * What is known to go wrong, and is not yet mended: where a recursion of one name stands in two branches, its second
- * turn is given what the first made known.
- */
-const known = /rec (\w+) .* rec \1 /;
-
 /** What goes wrong with an accepted choreography. */
 async function fault(global: Global): Promise<string | undefined> {
-  if (checkGlobal(global).length > 0 || known.test(global.session) || isBlurred(global)) {
+  if (checkGlobal(global).length > 0 || isBlurred(global)) {
     return undefined;
   }
   for (let schedule = 0; schedule < schedules; schedule += 1) {

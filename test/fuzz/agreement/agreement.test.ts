@@ -51,3 +51,13 @@ it("no two results differ, and no honest device is blamed", { timeout: 1e9 }, as
   expect(totals.completed).toBeGreaterThan(programs / 2);
   expect(totals.restarts).toBeGreaterThan(programs / 2);
 });
+
+it.each([
+  [6631, "a restart replays a loop that everyone decides to leave"],
+  [11056, "a restart replays a choice by everyone whose branches share a step"],
+  [12636, "a loop repeated in two branches stops at its bound"],
+])("seed %i: %s", async (seed) => {
+  const global = choreographyOf(seed);
+  expect(isAccepted(global)).toBe(true);
+  expect((await runProgram(global, seed)).fault).toBeUndefined();
+});
