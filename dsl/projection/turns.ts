@@ -4,6 +4,7 @@
  * the role takes: one begins where a step that can be the role's first of a turn comes after one that can
  * be its last.
  */
+import { sameCode } from "../code.ts";
 import { allSteps } from "../global.ts";
 import type { AmountCode, GlobalStep, GlobalType, Rec, Steps } from "../global.ts";
 import { agreedBy, knowledgeIn } from "../knowledge.ts";
@@ -58,7 +59,9 @@ function isCopy<Code>(one: Rec<Code>, other: Rec<Code>): boolean {
   const outline = (rec: Rec<Code>): string =>
     JSON.stringify(rec, ["verb", "label", "last", "steps", "branches", "blocks"]);
   return (
-    one.label === other.label && one.atMost === other.atMost && outline(one) === outline(other)
+    one.label === other.label &&
+    sameCode(one.atMost, other.atMost) &&
+    outline(one) === outline(other)
   );
 }
 
