@@ -224,7 +224,8 @@ export class Collectors {
     const divided = this.divided(wanted.label);
     if (divided !== undefined) throw divided;
     if (only !== undefined && only !== author) {
-      return rejected("NotItsTurn", `the step was for ${only} to write`);
+      // No proof of a fault: an honest author may have computed another selection.
+      return { accepted: false };
     }
     if (accept === undefined) return { accepted: true };
     // The turn that the wait belongs to: a later one may have begun when a late event is judged.

@@ -27,12 +27,12 @@ it("is paid by the winner, and by nobody else", async () => {
   expect(said.filter((step) => step === "Pay")).toEqual(["Pay"]);
 });
 
-it("blames a bidder that pays in the winner's place, and goes on with the winner", async () => {
+it("ignores a bidder that pays in the winner's place, and goes on with the winner", async () => {
   const eager = atPay(bidder, (node) => ({ ...node, only: () => "dave" }) as ScriptNode);
   const { outcome } = await perform({ ...play, instead: { dave: eager } });
   for (const device of ["alice", "bob"]) {
     expect(outcome(device).result).toEqual({ price: 30, address: "30 Main Street" });
-    expect(outcome(device).blamed).toMatchObject([{ device: "dave", reason: "NotItsTurn" }]);
+    expect(outcome(device).blamed).toEqual([]);
   }
 });
 

@@ -54,6 +54,7 @@ it("no two results differ, and no honest device is blamed", { timeout: 1e9 }, as
 
 it.each([
   [6631, "a restart replays a loop that everyone decides to leave"],
+  [10475, "a device whose shared computation differs selects itself to write"],
   [11056, "a restart replays a choice by everyone whose branches share a step"],
   [12636, "a loop repeated in two branches stops at its bound"],
 ])("seed %i: %s", async (seed) => {
