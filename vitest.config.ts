@@ -1,9 +1,5 @@
-import { availableParallelism } from "node:os";
 import { fileURLToPath } from "node:url";
 import { defineConfig } from "vitest/config";
-
-// Big integers and compilers make short-lived garbage.
-const youngGeneration = "--max-semi-space-size=64";
 
 /** Long end-to-end scenarios. `npm test` keeps shorter ones of each area; CI and `npm run soak` run these too. */
 const long = [
@@ -58,10 +54,9 @@ export default defineConfig({
     expect: { poll: { timeout: 20_000 } },
     // A worker loads the sources once, and not for each of its files.
     isolate: false,
-    // Tests of real processes and browsers spend much of their time waiting.
-    maxWorkers: availableParallelism() + 1,
-    execArgv: [youngGeneration],
+    // The default leaves one core idle.
+    maxWorkers: "100%",
     // The compiler that is a Go program spends a third of its time on collecting garbage, else.
-    env: { GOGC: "400", NODE_OPTIONS: youngGeneration },
+    env: { GOGC: "400" },
   },
 });

@@ -226,7 +226,11 @@ export class AccountKeeper {
 
   /** Waits for the condition, the signal, the expiry or `close`. */
   async #until(condition: () => boolean, { signal, expires }: ChangeOptions): Promise<void> {
-    const signals = [this.#closing.signal, ...(signal === undefined ? [] : [signal])];
+    // A signal per wait, since Node warns about more than ten listeners on one.
+    const signals = [
+      AbortSignal.any([this.#closing.signal]),
+      ...(signal === undefined ? [] : [signal]),
+    ];
     if (condition() || signals.some(({ aborted }) => aborted)) return;
     await new Promise<void>((resolve) => {
       const end = (): void => {
