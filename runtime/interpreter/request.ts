@@ -59,8 +59,7 @@ export function instructionOf(node: Asking, state: InterpreterState): Instructio
       if (node.decide === undefined) return offerOf(node, state);
       return {
         ...compute("branch", node.label, node.decide, state, node),
-        // In a choice by everyone, this role's first write may also follow another branch.
-        ...(node.given === undefined && { firsts: firstsOf(node, state) }),
+        firsts: firstsOf(node, state),
       };
     case "RunSubProtocol":
       return compute("params", node.label, node.params, state, node);

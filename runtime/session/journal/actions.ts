@@ -52,7 +52,9 @@ export class Actions {
     const { notices, results } = this.#options;
     const { label, firsts, isAgreed } = step;
     const call = this.#nameCall(step);
-    const decided = firsts === undefined ? undefined : branchWritten(this.#options, firsts);
+    // In a choice by everyone, this role's first write may also follow another branch.
+    const decided =
+      firsts === undefined || isAgreed === true ? undefined : branchWritten(this.#options, firsts);
     const answer = decided === undefined ? yield* this.#answer(step, call) : { value: decided };
     if (answer === undefined) return { kind: "Overtaken" };
     const { value, diverged }: Answer = answer;
