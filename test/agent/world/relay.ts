@@ -11,10 +11,15 @@ import { SwitchingClient } from "../../../agent/network/switching-client.ts";
 import { getOrMake } from "../../../runtime/event/get-or-make.ts";
 import { virtualClock } from "../../../runtime/index.ts";
 
+/** The default of `agent/relay/server.ts`, in epochs. */
+const RETENTION = 30 * 86_400;
+const DEFAULT_HOST = "relay.invalid";
+
 interface Entry {
   readonly cursor: string;
   readonly message: Uint8Array;
   readonly lifetime: Lifetime;
+  readonly storedAt: number;
 }
 
 interface Reader {
@@ -25,6 +30,7 @@ interface Reader {
 }
 
 interface Connection {
+  readonly host: string;
   readonly isOnline: () => boolean;
   readonly readers: Set<Reader>;
   readonly topics: Map<TopicListener, string>;
@@ -42,9 +48,15 @@ export class MemoryRelay {
   readonly #logs = new Map<string, Entry[]>();
   readonly #connections = new Set<Connection>();
   readonly #inFlight: (() => void)[] = [];
+  readonly #now: () => number;
   #count = 0;
 
-  connect(hasNetwork: () => boolean, url = "ws://relay.invalid"): NegotiatedClient {
+  /** Without a clock, messages expire only through `expire`. */
+  constructor(now: () => number = () => 0) {
+    this.#now = now;
+  }
+
+  connect(hasNetwork: () => boolean, url = `ws://${DEFAULT_HOST}`): NegotiatedClient {
     const logs = this.#client(hasNetwork, new URL(url).hostname);
     const client = new SwitchingClient(permanentLogs(logs, virtualClock(), console.error));
     return Object.assign(client, { logs: () => logs });
@@ -57,6 +69,23 @@ export class MemoryRelay {
         key,
         log.filter(({ lifetime }) => lifetime !== "retention"),
       );
+  }
+
+  /** Restarts a host with an empty database. Its clients reconnect. */
+  wipe(host = DEFAULT_HOST): void {
+    for (const key of this.#keysOf(host)) this.#logs.delete(key);
+    for (const connection of this.#connections)
+      if (connection.host === host) connection.wasOnline = false;
+  }
+
+  /** The messages in a host's database. */
+  stored(host = DEFAULT_HOST): readonly Uint8Array[] {
+    return this.#keysOf(host).flatMap((key) => this.#log(key).map(({ message }) => message));
+  }
+
+  /** The total size of the messages in a host's database. */
+  storedBytes(host = DEFAULT_HOST): number {
+    return this.stored(host).reduce((sum, { length }) => sum + length, 0);
   }
 
   /** Delivers the messages in flight. Returns whether there were any. */
@@ -79,6 +108,7 @@ export class MemoryRelay {
     const isOnline = (): boolean =>
       this.#connections.has(connection) && hasNetwork() && !this.down.has(host);
     const connection: Connection = {
+      host,
       isOnline,
       readers: new Set(),
       topics: new Map(),
@@ -112,19 +142,33 @@ export class MemoryRelay {
     };
   }
 
+  #keysOf(host: string): readonly string[] {
+    return [...this.#logs.keys()].filter((key) => key.startsWith(`${host} `));
+  }
+
+  /** Deletes expired messages on access, so that idle time costs nothing. */
+  #log(key: string): Entry[] {
+    const oldest = this.#now() - RETENTION;
+    const log = (this.#logs.get(key) ?? []).filter(
+      ({ lifetime, storedAt }) => lifetime !== "retention" || storedAt >= oldest,
+    );
+    this.#logs.set(key, log);
+    return log;
+  }
+
   #append(key: string, message: Uint8Array, lifetime: Lifetime): void {
-    const log = getOrMake(this.#logs, key, () => []);
+    const log = this.#log(key);
     const [host = "", inbox] = key.split(" inbox-");
     if (inbox !== undefined) getOrMake(this.inboxes, host, () => []).push(message);
     this.traffic.up += message.length;
     if (log.some((entry) => Buffer.compare(entry.message, message) === 0)) return;
-    log.push({ cursor: String((this.#count += 1)), message, lifetime });
+    log.push({ cursor: String((this.#count += 1)), message, lifetime, storedAt: this.#now() });
     for (const { readers } of this.#connections)
       for (const reader of readers) reader.isDue ||= reader.key === key;
   }
 
   #truncate(key: string, cursor: string): void {
-    const log = this.#logs.get(key) ?? [];
+    const log = this.#log(key);
     const last = log.findIndex((entry) => entry.cursor === cursor);
     this.#logs.set(
       key,
@@ -134,7 +178,7 @@ export class MemoryRelay {
 
   #page({ isOnline, readers }: Connection, reader: Reader): void {
     if (!isOnline() || !readers.has(reader)) return;
-    const log = this.#logs.get(reader.key) ?? [];
+    const log = this.#log(reader.key);
     const at = log.findLastIndex(({ cursor }) => cursor === reader.cursor);
     const [isGap, messages] = [
       at < 0 && reader.cursor !== "",

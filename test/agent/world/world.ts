@@ -22,7 +22,7 @@ export class World {
   /** The recovery cooldown in every device's policy. */
   readonly cooldown: number;
   readonly clock = new WorldClock();
-  readonly relay = new MemoryRelay();
+  readonly relay = new MemoryRelay(() => this.clock.now);
   readonly devices = new Map<string, SimulatedDevice>();
 
   constructor(seed: number | string = 1, { cooldown = 2 * DAY } = {}) {
