@@ -27,7 +27,7 @@ export interface AccountChange {
   readonly votedBy: readonly string[];
 }
 
-/** Up to the first constitution that says whose keys those of `devices` are. */
+/** Up to the first constitution that has the keys of `devices`, except those that never belonged to the account. */
 export function historyOf(ledger: Ledger, devices: readonly string[]): History {
   const { state } = ledger;
   const { account, constitution, earlier } = state.roster;
@@ -36,8 +36,11 @@ export function historyOf(ledger: Ledger, devices: readonly string[]): History {
     lineage.push(at);
     at = at.previous === undefined ? undefined : state.past(at.previous);
   }
-  const all = [...new Set([...lineage, ...earlier])].toSorted((a, b) => a.height - b.height);
-  const end = all.findIndex((one) => devices.every((id) => memberOf(one, id) !== undefined));
+  // A joined device has the same constitution twice: from its invitation, and from the votes.
+  const byHash = new Map([...lineage, ...earlier].map((one) => [one.hash, one]));
+  const all = [...byHash.values()].toSorted((a, b) => a.height - b.height);
+  const known = devices.filter((id) => memberOf(constitution, id) !== undefined);
+  const end = all.findIndex((one) => known.every((id) => memberOf(one, id) !== undefined));
   const endorsed = endorsements.read(ledger);
   // A recovery admits its new devices one constitution before the one that the guardians endorse.
   const last = all[recoveryAt(all, end + 1, endorsed).length > 0 ? end + 1 : end] ?? constitution;
@@ -49,13 +52,11 @@ export function historyOf(ledger: Ledger, devices: readonly string[]): History {
     if (previous === undefined) return [];
     const own = votes.filter((vote) => isVoteFor(vote, previous, one));
     const firsts = new Map(own.map((vote) => [vote.author, vote]));
-    const loss =
-      firsts.size < previous.quorum ? lossProof(losses, previous, one, [...firsts.keys()]) : [];
-    return [
-      ...[...firsts.values()].slice(0, previous.quorum),
-      ...loss,
-      ...recoveryAt(chain, at, endorsed),
-    ];
+    const hasQuorum = firsts.size >= previous.quorum;
+    const loss = hasQuorum ? [] : lossProof(losses, previous, one, [...firsts.keys()]);
+    // Too few votes prove nothing. They remain when a manual override completes a change, or while the rest are in transit.
+    const counted = hasQuorum || loss.length > 0 ? [...firsts.values()] : [];
+    return [...counted.slice(0, previous.quorum), ...loss, ...recoveryAt(chain, at, endorsed)];
   });
   return { roster: { account, constitution: last, earlier: before }, votes: needed };
 }

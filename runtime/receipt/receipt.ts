@@ -107,7 +107,11 @@ export function receiptOf({ roster, votes, events }: Proof): Receipt {
   for (const event of ordered)
     check(event, { account, session: session.id, constitution, numbers });
   const { id, protocol, digest, params, participants, expires, calledBy } = session;
-  const devices = devicesIn(participants, ordered);
+  const named = devicesIn(participants, ordered);
+  // Every author is a member by now. The new device of a failed recovery has a role, but no events that count.
+  const members = named.flatMap((device) => memberOf(constitution, device) ?? []);
+  const devices = members.map((member) => member.id);
+  const outsiders = named.filter((device) => !devices.includes(device));
   const said = ordered.map((event) => inReceipt(event, numbers));
   const proved = lastProved(roster, history);
   const unproved = devices.filter((device) => memberOf(proved, device) === undefined);
@@ -115,7 +119,7 @@ export function receiptOf({ roster, votes, events }: Proof): Receipt {
     version: 1,
     account,
     history,
-    members: devices.map((device) => inMembers(device, constitution)),
+    members: members.map(inMembers),
     session: id,
     ...present({ calledBy }),
     protocol,
@@ -128,6 +132,10 @@ export function receiptOf({ roster, votes, events }: Proof): Receipt {
     faults: faultsOf(index, ordered, numbers),
     doubts: [
       ...doubtsOnKeys(history, unproved),
+      ...outsiders.map(
+        (device) =>
+          `${device} has a role in the session, but is not shown to belong to the account`,
+      ),
       ...doubtsOnEvents(said, participants),
       ...doubtsOnResults(ordered, participants),
     ],
@@ -159,10 +167,12 @@ export function devicesIn(participants: Participants, events: readonly SignedEve
   return [...new Set([...players, ...events.map(({ author }) => author)])].toSorted();
 }
 
-function inMembers(device: string, constitution: Constitution): ReceiptMember {
-  const member = memberOf(constitution, device);
-  if (member === undefined) throw doesNotHold(`${device} never belonged to the account`);
-  return { id: device, kind: member.kind, key: toHex(member.signingKey) };
+function inMembers({
+  id,
+  kind,
+  signingKey,
+}: Pick<Member, "id" | "kind" | "signingKey">): ReceiptMember {
+  return { id, kind, key: toHex(signingKey) };
 }
 
 function inReceipt(event: SignedEvent, numbers: ReadonlyMap<string, number>): ReceiptEvent {

@@ -63,3 +63,20 @@ it("no text, and no name of a field, reads as other fields", () => {
   expect(valueInWords({ to: "the baker”, cents: 1, note: “" })).not.toBe(honest);
   expect(valueInWords({ to: "the baker", "cents: 1, note": "" })).not.toBe(honest);
 });
+
+it("a participant outside the account gets no key, and its events are rejected", () => {
+  const session = openSession({
+    roster: { ...stageOf(3).roster, account: roster.account },
+    params: {},
+    script: { protocol: "payment", digest: "00" },
+    participants: { clerk: "alice", approver: "carol" },
+    nonce: new Uint8Array(16),
+  });
+  const opened = forge(makeDevice("alice"), session, openedStep, SessionOpened, session.origin);
+  expect(checked([opened])).toMatchObject({
+    members: [{ id: "alice" }],
+    doubts: ["carol has a role in the session, but is not shown to belong to the account"],
+  });
+  const approval = forge(makeDevice("carol"), session, "Approve", { name: "Answer" }, {});
+  expect(() => checked([opened, approval])).toThrow(/has an author outside the account/);
+});
