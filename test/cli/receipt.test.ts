@@ -48,7 +48,7 @@ it("writes a receipt of a session, and checks it without the ledger", async () =
 
 it("exits with 1 for a receipt that somebody has changed", async () => {
   const text = readFileSync(join(cwd, "paid.json"), "utf8");
-  writeFileSync(join(cwd, "forged.json"), text.replaceAll("1250", "12500"));
+  writeFileSync(join(cwd, "forged.json"), text.replaceAll("cents: 1250", "cents: 12500"));
   const { code, said } = await aura("--check", "forged.json");
   expect(code).toBe(1);
   expect(said).toContain("the field params does not match the signed events");
