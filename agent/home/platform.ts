@@ -11,6 +11,19 @@ export interface Platform extends Pick<RelayAccess, "connect"> {
   readonly random: RandomBytes;
   /** When a file's inode last changed. Empty in a browser. */
   readonly changeTime: (path: string) => string;
+  /** Returns nothing for a missing file, and in a browser. */
+  readonly inode?: (path: string) => Inode | undefined;
+}
+
+/** Times are in nanoseconds. */
+export interface Inode {
+  readonly number: bigint;
+  readonly links: bigint;
+  /** Zero if the file system has not recorded it. */
+  readonly born: bigint;
+  readonly modified: bigint;
+  /** Whether a program can set the birth time, as on macOS and Windows. */
+  readonly canSetBirth: boolean;
 }
 
 /** The option that replaces the platform. The package does not export it. */
@@ -21,11 +34,24 @@ export interface PlatformOptions extends Pick<RelayAccess, "relayAdapter"> {
 }
 
 export function platformOf(options: PlatformOptions): Platform {
-  return options[PLATFORM] ?? { openDisk, random: systemEntropy, changeTime };
+  return options[PLATFORM] ?? { openDisk, random: systemEntropy, changeTime, inode };
 }
 
 function changeTime(path: string): string {
   return String(nodeModule("node:fs")?.statSync(path, { bigint: true }).ctimeNs ?? "");
+}
+
+/** Without `statx`, Node reports the change time as the birth time. A file then looks new after each change, which is safe. */
+function inode(path: string): Inode | undefined {
+  const stats = nodeModule("node:fs")?.statSync(path, { bigint: true, throwIfNoEntry: false });
+  if (stats === undefined) return undefined;
+  return {
+    number: stats.ino,
+    links: stats.nlink,
+    born: stats.birthtimeNs,
+    modified: stats.mtimeNs,
+    canSetBirth: nodeModule("node:os")?.platform() !== "linux",
+  };
 }
 
 export function relayAccess(
