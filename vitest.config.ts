@@ -5,7 +5,7 @@ import { defineConfig } from "vitest/config";
 const long = [
   "agent/{account-device,apart,killing,lost,replaced-key,tab}",
   "agent/account/{crashes,interference,key-changes,recovery}",
-  "agent/home/{ageing,backup,lost}",
+  "agent/home/{ageing,audit,backup,lost}",
   "agent/network/{relay,room/account-room,room/mailbox}",
   "examples/{24-derive,39-account}",
   "package/{declarations,explorer-page,explorer-server,first-day,parties,programs,relay}",

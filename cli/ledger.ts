@@ -2,10 +2,11 @@
 import { resolve } from "node:path";
 import type { AddCommand } from "../codegen/command.ts";
 import { counted, printable } from "../runtime/event/show.ts";
-import { inspectLedger } from "../runtime/node.ts";
 import type { LedgerInspection, SessionInspection } from "../runtime/node.ts";
 import { FORMAT_SESSION } from "../runtime/format/version.ts";
-import { keysOfLedger } from "./ledger-keys.ts";
+import { inspectWith } from "../runtime/store/inspect.ts";
+import { nodeFiles } from "../runtime/store/node-files.ts";
+import { accessToLedger } from "./ledger-keys.ts";
 
 /** `inspect` exits with 1 where there is damage or evidence against a device, with 2 where no ledger. */
 export const addLedger: AddCommand = (program, host, exit) => {
@@ -17,7 +18,7 @@ export const addLedger: AddCommand = (program, host, exit) => {
     .option("--json", "print one JSON object")
     .action((folder: string, { json = false }: { json?: boolean }) => {
       const path = resolve(host.cwd, folder);
-      const inspection = inspectLedger(path, undefined, keysOfLedger(path));
+      const inspection = inspectWith(path, nodeFiles, accessToLedger(path));
       const lines = json ? [ledgerAsJson(inspection)] : ledgerAsText(inspection);
       for (const line of lines) host.out(line);
       const evidence = inspection.sessions.some(

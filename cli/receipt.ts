@@ -8,10 +8,11 @@ import { callerOf } from "../runtime/event/session.ts";
 import { counted, printable } from "../runtime/event/show.ts";
 import { checkReceipt, makeReceipt } from "../runtime/index.ts";
 import type { Ledger, Receipt } from "../runtime/index.ts";
-import { readLedger } from "../runtime/node.ts";
+import { readWith } from "../runtime/store/inspect.ts";
+import { nodeFiles } from "../runtime/store/node-files.ts";
 import { forceFlag, writeOutput } from "./output.ts";
 import { pageOf } from "./page.ts";
-import { keysOfLedger } from "./ledger-keys.ts";
+import { accessToLedger } from "./ledger-keys.ts";
 
 interface ReceiptFlags {
   readonly check?: string;
@@ -44,7 +45,7 @@ export const addReceipt: AddCommand = (program, host, exit) => {
 };
 
 function write(folder: string, begins: string, flags: ReceiptFlags, host: CommandHost): void {
-  const { ledger } = readLedger(folder, undefined, keysOfLedger(folder));
+  const { ledger } = readWith(folder, nodeFiles, accessToLedger(folder));
   const ids = ledger.state.sessions().map(({ id }) => id);
   const [id, other] = ids.filter((each) => each.startsWith(begins));
   if (id === undefined || other !== undefined) {

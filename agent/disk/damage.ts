@@ -17,10 +17,8 @@ export function reportDamage(
   report: OpenReport,
   onError: (error: unknown) => void,
 ): void {
-  const { recovered } = report;
+  const { recovered, lost } = report;
   const problems = report.problems.filter(({ fault }) => fault !== "Stray");
-  // After a manual membership change, intact records of a removed device may stop counting.
-  const lost = problems.length > 0 ? report.lost : Math.max(0, report.lost - report.refused);
   if (lost + recovered === 0 && problems.every(({ fault }) => fault === "Torn")) return;
   const findings = [
     ...problems.map(({ file, fault }) => `${printable(file)} is ${fault.toLowerCase()}`),

@@ -5,10 +5,11 @@ import { requireText } from "../../codegen/text-file.ts";
 import { ProtocolError } from "../../dsl/index.ts";
 import { checkReceipt, makeReceipt } from "../../runtime/index.ts";
 import type { Receipt } from "../../runtime/index.ts";
-import { readLedger } from "../../runtime/node.ts";
+import { readWith } from "../../runtime/store/inspect.ts";
+import { nodeFiles } from "../../runtime/store/node-files.ts";
 import type { Explored, ShownRun } from "./model.ts";
 import { runOfReceipt } from "./signed-run.ts";
-import { keysOfLedger } from "../ledger-keys.ts";
+import { accessToLedger } from "../ledger-keys.ts";
 
 /** The folder of the ledger, where `path` is that or its device's. */
 export function ledgerFolder(path: string): string | undefined {
@@ -42,7 +43,7 @@ export function signedRunIn(
 }
 
 function lastIn(folder: string, protocol: string): Receipt | undefined {
-  const { ledger } = readLedger(folder, undefined, keysOfLedger(folder));
+  const { ledger } = readWith(folder, nodeFiles, accessToLedger(folder));
   const begun = (id: string): number => ledger.events({ session: id })[0]?.epoch ?? -1;
   const ids = ledger.state
     .sessions()

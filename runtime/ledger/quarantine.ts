@@ -56,6 +56,11 @@ export class Quarantine {
     if (this.#entries.length > MAX_ENTRIES) this.#entries.shift();
   }
 
+  /** Removes and returns all entries. */
+  drain(): readonly Quarantined[] {
+    return this.#entries.splice(0);
+  }
+
   list(): readonly Quarantined[] {
     return [...this.#entries];
   }

@@ -22,7 +22,7 @@ export class EventLog {
   readonly #files: Files;
   readonly #folder: string;
   readonly #codec: RecordCodec;
-  readonly #origin: Omit<Origin, "part" | "cut">;
+  #origin: Omit<Origin, "part" | "cut">;
   readonly #written = new Map<string, number>();
   #parts = 0;
   #bytes = 0;
@@ -36,10 +36,7 @@ export class EventLog {
     this.#codec = codec;
     this.#files = files;
     this.#folder = folder;
-    const { account, incarnation, device } = origin;
-    const constitution = plainConstitution(origin.constitution);
-    const earlier = origin.earlier.map(plainConstitution);
-    this.#origin = { account, incarnation, device, constitution, earlier };
+    this.#origin = plainOrigin(origin);
   }
 
   /** The files written so far, with their lengths. */
@@ -61,6 +58,13 @@ export class EventLog {
   appendClosed(closed: readonly ClosedSession[]): void {
     if (closed.length === 0) return;
     this.#append(joinBytes(closed.map((each) => this.#codec.encode("closed", encodeClosed(each)))));
+  }
+
+  /** Begins a file whose origin has this roster. If that throws, the next write tries again. */
+  adopt(roster: AccountRoster): void {
+    this.#origin = plainOrigin({ ...this.#origin, ...roster });
+    this.rotate();
+    this.append([]);
   }
 
   /** The next write begins a new file. */
@@ -110,4 +114,11 @@ export class EventLog {
     this.#bytes = bytes.length;
     this.#written.set(file, bytes.length);
   }
+}
+
+function plainOrigin(origin: LogOrigin): Omit<Origin, "part" | "cut"> {
+  const { account, incarnation, device } = origin;
+  const constitution = plainConstitution(origin.constitution);
+  const earlier = origin.earlier.map(plainConstitution);
+  return { account, incarnation, device, constitution, earlier };
 }

@@ -134,6 +134,7 @@ export function replayFormat0({
   const contents = { state: undefined, events: [], documents: [], problems, incarnation };
   const found = {
     events: ledger.size,
+    lost: 0,
     recovered: [],
     admitted: [],
     refused: events.length - ledger.size,

@@ -80,9 +80,21 @@ export function inspectLedger(
   files: Files = nodeFiles,
   keys?: LedgerKeys,
 ): LedgerInspection {
+  return inspectWith(folder, files, { keys });
+}
+
+/** What the key store beside a device's ledger knows about it. */
+export interface LedgerAccess {
+  readonly keys?: LedgerKeys | undefined;
+  /** The roster that the device will open it with. Earlier releases did not record an adopted roster in the ledger. */
+  readonly roster?: AccountRoster | undefined;
+}
+
+/** As {@link inspectLedger}. */
+export function inspectWith(folder: string, files: Files, access: LedgerAccess): LedgerInspection {
   const old = readable(folder, () => format0LedgerIn(folder, files));
   if (old !== undefined) return withFormat0Events(inspectionOf(replayFormat0(old)), old);
-  return inspectionOf(replay(folder, files, keys));
+  return inspectionOf(replay(folder, files, access));
 }
 
 function inspectionOf({
@@ -91,7 +103,7 @@ function inspectionOf({
   device,
   found,
 }: ReturnType<typeof replay>): LedgerInspection {
-  const { state, problems, incarnation } = contents;
+  const { problems, incarnation } = contents;
   const closed = new Set(contents.events.flatMap((file) => file.closed.map((one) => one.session)));
   return {
     account: ledger.account,
@@ -102,7 +114,7 @@ function inspectionOf({
     stateHash: toHex(ledger.state.hash()),
     events: found.events - ledger.history.expired.size,
     recovered: found.recovered.length,
-    lost: Math.max(0, (state?.events ?? 0) - found.events),
+    lost: found.lost,
     sessions: ledger
       .sessions()
       .toSorted()
@@ -119,15 +131,21 @@ function inspectionOf({
  * @throws ProtocolError as {@link inspectLedger}
  */
 export function readLedger(folder: string, files: Files = nodeFiles, keys?: LedgerKeys) {
-  const old = readable(folder, () => format0LedgerIn(folder, files));
-  return old === undefined ? replay(folder, files, keys) : replayFormat0(old);
+  return readWith(folder, files, { keys });
 }
 
-function replay(folder: string, files: Files, keys: LedgerKeys | undefined) {
+/** As {@link readLedger}. */
+export function readWith(folder: string, files: Files, access: LedgerAccess) {
+  const old = readable(folder, () => format0LedgerIn(folder, files));
+  return old === undefined ? replay(folder, files, access) : replayFormat0(old);
+}
+
+function replay(folder: string, files: Files, { keys, roster: saved }: LedgerAccess) {
   return readable(folder, () => {
     const codec = new RecordCodec(keys);
     const read = readFolder(files, folder, codec);
-    const { roster, device } = identity(folder, read);
+    const { roster: recorded, device } = identity(folder, read);
+    const roster = saved?.account === recorded.account ? saved : recorded;
     const archive = new ArchiveFiles(files, folder, codec);
     // Read only to notice missing segments: an inspection verifies every event.
     archive.checkpoint();
@@ -175,13 +193,21 @@ function readable<Value>(folder: string, read: () => Value): Value {
   }
 }
 
-/** The state says whose folder it is; without it, the first file of events does. */
+/** The state says whose folder it is; without it, the first file of events does. Its newest file has the roster. */
 function identity(folder: string, { state, events }: FolderContents) {
   const origins = events.flatMap(({ origin }) => origin ?? []);
   const own = origins.filter(({ account }) => account === (state?.account ?? account));
-  for (const origin of own) {
+  const valid = own.flatMap((origin) => {
     const roster = rosterOf(origin);
-    if (roster !== undefined) return { roster, device: state?.device ?? origin.device };
+    return roster === undefined ? [] : [{ ...origin, roster }];
+  });
+  const [first] = valid;
+  if (first !== undefined) {
+    const device = state?.device ?? first.device;
+    const [newest = first] = valid
+      .filter((origin) => origin.account === first.account && origin.device === device)
+      .toSorted((a, b) => b.incarnation - a.incarnation || b.part - a.part);
+    return { roster: newest.roster, device };
   }
   throw new ProtocolError({
     code: "Storage",

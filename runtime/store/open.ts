@@ -32,7 +32,7 @@ export interface OpenReport {
   readonly events: number;
   /** Of these, events that were in documents only. */
   readonly recovered: number;
-  /** Stored records that hold no event of the account; the ledger lists them as quarantined. */
+  /** Stored records that are not admitted. The ledger lists them as waiting or as quarantined. */
   readonly refused: number;
   /** How many events fewer there are than there were; peers may have them. */
   readonly lost: number;
@@ -188,6 +188,7 @@ class FolderLedger {
     this.#schedule = new CheckpointSchedule(ledger, resumed);
     ledger.onRetract(({ session }) => void this.#uncopied.add(session));
     ledger.onCompact = (ids) => this.#compacted(ids);
+    ledger.onAdopt = (next) => this.#reporting(() => this.#log.adopt(next));
     refuseDowngrade(folder, this.ledger, device);
     const closed = contents.events.flatMap((file) => file.closed);
     for (const session of closed) this.ledger.restoreClosed(session);
@@ -200,7 +201,7 @@ class FolderLedger {
       events: found.events - ledger.history.expired.size,
       recovered: found.recovered.length,
       refused: found.refused,
-      lost: Math.max(0, (contents.state?.events ?? 0) - found.events),
+      lost: found.lost,
       problems: [...contents.problems, ...archive.problems],
     });
     upkeep?.beforeWriting();
@@ -412,10 +413,7 @@ class FolderLedger {
       files: [...kept, ...this.#log.written(), ...copies.map((file) => ({ file, bytes: 0 }))],
       cut: this.#log.cut(),
       waiting: this.ledger.waiting().map(({ bytes }) => bytes),
-      refusals: this.ledger
-        .quarantined()
-        .filter(({ bytes }) => !this.ledger.hasExpired(eventHash(bytes)))
-        .map(storedRefusal),
+      refusals: this.ledger.quarantined().filter(this.ledger.isStillRefused).map(storedRefusal),
     });
     writeWhole(this.#files, this.#folder, STATE_FILE, this.#codec.encode("state", state));
   }

@@ -25,7 +25,7 @@ export interface Origin {
   readonly incarnation: number;
   readonly part: number;
   readonly device: string;
-  /** Where the device started, and what nobody voted for before that. */
+  /** The roster when the file was begun. The newest file's is the one to replay the whole folder with. */
   readonly constitution: ConstitutionDocument;
   readonly earlier: readonly ConstitutionDocument[];
   /** Earlier files whose last write failed: what comes after so many bytes does not count. */

@@ -3,12 +3,14 @@ import type { AccountRoster } from "../account/authority.ts";
 import { EVENT_LIMITS, type SignedEvent, eventHash, readEvent } from "../event/envelope.ts";
 import type { Checkpoint } from "../ledger/archive/checkpoint.ts";
 import { MemoryLedger, type WriteEvents } from "../ledger/memory.ts";
+import type { Quarantined } from "../ledger/quarantine.ts";
 import type { ArchiveFiles } from "./archive-files.ts";
 import type { FolderContents } from "./contents.ts";
 import { type Recovered, recover } from "./recover.ts";
 
 export class StoredLedger extends MemoryLedger {
   onCompact: ((sessions: readonly string[]) => void) | undefined;
+  onAdopt: ((roster: AccountRoster) => void) | undefined;
 
   /** Events in memory, archived and expired. */
   get total(): number {
@@ -20,6 +22,32 @@ export class StoredLedger extends MemoryLedger {
     this.onCompact?.(sessions);
     return sessions;
   }
+
+  /** @internal */
+  override adopt(roster: AccountRoster): void {
+    this.onAdopt?.(roster);
+    super.adopt(roster);
+  }
+
+  /**
+   * Call after a replay. It refuses events that precede the event that admits them, and events that were retracted
+   * and wait. Neither are rejected input.
+   *
+   * @param stored the quarantine when the folder was last open
+   */
+  restoreQuarantine(stored: readonly Quarantined[]): void {
+    const replayed = this.index.quarantine
+      .drain()
+      .filter(({ reason, bytes }) => reason === "Closed" || this.lacks(eventHash(bytes)));
+    for (const { reason, detail, bytes } of [...stored.filter(this.isStillRefused), ...replayed])
+      this.refuse(reason, detail, bytes);
+  }
+
+  /** False for an event that was admitted later. */
+  readonly isStillRefused = ({ bytes }: Quarantined): boolean => {
+    const hash = eventHash(bytes);
+    return !this.hasExpired(hash) && this.get(hash) === undefined;
+  };
 
   inMemory(): readonly SignedEvent[] {
     return this.index.inMemory();
@@ -66,18 +94,11 @@ export function loadLedger(loading: Loading): Loaded {
   ledger.history.archive.store = archive;
   const again = (): Loaded => loadLedger({ ...loading, checkpoint: undefined });
   if (checkpoint !== undefined && !ledger.resume(checkpoint, contents)) return again();
-  for (const { reason, detail, bytes } of contents.state?.refusals ?? [])
-    ledger.refuse(reason, detail, bytes);
   const uncovered = archive.ids().filter((id) => !ledger.history.archive.segments.has(id));
   // Newest first: an event of a former member waits in a bounded queue until its successor is admitted.
   const archived = uncovered.flatMap((id) => archive.salvage(id)).toReversed();
-  // Weighing such an event again would read its author's whole history.
-  const waiting = new Set(ledger.waiting().map(({ hash }) => hash));
-  const state = contents.state && {
-    ...contents.state,
-    waiting: contents.state.waiting.filter((bytes) => !waiting.has(eventHash(bytes))),
-  };
-  const found = recover(folder, { ...contents, state }, archived, ledger);
+  const found = recover(folder, contents, archived, ledger);
+  ledger.restoreQuarantine(contents.state?.refusals ?? []);
   if (archive.damage === undefined) return { ledger, found, resumed: checkpoint };
   archive.damage = undefined;
   return again();

@@ -4,10 +4,12 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
 
+import { saveAccount, storeOf } from "../../agent/home/folder.ts";
 import { addLedger } from "../../cli/ledger.ts";
 import { runCommand } from "../../codegen/command.ts";
 import type { SignedEvent } from "../../runtime/event/envelope.ts";
-import { openLedger } from "../../runtime/store/node-files.ts";
+import { changedByHand } from "../../runtime/index.ts";
+import { nodeFiles, openLedger } from "../../runtime/store/node-files.ts";
 import { MemoryLedger } from "../../runtime/ledger/memory.ts";
 import { ROSTER as GROUP, snapshotVotes } from "../runtime/account/fixtures.ts";
 import { sessionOf, story } from "../runtime/ledger/compaction-fixtures.ts";
@@ -46,6 +48,22 @@ function contents(): ReadonlyMap<string, string> {
 
 describe("aura ledger inspect", () => {
   const honest = [eventOf(), eventOf({ author: "bob", session: ROSTER.account, epoch: 4 })];
+
+  test("uses the roster in the key store, which earlier releases did not record in the ledger", async () => {
+    written(honest);
+    const store = storeOf({ folder }, nodeFiles);
+    store.save("device", {});
+    saveAccount(store, "alice", {
+      roster: changedByHand(new MemoryLedger(ROSTER), { remove: ["bob"] }),
+    });
+    const { code, out } = await aura("ledger", "inspect", "own", "--json");
+    expect(code).toBe(0);
+    const devices = ROSTER.constitution.devices.map(({ id }) => id).filter((id) => id !== "bob");
+    expect(JSON.parse(out.join(""))).toMatchObject({ devices, lost: 0, quarantine: [] });
+
+    writeFileSync(join(folder, "keys", "vault.key"), "damaged");
+    expect((await aura("ledger", "inspect", "own")).code).toBe(0);
+  });
 
   test("lists sessions and events, and changes nothing", async () => {
     written(honest);

@@ -5,7 +5,7 @@ import { expect, it, onTestFinished, vi } from "vitest";
 import { Home } from "../../agent/index.ts";
 import { RelaySocket } from "../../agent/network/relay-socket.ts";
 import { startRelay } from "../../agent/relay/server.ts";
-import { keysOfLedger } from "../../cli/ledger-keys.ts";
+import { accessToLedger } from "../../cli/ledger-keys.ts";
 import { accepted } from "../../dsl/index.ts";
 import { supportsFormat } from "../../runtime/format/support.ts";
 import { FORMAT } from "../../runtime/format/version.ts";
@@ -30,7 +30,7 @@ it.each(formats)("format %i opens whole, derives, signs and votes", async (forma
   const expected: Expected = JSON.parse(readFileSync(join(folder, "expected.json"), "utf8"));
   const both = ["laptop", "phone"];
   vi.stubEnv("AURA_PASSPHRASE", expected.passphrase);
-  const phoneKeys = format === 1 ? undefined : keysOfLedger(join(folder, "phone", "ledger"));
+  const phoneKeys = format === 1 ? undefined : accessToLedger(join(folder, "phone", "ledger")).keys;
   vi.unstubAllEnvs();
   for (const id of both)
     expect(

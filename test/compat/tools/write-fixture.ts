@@ -7,7 +7,7 @@ import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { pathToFileURL } from "node:url";
-import { keysOfLedger } from "../../../cli/ledger-keys.ts";
+import { accessToLedger } from "../../../cli/ledger-keys.ts";
 import { accepted } from "../../../dsl/index.ts";
 import { FORMAT } from "../../../runtime/format/version.ts";
 import { pack } from "./archive.ts";
@@ -79,7 +79,7 @@ await relay.close();
 process.env["AURA_PASSPHRASE"] = passphrase;
 const ledgers = members.map((id) => {
   const path = join(folder, id, "ledger");
-  const keys = id === "phone" ? keysOfLedger(path) : undefined;
+  const keys = id === "phone" ? accessToLedger(path).keys : undefined;
   const { events, stateHash } = node.inspectLedger(path, undefined, keys);
   return [id, { events, stateHash }] as const;
 });
