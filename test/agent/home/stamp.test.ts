@@ -87,10 +87,10 @@ function recordsBirthTimes(): boolean {
 }
 
 const isSupported = process.platform === "linux" && recordsBirthTimes();
-const onLinux = testWith(isSupported ? findProgram("tar") : undefined);
+const test = testWith(isSupported ? findProgram("tar") : undefined);
 
 describe.each(Object.entries(releases))("a folder stamped by %s", (_, open) => {
-  onLinux.each(HARMLESS)("is current after `%s`", async (command) => {
+  test.each(HARMLESS)("is current after `%s`", async (command) => {
     const machine = new Machine();
     open(machine);
     machine.work();
@@ -99,7 +99,7 @@ describe.each(Object.entries(releases))("a folder stamped by %s", (_, open) => {
   });
 
   describe.each(["reopened", "kept running"])("whose device %s after a backup", (after) => {
-    onLinux.each(RESTORES)("is a copy after `%s` and `%s`", async (backUp, restore) => {
+    test.each(RESTORES)("is a copy after `%s` and `%s`", async (backUp, restore) => {
       const machine = new Machine();
       open(machine);
       await machine.shell(backUp);
@@ -110,7 +110,7 @@ describe.each(Object.entries(releases))("a folder stamped by %s", (_, open) => {
     });
   });
 
-  onLinux("stays a copy while its stamp is void", async () => {
+  test("stays a copy while its stamp is void", async () => {
     const machine = new Machine();
     open(machine);
     voidStamp(machine.home, nodeFiles);
@@ -123,7 +123,7 @@ describe("on other file systems", () => {
   const preservedBirth = (inode: Inode): Inode => ({ ...inode, born: 1n, canSetBirth: true });
   const reusedNumber = (inode: Inode): Inode => ({ ...inode, number: 1n });
 
-  onLinux.each([
+  test.each([
     ["tools preserve birth times", preservedBirth],
     ["inode numbers are reused", reusedNumber],
   ])("tells chmod from a restore where %s", async (_, change) => {
@@ -136,7 +136,7 @@ describe("on other file systems", () => {
     expect(isCopy(home, nodeFiles)).toBe(true);
   });
 
-  onLinux.each([
+  test.each([
     ["there are no birth times", (inode: Inode): Inode => ({ ...inode, born: 0n })],
     ["birth times can be set", (inode: Inode): Inode => ({ ...inode, canSetBirth: true })],
   ])("trusts only the change time of an earlier release's stamp where %s", async (_, change) => {
