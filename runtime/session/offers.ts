@@ -7,6 +7,7 @@ import type { Script } from "../../dsl/projection/script.ts";
 import type { Participants } from "../../dsl/role.ts";
 import { labelled, toHex } from "../crypto/hash.ts";
 import { getOrMake } from "../event/get-or-make.ts";
+import { rolesPlayedBy } from "../event/session.ts";
 import type { Session } from "../event/session.ts";
 import type { Ledger } from "../ledger/ledger.ts";
 import { factsIn } from "../ledger/propose.ts";
@@ -50,7 +51,7 @@ export function offeredBy(ledger: Ledger, device: string): readonly Offered[] {
 /**
  * The keys that a session of these scripts names; nothing where no step is sealed.
  *
- * @throws ProtocolError `InvalidState` for a device that has offered none yet
+ * @throws ProtocolError `InvalidState` for a device that has a sealed step and has offered no key yet
  */
 export function sealingKeysFor(
   scripts: readonly Script[],
@@ -63,9 +64,12 @@ export function sealingKeysFor(
     .map(({ id }) => id)
     .filter((id) => Object.values(participants).flat().includes(id));
   return Object.fromEntries(
-    devices.map((device) => {
+    devices.flatMap((device) => {
       const [latest] = offeredBy(ledger, device);
-      if (latest !== undefined) return [device, latest.name];
+      if (latest !== undefined) return [[device, latest.name]];
+      const hasSealedStep = (role: string): boolean =>
+        scripts.every((script) => script.role !== role || isSealed([script]));
+      if (!rolesPlayedBy(participants, device).some(hasSealedStep)) return [];
       throw new ProtocolError({
         code: "InvalidState",
         what: `${device} has not published a sealing key`,

@@ -16,6 +16,7 @@ import type {
 import { isEnding, proceed, start } from "../interpreter/interpreter.ts";
 import { calledScripts } from "../monitor/local-types.ts";
 import { scriptUnder, scriptsUnder } from "./legacy-digest.ts";
+import { isSealed } from "./offers.ts";
 import { eraseKeys, renewKey, unsealable } from "./one-time-keys.ts";
 import { beginSecret, eraseSecret, nestedSecret } from "./secret.ts";
 import { announce } from "./write.ts";
@@ -90,7 +91,9 @@ export function* roleTask<const S extends Script>(
       around === undefined && clockMismatch(all, session, options.time, options.device.id);
     if (mismatch instanceof ProtocolError) throw context.abort(mismatch);
     letGo = giveUpInTime(context);
-    const refusal = around === undefined ? yield* unsealable(session, options.device) : undefined;
+    // A role without sealed steps takes part even if the opener has not seen its latest key.
+    const needsKey = around === undefined && isSealed([script]);
+    const refusal = needsKey ? yield* unsealable(session, options.device) : undefined;
     if (refusal !== undefined) throw context.abort(refusal);
     if (around === undefined) yield* renewKey(options, session);
     // The boundary between data and types: the interpreter learns what the script's nodes say.
