@@ -1,4 +1,5 @@
 /** What a guardian asks the others for. */
+import { MAX_ENDS } from "../../runtime/account/constitution-schema.ts";
 import type { VotingKey } from "../../runtime/crypto/voting-key.ts";
 import type { Ledger } from "../../runtime/ledger/ledger.ts";
 import { aboutKey } from "../shared-key.ts";
@@ -40,7 +41,7 @@ export function planRecovery(
     add: Object.entries(add).map(([device, votingKey]) => {
       return { device, votingKey, signingKey: newMember(ledger, device).signingKey };
     }),
-    remove: remove.map((device) => ({ device, last: ledger.ends(device) })),
+    remove: remove.map((device) => ({ device, last: ledger.ends(device).slice(0, MAX_ENDS) })),
     ...terms,
   };
   const owner = ledger.state.constitution.voters.map(({ id }) => id);

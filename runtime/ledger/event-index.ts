@@ -132,10 +132,15 @@ export class EventIndex {
     this.#retract([candidate], (gone) => this.#drop(gone));
   }
 
-  /** As {@link Trails.ends}. A format advertisement comes last: it may have been written before catching up. */
+  /**
+   * As {@link Trails.ends}. A format advertisement comes last: it may have been written before catching up. After the
+   * first, the newest come first, because a removal names only a few and a replica with gaps has many.
+   */
   ends(author: string): readonly string[] {
     const rank = (hash: string): number => (this.find(hash)?.session === FORMAT_SESSION ? 1 : 0);
-    return this.#trails.ends(author).toSorted((a, b) => rank(a) - rank(b));
+    const epoch = (hash: string): number => this.find(hash)?.epoch ?? 0;
+    const ends = this.#trails.ends(author).toSorted((a, b) => rank(a) - rank(b));
+    return [...ends.slice(0, 1), ...ends.slice(1).toSorted((a, b) => epoch(b) - epoch(a))];
   }
 
   /** Whether the event would be news: it is neither here, nor does it wait, nor was it dropped. */
