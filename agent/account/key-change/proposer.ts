@@ -27,6 +27,8 @@ export type Draft = Pick<KeyPlan, "operation" | "keys" | "remove">;
 export interface Proposing extends KeyChangeOptions {
   readonly present?: readonly string[] | undefined;
   readonly automatic?: boolean;
+  /** A device that leaves is otherwise asked only if the online devices that stay are too few. */
+  readonly asksLeaver?: boolean;
 }
 
 /** One attempt to carry a plan out. */
@@ -44,6 +46,8 @@ export class Proposer {
   readonly #execute: (execution: Execution) => Promise<void>;
   /** Calls in progress, oldest first. */
   readonly #queue = new Set<object>();
+  /** Sessions whose plan has turned out to need a leaving device that it did not ask. */
+  readonly #needingLeaver = new Set<string>();
 
   constructor(context: KeyContext, execute: (execution: Execution) => Promise<void>) {
     this.#context = context;
@@ -61,7 +65,7 @@ export class Proposer {
       const { id, participants } = invitation.session;
       if (declineIfImpersonated(context, invitation, participants.proposer)) return;
       if (idsOf(interrupted).includes(id)) agent.decline(invitation, "a restart interrupted it");
-      else agent.join(invitation, { inputs: this.#steps(false) });
+      else agent.join(invitation, { inputs: this.#steps() });
     });
     reconciler.add({ kind: "key-change", due: () => this.#pending() });
   }
@@ -83,28 +87,36 @@ export class Proposer {
 
   /** @param draft called when it is this call's turn; returns `undefined` if nothing is left to do */
   propose(draft: () => Promise<Draft | undefined>, options: Proposing): Promise<void> {
-    const { agent, device } = this.#context;
-    const { signal } = options;
     return this.inTurn(async () => {
-      const drafted = await draft();
-      if (drafted === undefined) return;
-      const params = this.#plan(drafted, options);
-      await agent
-        .start(keyChangeProtocol, {
-          params,
-          participants: { proposer: device.id },
-          expires: params.deadline + 2 * WEEK,
-          inputs: this.#steps(true),
-          ...present({ signal }),
-        })
-        .result.catch((error: unknown) => {
-          // A device that has removed itself cannot write the session's end record.
-          if (!params.remove.includes(device.id) || !this.#isDone(params)) throw error;
-        });
-    }, signal);
+      if (!(await this.#tryPlan(await draft(), options)))
+        await this.#tryPlan(await draft(), { ...options, asksLeaver: true });
+    }, options.signal);
   }
 
-  #plan(draft: Draft, { present: listed, pace = 1, automatic = false }: Proposing): KeyPlan {
+  /** Returns false if the plan has to be made again with the leaving device. */
+  async #tryPlan(draft: Draft | undefined, options: Proposing): Promise<boolean> {
+    const { agent, device } = this.#context;
+    if (draft === undefined) return true;
+    const params = this.#plan(draft, options);
+    const { session, result } = agent.start(keyChangeProtocol, {
+      params,
+      participants: { proposer: device.id },
+      expires: params.deadline + 2 * WEEK,
+      inputs: this.#steps(options),
+      ...present({ signal: options.signal }),
+    });
+    try {
+      await result;
+    } catch (error) {
+      if (this.#needingLeaver.delete(session.id)) return false;
+      // A device that has removed itself cannot write the session's end record.
+      if (!params.remove.includes(device.id) || !this.#isDone(params)) throw error;
+    }
+    return true;
+  }
+
+  #plan(draft: Draft, options: Proposing): KeyPlan {
+    const { present: listed, pace = 1, automatic = false, asksLeaver = false } = options;
     const { ledger, time, device, keys } = this.#context;
     const { height, devices } = ledger.state.constitution;
     if (ledger.state.member(device.id)?.kind !== "device")
@@ -130,6 +142,7 @@ export class Proposer {
     const staying = available.filter((id) => id === device.id || !draft.remove.includes(id));
     const online = onlineMembers(this.#context);
     const needsLeaver =
+      asksLeaver ||
       blockers(quorums, (id) => staying.includes(id) && online.includes(id)).length > 0;
     const asked = idsOf(devices)
       .filter((id) => (needsLeaver ? available : staying).includes(id) || receivers.has(id))
@@ -137,7 +150,8 @@ export class Proposer {
     return { ...plan, asked };
   }
 
-  #steps(isFresh: boolean): KeyChangeDevice {
+  /** @param call absent for a plan that a restart has resumed */
+  #steps(call?: Proposing): KeyChangeDevice {
     const planOf = (session: string): Plan => {
       const plan = this.#context.plans.get(session);
       if (plan === undefined) throw new TypeError("a running plan is not on the ledger");
@@ -145,15 +159,15 @@ export class Proposer {
     };
     return {
       awaitConsent: async (session, signal) => {
-        if (isFresh) await this.#reach(planOf(session), signal);
-        await this.#ready(planOf(session), signal);
+        if (call !== undefined) await this.#reach(planOf(session), signal, call);
+        await this.#ready(planOf(session), signal, call);
       },
-      apply: (session, signal) => this.#apply(planOf(session), signal),
+      apply: (session, signal) => this.#apply(planOf(session), signal, call),
     };
   }
 
   /** Fails early if the question reaches too few devices: nobody is there to answer it. */
-  async #reach(plan: Plan, signal: AbortSignal): Promise<void> {
+  async #reach(plan: Plan, signal: AbortSignal, call: Proposing): Promise<void> {
     const { reconciler, time } = this.#context;
     const silent = (): readonly string[] => {
       const [answers, isReady] = [answersTo(this.#context, plan), this.#isReady(plan)];
@@ -163,7 +177,12 @@ export class Proposer {
       );
     };
     const deadline = time.epoch() + ROUND_TRIP * plan.params.pace;
-    if (await reconciler.until(() => silent().length === 0, { deadline, signal })) return;
+    const isReached = (): boolean => {
+      this.#requireAsked(plan, call);
+      return silent().length === 0;
+    };
+    if (await reconciler.until(isReached, { deadline, signal })) return;
+    this.#requireAsked(plan, call, silent());
     throw this.#unavailable(
       "Timeout",
       `${describe(plan.params)} cannot reach ${silent().join(", ")}`,
@@ -172,12 +191,13 @@ export class Proposer {
   }
 
   /** Waits until enough devices have consented and are online. */
-  async #ready(plan: Plan, signal: AbortSignal): Promise<void> {
+  async #ready(plan: Plan, signal: AbortSignal, call?: Proposing): Promise<void> {
     const { reconciler, device } = this.#context;
     const waitingFor = (): readonly string[] => this.#blockers(plan, this.#isReady(plan));
     const isReady = (): boolean => {
       if (this.#isDone(plan.params)) return true;
       this.#requireCurrent(plan.params);
+      if (call !== undefined) this.#requireAsked(plan, call);
       this.#requireUnrefused(plan);
       return waitingFor().length === 0;
     };
@@ -191,14 +211,14 @@ export class Proposer {
     });
   }
 
-  async #apply(plan: Plan, signal: AbortSignal): Promise<void> {
+  async #apply(plan: Plan, signal: AbortSignal, call?: Proposing): Promise<void> {
     const { ledger, reconciler, time, device } = this.#context;
     const { state } = ledger;
     const usesLock =
       plan.params.keys.length > 0 && !["make", "entrust"].includes(plan.params.operation);
     for (let attempt = 1; ; attempt++) {
       if (usesLock) await this.#awaitLock(signal);
-      await this.#ready(plan, signal);
+      await this.#ready(plan, signal, call);
       if (this.#isDone(plan.params)) return;
       const [{ height }, token] = [state.constitution, state.nextToken("resharing")];
       const isReady = this.#isReady(plan);
@@ -238,8 +258,38 @@ export class Proposer {
     return (id, duty) => consented(id, duty) && (plan.params.pace > 1 || online.includes(id));
   }
 
-  #blockers(plan: Plan, test: Test): readonly string[] {
-    return blockers(quorumsOf(this.#context, plan.params), test);
+  /** The devices that were asked and hold the plan up. */
+  #blockers({ params }: Plan, test: Test): readonly string[] {
+    const all = blockers(quorumsOf(this.#context, params), test);
+    const asked = all.filter((id) => params.asked.includes(id));
+    return asked.length > 0 ? asked : all;
+  }
+
+  /** Ends the session if devices have gone offline or stay silent, and the leaving device could stand in for them. */
+  #requireAsked(
+    { id: session, params }: Plan,
+    call: Proposing,
+    silent: readonly string[] = [],
+  ): void {
+    const online = new Set(onlineMembers(this.#context).filter((id) => !silent.includes(id)));
+    const leavers = params.remove.filter(
+      (id) => !params.asked.includes(id) && (call.present?.includes(id) ?? true),
+    );
+    const suffice = (devices: readonly string[]): boolean =>
+      blockers(quorumsOf(this.#context, params), (id) => devices.includes(id) && online.has(id))
+        .length === 0;
+    if (
+      call.asksLeaver === true ||
+      suffice(params.asked) ||
+      !suffice([...params.asked, ...leavers])
+    )
+      return;
+    this.#needingLeaver.add(session);
+    throw new ProtocolError({
+      code: "Aborted",
+      what: `${describe(params)} needs the consent of ${leavers.join(", ")}`,
+      todo: "Nothing: the change is proposed again",
+    });
   }
 
   #isDone(plan: KeyPlan): boolean {
