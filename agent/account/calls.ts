@@ -56,9 +56,18 @@ export class Call {
     throw this.error("InvalidState", `is not possible here: ${device.id} ${state[kind]}`, todo);
   }
 
-  /** Checks the condition after each ledger event and each epoch. Returns whether it held in time. */
-  async waitFor(condition: () => Awaitable<boolean>, epochs: number = PEER_WAIT): Promise<boolean> {
-    const { ledger, time, signal: closing } = this.#context;
+  /**
+   * Checks the condition after each ledger event and each epoch. Returns whether it held in time.
+   *
+   * @param waitingFor the members that `status().pending` names meanwhile
+   */
+  async waitFor(
+    condition: () => Awaitable<boolean>,
+    epochs: number = PEER_WAIT,
+    waitingFor: () => readonly string[] = () => [],
+  ): Promise<boolean> {
+    const { ledger, time, reconciler, signal: closing } = this.#context;
+    let hide: (() => void) | undefined;
     const end = time.epoch() + epochs;
     const stopped = AbortSignal.any([closing, this.signal]);
     let wake = (): void => undefined;
@@ -71,11 +80,17 @@ export class Call {
         const woken = new Promise<void>((resolve) => (wake = resolve));
         if (await condition()) return true;
         if (time.epoch() >= end) return false;
+        hide ??= reconciler.show(() => ({
+          kind: "call",
+          subject: this.#name,
+          waitingFor: waitingFor(),
+        }));
         const cancel = time.at(time.epoch() + 1, hear);
         await woken;
         cancel();
       }
     } finally {
+      hide?.();
       unsubscribe();
       stopped.removeEventListener("abort", hear);
     }
@@ -95,12 +110,9 @@ export class Call {
   ): Promise<readonly string[]> {
     const online = (): string[] =>
       devices.filter((id) => onlineMembers(this.#context).includes(id));
-    if (await this.waitFor(() => online().length >= needed)) return online();
-    throw this.unanswered(
-      code,
-      devices.filter((id) => !online().includes(id)),
-      needed,
-    );
+    const offline = (): string[] => devices.filter((id) => !online().includes(id));
+    if (await this.waitFor(() => online().length >= needed, PEER_WAIT, offline)) return online();
+    throw this.unanswered(code, offline(), needed);
   }
 
   /** The error for devices that were needed and stayed silent. */
@@ -134,7 +146,8 @@ export class Call {
   }
 
   #requireActive(): void {
-    if (this.#context.signal.reason instanceof ProtocolError) throw this.#context.signal.reason;
+    const suspension = this.#context.suspension();
+    if (suspension !== undefined) throw suspension;
     if (this.#context.signal.aborted)
       throw this.error(
         "Aborted",

@@ -1,4 +1,5 @@
 /** The parts of a device that every account operation uses. */
+import type { ProtocolError } from "../../dsl/errors.ts";
 import type { Protocol } from "../../dsl/protocol.ts";
 import type { Participants } from "../../dsl/role.ts";
 import type { KeptShares } from "../../protocols/index.ts";
@@ -15,6 +16,14 @@ export interface AccountContext extends AccountDeviceOptions {
   readonly reconciler: Reconciler;
   /** Fires when the device closes. */
   readonly signal: AbortSignal;
+  /** While a restored device must not write: the error that says what it is waiting for. */
+  readonly suspension: () => ProtocolError | undefined;
+}
+
+/** The context for a call that writes nothing, and so also runs on a suspended device. */
+export function readOnly<Context extends AccountContext>(context: Context): Context {
+  if (context.suspension() === undefined) return context;
+  return { ...context, signal: new AbortController().signal, suspension: () => undefined };
 }
 
 /** Ids of the members that are online, including this device. Without `connected`, all members. */

@@ -56,6 +56,16 @@ import { statusOf } from "./status.ts";
 import type { AccountStatus } from "./status.ts";
 import { checkRetention, startRetention } from "./history/retention.ts";
 import { dueShareReports } from "./missing-shares.ts";
+import { startHighMarks } from "./recovery-set/history-gaps.ts";
+
+const contexts = new WeakMap<AccountDevice, KeyContext>();
+
+/** The device's parts, for `Home`. The package does not export it. */
+export function partsOf(account: AccountDevice): KeyContext {
+  const context = contexts.get(account);
+  if (context === undefined) throw new TypeError("the account device is not constructed yet");
+  return context;
+}
 
 /** One for a device, for as long as the process lives: others may need its help at any time. */
 export class AccountDevice {
@@ -76,6 +86,8 @@ export class AccountDevice {
   readonly #counters: Counters;
   readonly #links: Links;
   readonly #tickets: Tickets;
+  readonly #rewrap: Rewrap;
+  #suspension: ProtocolError | undefined;
 
   constructor(options: AccountDeviceOptions) {
     const { device, ledger, time, onError } = options;
@@ -90,8 +102,9 @@ export class AccountDevice {
       this.#keyChanges.consent.toVote(proposal, asking);
     const keeper = new AccountKeeper({ device, ledger, time, approve, onError });
     signal.addEventListener("abort", () => keeper.close());
-    const reconciler = new Reconciler({ ledger, time, signal, onError });
-    const context = { ...options, agent, keeper, shares, keys, reconciler, signal };
+    const suspension = (): ProtocolError | undefined => this.#suspension;
+    const reconciler = new Reconciler({ ledger, time, signal, suspension, onError });
+    const context = { ...options, agent, keeper, shares, keys, reconciler, signal, suspension };
     this.agent = agent;
     this.keeper = keeper;
     this.shares = shares;
@@ -99,13 +112,15 @@ export class AccountDevice {
     this.#locks = new Locks(context);
     this.#locks.respond();
     this.#context = keyContext(context, this.#locks);
+    contexts.set(this, this.#context);
     const rewrap = new Rewrap(this.#context);
+    this.#rewrap = rewrap;
     rewrap.start();
     this.#encryption = new Encryption(context, rewrap, "application");
     this.#signing = new Signing(context, nonces, new Encryption(context, rewrap, "statement"));
     this.#signing.respond();
     this.#derivations = new Derivations(context);
-    this.#links = new Links(context, this.#signing, new Encryption(context, rewrap, "link"));
+    this.#links = new Links(this.#context, this.#signing, new Encryption(context, rewrap, "link"));
     this.#links.respond();
     this.#counters = new Counters(context);
     this.#counters.respond();
@@ -119,15 +134,16 @@ export class AccountDevice {
     }
     keys.forgetPast(onError);
     startRetention(context);
+    startHighMarks(context);
     reconciler.add({ kind: "record", due: () => dueShareReports(this.#context) });
 
-    this.#keyChanges = new KeyChanges(this.#context);
-    this.#recoveries = new Recoveries(this.#context, this.#keyChanges.resharings);
+    this.#keyChanges = new KeyChanges(this.#context, rewrap);
+    this.#recoveries = new Recoveries(this.#context, this.#keyChanges.resharings, rewrap);
   }
 
   /** Each key's holders, threshold and guardians, whether the account is recoverable, and what is pending. */
   status(): Promise<AccountStatus> {
-    return statusOf(this.#context, this.#recoveries);
+    return statusOf(this.#context, this.#recoveries, this.#rewrap);
   }
 
   /** Waits until the keys that a former member held have been reshared. */
@@ -190,10 +206,10 @@ export class AccountDevice {
   }
 
   /**
-   * Removes a device or a guardian, and reshares every key that it holds at the same threshold.
+   * Removes a device or a guardian, and reshares every key that it holds. A threshold drops only if too few devices remain.
    *
    * @param options or just `present`
-   * @throws ProtocolError `InvalidInput` if a threshold would have to drop and `options.threshold` does not allow it
+   * @throws ProtocolError `InvalidInput` if a threshold would have to drop below `options.threshold`
    */
   removeDevice(id: string, options?: readonly string[] | RemovalOptions): Promise<void> {
     return this.#keyChanges.removeDevice(id, options);
@@ -323,16 +339,18 @@ export class AccountDevice {
   }
 
   /**
-   * Stops like `close`, for a restored device that must not write yet. Calls reject with the reason, except `decrypt`.
+   * Stops like `close`, for a restored device that must not write yet. Calls that would write reject with the latest reason.
    *
    * @internal
    */
   suspend(reason: ProtocolError): void {
+    this.#suspension = reason;
     this.#closing.abort(reason);
   }
 
   /** Takes no more part: what it was at goes on when the device is on again. */
   close(): void {
+    this.#suspension = undefined;
     this.#closing.abort("the device was closed");
   }
 }

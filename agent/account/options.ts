@@ -102,7 +102,7 @@ export interface NewKey extends Sharing, KeyChangeOptions {
 export interface RemovalOptions extends KeyChangeOptions {
   /** Restricts the devices that take part. */
   readonly present?: readonly string[];
-  /** The lowest acceptable threshold, for keys whose threshold exceeds the devices that remain. */
+  /** The lowest acceptable threshold, for keys whose threshold exceeds the devices that remain. It also accepts the drop. */
   readonly threshold?: number;
 }
 

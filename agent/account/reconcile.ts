@@ -9,7 +9,7 @@ import { openedStep, recordStep } from "../../runtime/event/record.ts";
 import { FORMAT_SESSION } from "../../runtime/format/support.ts";
 import type { Ledger, TimeSource } from "../../runtime/index.ts";
 
-/** Follow-up work that is not done yet. */
+/** Follow-up work that is not done yet, or a call that is waiting. */
 export interface PendingWork {
   /** For example `reshare`, `guardians` or `session-epoch`. */
   readonly kind: string;
@@ -36,6 +36,7 @@ interface ReconcilerOptions {
   readonly ledger: Ledger;
   readonly time: TimeSource;
   readonly signal: AbortSignal;
+  readonly suspension: () => ProtocolError | undefined;
   readonly onError: (error: unknown) => void;
 }
 
@@ -61,6 +62,7 @@ export class Reconciler {
   readonly #followUps: FollowUp[] = [];
   readonly #attempts = new Map<string, Attempts>();
   readonly #waiters = new Set<() => void>();
+  readonly #shown = new Set<() => PendingWork>();
   #isStale = false;
   #isPassing = false;
   #cancelTimer = (): void => undefined;
@@ -87,6 +89,12 @@ export class Reconciler {
   add(followUp: FollowUp): void {
     this.#followUps.push(followUp);
     this.wake();
+  }
+
+  /** Lists a wait that the ledger does not show in `pending`. Returns how to remove it. */
+  show(describe: () => PendingWork): () => void {
+    this.#shown.add(describe);
+    return () => void this.#shown.delete(describe);
   }
 
   /** Schedules a pass. Account events and the start and end of sessions do so by themselves. */
@@ -125,7 +133,10 @@ export class Reconciler {
       for (;;) {
         const changed = new Promise<void>((resolve) => (resume = resolve));
         if (closing.aborted)
-          throw aborted("the device was closed", "Open it again: unfinished work then continues");
+          throw (
+            this.#options.suspension() ??
+            aborted("the device was closed", "Open it again: unfinished work then continues")
+          );
         if (signal?.aborted === true)
           throw aborted("the call was cancelled", "Call it again if it is still wanted");
         if (await condition()) return true;
@@ -140,9 +151,10 @@ export class Reconciler {
   }
 
   async pending(): Promise<readonly PendingWork[]> {
-    return [...(await this.#due())].map(([id, { kind, subject, waitingFor }]) => {
+    const due = [...(await this.#due())].map(([id, { kind, subject, waitingFor }]) => {
       return { kind, subject, waitingFor, ...present({ error: this.#attempts.get(id)?.error }) };
     });
+    return [...due, ...[...this.#shown].map((describe) => describe())];
   }
 
   async #due(): Promise<ReadonlyMap<string, DueWork & { readonly kind: string }>> {

@@ -1,10 +1,17 @@
 /** Choosing the devices that use a threshold key together. */
 import type { KeyShare } from "../../protocols/index.ts";
 import type { Call } from "./calls.ts";
+import { readOnly } from "./context.ts";
 import type { AccountContext } from "./context.ts";
 
 /** Epochs to wait for the votes on a key package that this device has just helped to make. */
 const ADOPTION_WAIT = 10;
+
+/** A suspended device can still use a key that takes no other device, because that needs no event. */
+export async function contextFor(context: AccountContext, keyset: string): Promise<AccountContext> {
+  const share = context.suspension() && (await context.keys.present(keyset));
+  return share?.publicPackage.threshold === 1 ? readOnly(context) : context;
+}
 
 export async function ownShare(
   { keys, shares, ledger, device }: AccountContext,

@@ -5,9 +5,11 @@ import { holdersOf, isStranded } from "./key-change/targets.ts";
 import type { Recoveries } from "./operations/recover.ts";
 import type { Sharing } from "./options.ts";
 import type { PendingWork } from "./reconcile.ts";
-import { withoutFormer } from "./sharing.ts";
+import { guardiansOf, withoutFormer } from "./sharing.ts";
 import { lacksShare } from "./missing-shares.ts";
-import { pendingJoins } from "./pending-joins.ts";
+import { loweredFrom } from "./key-change/lowered.ts";
+import type { Rewrap } from "./operations/rewrap.ts";
+import { pendingProposals, pendingSessions } from "./pending-calls.ts";
 
 /** `members` are the holders that still belong to the account. */
 export interface KeyStatus extends Sharing {
@@ -16,11 +18,20 @@ export interface KeyStatus extends Sharing {
   readonly hasShare: boolean;
   /** The members that have lost their share, as after restoring a backup. Absent if there are none. */
   readonly missing?: readonly string[];
+  /** The threshold before a removal or a recovery forced it down. A `reshare` with a `threshold` restores or accepts it. */
+  readonly loweredFrom?: number;
   /** Whether enough holders are left to use the key. */
   readonly usable: boolean;
   /** The guardians that hold a share of it. Absent if it was never entrusted. */
   readonly guardians?: Sharing;
+  /** Whether a threshold of these guardians hold their share and have acknowledged the current recovery set. */
   readonly recoverable: boolean;
+}
+
+interface GuardianStatus {
+  readonly id: string;
+  /** The epoch of the oldest change to the recovery set that it has not acknowledged. Absent if it is up to date. */
+  readonly behindSince?: number;
 }
 
 export interface RecoveryStatus {
@@ -36,8 +47,9 @@ export interface RecoveryStatus {
 
 export interface AccountStatus {
   readonly keys: readonly KeyStatus[];
-  /** At least one key is entrusted, and the guardians can recover every entrusted key. */
+  /** At least one key is entrusted, and the guardians can recover every entrusted key and all encrypted data. */
   readonly recoverable: boolean;
+  readonly guardians: readonly GuardianStatus[];
   readonly recoveries: readonly RecoveryStatus[];
   readonly pending: readonly PendingWork[];
 }
@@ -45,28 +57,45 @@ export interface AccountStatus {
 export async function statusOf(
   context: KeyContext,
   recoveries: Recoveries,
+  rewrap: Rewrap,
 ): Promise<AccountStatus> {
-  const { ledger, reconciler, device } = context;
+  const { ledger, reconciler, device, recoverySet } = context;
   const keys = await Promise.all(
     ledger.state.constitution.keys.map(({ keyset }) => keyStatus(context, keyset)),
   );
   const isMember = ledger.state.member(device.id) !== undefined;
-  const pending = isMember ? [...(await reconciler.pending()), ...pendingJoins(context)] : [];
+  const attempts = recoveryStatus(context, recoveries);
+  const pending = isMember
+    ? [
+        ...(await reconciler.pending()),
+        ...pendingProposals(context),
+        ...pendingSessions(context),
+        ...attempts
+          .filter(({ state }) => state === "open")
+          .map(({ session, waitingFor }) => ({ kind: "recovery", subject: session, waitingFor })),
+      ]
+    : [];
   const entrusted = keys.filter(
     ({ keyset, guardians }) =>
       guardians !== undefined ||
       pending.some(({ kind, subject }) => kind === "guardians" && subject === keyset),
   );
-  const attempts = recoveryStatus(context, recoveries);
   // Guardians that have committed a recovery no longer serve the constitution that this device has.
   const hasGuardians = attempts.every(({ state }) => state !== "committed");
   const recoverable =
-    hasGuardians && entrusted.length > 0 && entrusted.every((key) => key.recoverable);
-  return { keys, recoverable, recoveries: attempts, pending };
+    hasGuardians &&
+    entrusted.length > 0 &&
+    entrusted.every((key) => key.recoverable) &&
+    (await rewrap.isEscrowed());
+  const guardians = guardiansOf(ledger).map((id) => ({
+    id,
+    ...present({ behindSince: recoverySet.behindSince(id) }),
+  }));
+  return { keys, recoverable, guardians, recoveries: attempts, pending };
 }
 
 async function keyStatus(context: KeyContext, keyset: string): Promise<KeyStatus> {
-  const { keys, packages, ledger } = context;
+  const { keys, packages, ledger, recoverySet } = context;
   const share = await keys.present(keyset);
   const entrusted = packages.ofGuardians(keyset);
   const guardians = entrusted && {
@@ -75,13 +104,15 @@ async function keyStatus(context: KeyContext, keyset: string): Promise<KeyStatus
   };
   const sharing = withoutFormer(ledger, share?.publicPackage ?? holdersOf(context, keyset));
   const missing = sharing.members.filter((id) => lacksShare(context, keyset, id));
+  const held = packages.recoverable(keyset);
   return {
     keyset,
     ...sharing,
     hasShare: share !== undefined,
     usable: !isStranded(context, keyset),
     ...present({ guardians, missing: missing.length > 0 ? missing : undefined }),
-    recoverable: packages.recoverable(keyset) !== undefined,
+    ...present({ loweredFrom: loweredFrom(context, keyset) }),
+    recoverable: held !== undefined && recoverySet.isAcknowledgedFor(held),
   };
 }
 

@@ -99,7 +99,7 @@ const EXPLANATIONS: Readonly<Record<RestoreNeed, readonly [reason: string, todo:
   events: ["until it has caught up with the account", "Try again in a few seconds"],
   "another-device": [
     "until it gets the relay channel's new key, or events that the relay no longer stores",
-    "Bring another, upgraded device of the account online",
+    "Bring another, upgraded device of the account online. If none is left, have a guardian call recover, or use changedByHand and Home.adopt",
   ],
   "copy-closed": [
     "while another copy of it is running",

@@ -49,6 +49,8 @@ import type { HomeChange, HomeStatus } from "./status.ts";
 import { hasContacts } from "../parties/contacts/opening.ts";
 import { LazyContacts } from "./contacts.ts";
 import { loadSuite } from "../../runtime/crypto/hpke-load.ts";
+import { beforeAdopting } from "../account/recovery-set/history-gaps.ts";
+import { watchOverrides } from "./missed-override.ts";
 
 /** Keep it open for as long as the application runs: the other devices may need its help at any time. */
 export class Home {
@@ -65,6 +67,7 @@ export class Home {
     this.#handlers = new Handlers(open, this.#contacts);
     this.#losses = new Losses(open);
     watchForks(open);
+    watchOverrides(open);
   }
 
   /**
@@ -80,7 +83,7 @@ export class Home {
     const open = await OpenDevice.open({ ...options, time: options.time ?? defaultTime() });
     const home = new Home(open);
     await home.#contacts.resume().catch(options.onError);
-    await open.ready().catch(options.onError);
+    await open.ready().then(() => open.published(), options.onError);
     return home;
   }
 
@@ -194,6 +197,8 @@ export class Home {
   async adopt(roster: AccountRoster): Promise<void> {
     this.#open.requireOpen();
     requireAdoptable(this.#open, roster);
+    // A restored device does the same when it has caught up.
+    if (this.#open.catchUp === undefined) beforeAdopting(this.#open, roster.constitution);
     await this.#open.adopt(roster);
   }
 
@@ -227,17 +232,17 @@ export class Home {
 
   /** Derives an application key from the `dkd` key. Every device that helps learns it. */
   async derive(request: DkdRequest, options?: DeriveOptions): Promise<DerivedKey> {
-    return (await this.#open.ready()).derive(request, options);
+    return (await this.#open.readable()).derive(request, options);
   }
 
   /** Signs a statement with the `sig` key. `verifyStatement` checks the result. */
   async sign(statement: NewStatement, options?: SignOptions): Promise<SignedStatement> {
-    return (await this.#open.ready()).sign(statement, options);
+    return (await this.#open.readable()).sign(statement, options);
   }
 
   /** Encrypts for all present, future and recovered devices. Works offline. */
   async encrypt(plaintext: Uint8Array, options?: EncryptionOptions): Promise<Uint8Array> {
-    return (await this.#open.ready()).encrypt(plaintext, options);
+    return (await this.#open.readable()).encrypt(plaintext, options);
   }
 
   /** Decrypts the output of `encrypt`. Works offline, even before a restored device has caught up. */
@@ -248,12 +253,12 @@ export class Home {
 
   /** Takes a named lock that one device holds at a time. */
   async lock(operation: string, options?: OwnLockOptions): Promise<OwnLock> {
-    return (await this.#open.ready()).lock(operation, options);
+    return (await this.#open.informed()).lock(operation, options);
   }
 
   /** Takes the next value of a named counter, or a range of values. */
   async count(name: string, options?: CountOptions): Promise<CountedValues> {
-    return (await this.#open.ready()).count(name, options);
+    return (await this.#open.informed()).count(name, options);
   }
 
   /** Makes a signed, single-use offer to link with another account. Needs the `link` and `sig` keys. */
@@ -268,7 +273,7 @@ export class Home {
 
   /** The latest link with each other account. */
   async links(options?: CallOptions): Promise<readonly Link[]> {
-    return (await this.#open.ready()).links(options);
+    return (await this.#open.readable()).links(options);
   }
 
   /** Issues a bearer token that shows this device's presence to any member. */

@@ -5,9 +5,11 @@ import { changedByHand } from "../../runtime/membership/by-hand.ts";
 import type { Member, VotingKey } from "../../runtime/index.ts";
 import { lossesIn } from "../../runtime/membership/loss.ts";
 import { askWhileWanted, isYes } from "../account/asking.ts";
+import { partsOf } from "../account/device.ts";
 import { invite } from "../network/invitation.ts";
 import type { DeviceInvitation, Inviting } from "../network/invitation.ts";
 import type { OpenDevice } from "./lifecycle.ts";
+import { devicesAhead, missedOverride } from "./missed-override.ts";
 import { DAY } from "./options.ts";
 import { relayAccess } from "./platform.ts";
 
@@ -74,7 +76,7 @@ export class DeviceInvitations {
         "recover takes a list of the owner's lost devices",
         'Call recover(["phone"], options), or recover(undefined, options) if all are lost',
       );
-    await (await open.ready()).requireRecovering();
+    await (await open.informed()).requireRecovering();
     if (open.options.policy.recovery === undefined)
       throw open.error(
         "InvalidState",
@@ -92,6 +94,7 @@ export class DeviceInvitations {
       );
     const add: Record<string, VotingKey> = {};
     const invitation = await this.#start(options, async (member, pending) => {
+      await open.informed();
       await this.#approve(member, pending);
       await open.account.cancelRecovery();
       this.#requireSideChosen(lost);
@@ -106,7 +109,8 @@ export class DeviceInvitations {
       }
     });
     const recover = async (): Promise<void> => {
-      await invitation.joined;
+      const pending = { kind: "recovery", subject: "a new device must join", waitingFor: [] };
+      await invitation.joined.finally(partsOf(open.account).reconciler.show(() => pending));
       const { signal } = options;
       const remove = lost ?? ledger.state.constitution.voters.map(({ id }) => id);
       await open.account.recover({ add, remove, threshold: 1, signal });
@@ -123,6 +127,9 @@ export class DeviceInvitations {
 
   /** A recovery from before a removal would miss every later key and secret, so it must be meant to contest it. */
   #requireSideChosen(lost: readonly string[] | undefined): void {
+    // Surviving devices could not follow a recovery from before their override.
+    const ahead = devicesAhead(this.#open).filter((id) => lost?.includes(id) === false);
+    if (ahead.length > 0) throw missedOverride(this.#open, ahead);
     const loss = lossesIn(this.#open.ledger).find(({ outcome }) => outcome !== undefined);
     if (loss === undefined) return;
     const survivors = [loss.reporter, loss.witness];

@@ -5,7 +5,9 @@ import { VotingMemory } from "../../runtime/membership/voting-memory.ts";
 import { offerNext } from "../../runtime/session/one-time-keys.ts";
 import { drive } from "../../runtime/session/task.ts";
 import { isOwnCopy } from "../../runtime/sync/secure-channel.ts";
+import { voterIds } from "../account/calls.ts";
 import { AccountDevice } from "../account/device.ts";
+import { afterRestoring } from "../account/recovery-set/history-gaps.ts";
 import type { DeviceNetwork } from "../network/network.ts";
 import type { RelayConnection } from "../network/relay.ts";
 import type { ChannelState } from "../network/room/account-room.ts";
@@ -17,6 +19,8 @@ import { isCopy, stampFolder, voidStamp } from "./stamp.ts";
 
 /** Epochs that a call waits for a restored device to catch up. */
 const CATCH_UP_WAIT = 20;
+/** Epochs after opening in which the first connection to the relay is expected. */
+const CONNECT_WAIT = 3;
 
 export class OpenDevice {
   readonly options: HomeOptions;
@@ -34,6 +38,7 @@ export class OpenDevice {
   wasRestored = false;
   readonly #closers: Closers;
   readonly #listeners = new Set<() => void>();
+  readonly #openedAt: number;
   #isNotifying = false;
 
   private constructor(
@@ -54,10 +59,14 @@ export class OpenDevice {
       onReceive: (event) => this.#received(event),
     };
     const { files } = storage.disk;
-    // Without a relay there is nothing to catch up with.
-    if (storage.saved().place !== undefined && (options.restored ?? isCopy(options, files)))
-      this.#startCatchUp();
-    else stampFolder(options, files);
+    this.#openedAt = this.time.epoch();
+    const isRestored = options.restored ?? isCopy(options, files);
+    if (isRestored && storage.saved().place !== undefined) this.#startCatchUp();
+    else {
+      // Without a relay there is nothing to catch up with.
+      if (isRestored) afterRestoring(this, false);
+      stampFolder(options, files);
+    }
     this.account = this.#startAccount();
     closers.unshift(this.ledger.subscribe(() => this.notify(), { session: this.ledger.account }));
   }
@@ -78,7 +87,12 @@ export class OpenDevice {
       const storage = await openStorage(options, closers);
       const network = await openNetwork({ ...options, onChange, onRefusal }, storage, closers);
       open = new OpenDevice(options, storage, network, closers);
-      open.relay = await openRelay({ ...options, network, isRestoring }, storage, closers);
+      const onProgress = (): void => open?.notify();
+      open.relay = await openRelay(
+        { ...options, network, isRestoring, onProgress },
+        storage,
+        closers,
+      );
       return open;
     } catch (error) {
       await (open?.close() ?? closeAll(closers));
@@ -136,6 +150,32 @@ export class OpenDevice {
     this.requireOpen();
     this.requireWritable();
     return this.account;
+  }
+
+  /** The account for a call that may need no write. It waits only for a catch-up that is making progress. */
+  async readable(): Promise<AccountDevice> {
+    await this.until(() => this.catchUp?.need !== "events", CATCH_UP_WAIT);
+    this.requireOpen();
+    return this.account;
+  }
+
+  /**
+   * As `ready`, after reading what the relay holds. That shows a guardian the current membership, and a disk image its
+   * own later votes. An unreachable relay delays the call only just after opening.
+   */
+  async informed(): Promise<AccountDevice> {
+    const state = (): ChannelState | undefined => this.relay?.state();
+    const connecting = this.#openedAt + CONNECT_WAIT - this.time.epoch();
+    if (connecting > 0) await this.until(() => state() !== "disconnected", connecting);
+    await this.until(() => state() !== "loading", CATCH_UP_WAIT);
+    return this.ready();
+  }
+
+  /** After a restore: waits briefly until the relay has what the device wrote when it caught up. */
+  async published(): Promise<void> {
+    const { recoverySet } = this.relay?.room ?? {};
+    if (!this.wasRestored || recoverySet === undefined) return;
+    await this.until(() => recoverySet.isComplete, CONNECT_WAIT);
   }
 
   requireOpen(): void {
@@ -203,45 +243,64 @@ export class OpenDevice {
       connected: () => this.network.connected,
       onRoster: (roster) => void this.adopt(roster).catch(onError),
     });
-    if (this.catchUp !== undefined) account.suspend(this.catchUp.error());
+    this.#suspend(account);
     return account;
   }
 
   /** An own event that comes from a peer proves that this folder is not the device's latest state. */
   #received(event: SignedEvent): void {
-    if (this.catchUp !== undefined) this.catchUp.received(event);
-    else if (event.author === this.device.id && !this.isClosed)
-      this.account.suspend(this.#startCatchUp().error());
+    if (this.catchUp !== undefined) return this.catchUp.received(event);
+    if (event.author !== this.device.id || this.isClosed) return;
+    this.#startCatchUp();
+    this.#suspend(this.account);
   }
 
-  #startCatchUp(): CatchUp {
+  #suspend(account: AccountDevice): void {
+    const { catchUp } = this;
+    if (catchUp !== undefined) account.suspend(catchUp.error());
+  }
+
+  #startCatchUp(): void {
     this.wasRestored = true;
     this.catchUp = new CatchUp({
       device: this.device.id,
       time: this.time,
       channel: () => this.#channelState(),
-      onChange: () => this.notify(),
+      onChange: () => {
+        this.#suspend(this.account);
+        this.notify();
+      },
       onDone: () => void this.#resume().catch(this.options.onError),
     });
     this.reporting(() => voidStamp(this.options, this.storage.disk.files));
     this.notify();
-    return this.catchUp;
   }
 
-  /** Events that have expired at the relay come from a connected device, if the account has any other. */
+  /**
+   * Events that have expired at the relay come from a connected member. A sole device and a guardian may meet nobody for
+   * a year, and go on with the recovery set.
+   */
   #channelState(): ChannelState {
     const state = this.relay?.state() ?? "empty";
-    const hasSource =
-      this.network.connected.length > 0 || this.ledger.state.constitution.members.length === 1;
-    return state === "incomplete" && hasSource ? "empty" : state;
+    const voters = voterIds(this);
+    const waitsForPeer =
+      voters.length > 1 && voters.includes(this.device.id) && this.network.connected.length === 0;
+    return state === "incomplete" && !waitsForPeer ? "empty" : state;
   }
 
   async #resume(): Promise<void> {
     await new VotingMemory(this.device.erasable).abandon(this.ledger.ends(this.device.id));
-    if (this.isClosed) return;
-    stampFolder(this.options, this.storage.disk.files);
-    this.catchUp?.close();
+    const { catchUp } = this;
+    if (this.isClosed || catchUp === undefined) return;
     this.catchUp = undefined;
+    try {
+      afterRestoring(this, this.relay?.room.recoverySet.isEmpty === false);
+      stampFolder(this.options, this.storage.disk.files);
+    } catch (error) {
+      this.catchUp = catchUp;
+      throw error;
+    }
+    catchUp.close();
     this.account.close();
     this.account = this.#startAccount();
     this.relay?.refresh();

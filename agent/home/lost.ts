@@ -14,6 +14,7 @@ import type { Loss } from "../../runtime/membership/loss.ts";
 import { proposalOf } from "../../runtime/membership/proceedings.ts";
 import { isYes } from "../account/asking.ts";
 import type { CallOptions } from "../account/calls.ts";
+import type { PendingWork } from "../account/reconcile.ts";
 import type { OpenDevice } from "./lifecycle.ts";
 import { DAY } from "./options.ts";
 
@@ -62,6 +63,17 @@ export class Losses {
       };
       return followsAt === undefined ? status : { ...status, followsAt };
     });
+  }
+
+  /** The reports that a survivor has yet to sign. */
+  pending(): readonly PendingWork[] {
+    return this.live()
+      .filter(({ outcome }) => outcome === undefined)
+      .map(({ lost, reporter, witness, witnessed }) => ({
+        kind: "removal",
+        subject: lost,
+        waitingFor: [witnessed === undefined ? witness : reporter],
+      }));
   }
 
   live(): readonly Loss[] {

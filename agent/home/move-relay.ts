@@ -1,6 +1,7 @@
 /** Moves an account to another relay. */
 import { equalBytes } from "../../runtime/crypto/hash.ts";
 import { requireFormat } from "../../runtime/format/support.ts";
+import { partsOf } from "../account/device.ts";
 import type { RelayConnection } from "../network/account-relay.ts";
 import { connectClient } from "../network/connect.ts";
 import { readAddress } from "../network/pasted.ts";
@@ -32,15 +33,24 @@ export async function moveRelay(
       "Pass `relay` to Home.open to give it one",
     );
   const move = new RelayMove(open, relay, signal);
-  await move.prepare();
-  requireFormat(
-    ledger,
-    members.map(({ id }) => id),
-    2,
-    "moving the relay",
-    { device: device.id },
-  );
-  await move.to(url);
+  const hide = partsOf(open.account).reconciler.show(() => ({
+    kind: "call",
+    subject: "moving the relay",
+    waitingFor: [],
+  }));
+  try {
+    await move.prepare();
+    requireFormat(
+      ledger,
+      members.map(({ id }) => id),
+      2,
+      "moving the relay",
+      { device: device.id },
+    );
+    await move.to(url);
+  } finally {
+    hide();
+  }
 }
 
 class RelayMove {
@@ -81,7 +91,7 @@ class RelayMove {
       room.postMembership();
     }
     await this.#wait(
-      () => relay.place().url === url && this.#hasRead(),
+      () => relay.place().url === url && this.#hasRead() && relay.room.recoverySet.isComplete,
       "the move was announced, but the new relay stopped answering or another change came first",
       "Call moveRelay again",
     );

@@ -7,7 +7,7 @@ import { BurnFolder } from "../disk/burn-folder.ts";
 import { reportDamage, reportMissingKeys, reportMissingLedger } from "../disk/damage.ts";
 import { keptDevice } from "../disk/kept-device.ts";
 import type { KeyStore } from "../disk/key-store.ts";
-import { positionStore } from "../disk/mailbox-position.ts";
+import { positionStore } from "../disk/positions.ts";
 import { openDataChannel } from "../network/data-channel.ts";
 import type { Signals } from "../network/data-channel.ts";
 import { readAddress } from "../network/pasted.ts";
@@ -29,6 +29,14 @@ import {
 import { keptByDevice } from "../account/history/keep.ts";
 import { checkRetention } from "../account/history/retention.ts";
 import { SECRETS_SESSION } from "../account/secrets/records.ts";
+import {
+  delayAfter,
+  membershipEvents,
+  recordEvents,
+} from "../account/recovery-set/relay-contents.ts";
+import { mailboxPosition } from "../network/room/mailbox-position.ts";
+import { setPosition } from "../network/room/stored-set.ts";
+import type { RecoveryContents } from "../network/room/stored-sets.ts";
 
 /** In the order in which they are called: the part that opened last comes first. */
 export type Closers = (() => unknown)[];
@@ -38,6 +46,8 @@ export interface Storage {
   readonly store: KeyStore;
   readonly device: Device;
   readonly ledger: MemoryLedger;
+  /** False if the ledger was damaged or missing at this opening. */
+  readonly isWhole: boolean;
   readonly marks: BurnFolder;
   readonly setPassphrase: (passphrase: string | null) => void;
   readonly saved: () => Belonging;
@@ -92,7 +102,8 @@ export async function openStorage(options: HomeOptions, closers: Closers): Promi
     store.setPassphrase(passphrase);
     rekey(ledgerKeys(store, random, passphrase !== null));
   };
-  return { setPassphrase, disk, store, device, ledger, marks, saved: () => account, save };
+  const isWhole = report.lost === 0 && report.incarnation > 1;
+  return { setPassphrase, isWhole, disk, store, device, ledger, marks, saved: () => account, save };
 }
 
 export async function openNetwork(
@@ -117,11 +128,16 @@ export async function openNetwork(
 
 /** Returns nothing for an account without a relay. */
 export async function openRelay(
-  options: HomeOptions & { readonly network: DeviceNetwork; readonly isRestoring: () => boolean },
-  { device, ledger, disk, store, saved, save }: Storage,
+  options: HomeOptions & {
+    readonly network: DeviceNetwork;
+    readonly isRestoring: () => boolean;
+    readonly onProgress: () => void;
+  },
+  storage: Storage,
   closers: Closers,
 ): Promise<RelayConnection | undefined> {
-  const { time, onError, network, isRestoring } = options;
+  const { device, ledger, disk, store, saved, save } = storage;
+  const { time, onError, network, isRestoring, onProgress } = options;
   const { place } = saved();
   if (place === undefined) return undefined;
   const relay = await connectRelay(place, {
@@ -132,11 +148,30 @@ export async function openRelay(
     onError,
     isRestoring,
     found: (channel) => network.add(channel, "relayed"),
-    positions: positionStore(store),
+    onProgress,
+    positions: positionStore(store, "mailbox", mailboxPosition),
+    recoverySet: recoveryContents(storage),
     keep: (next) => save({ place: next }),
   });
   closers.unshift(relay.leave);
   return relay;
+}
+
+function recoveryContents({ ledger, store, isWhole }: Storage): RecoveryContents {
+  return {
+    membership: {
+      name: "membership",
+      events: () => membershipEvents(ledger),
+      delayAfter: ({ type }) => (type === "AdoptConstitution" ? 1 : undefined),
+      position: positionStore(store, "membership-position", setPosition, isWhole),
+    },
+    records: {
+      name: "recovery-set",
+      events: () => recordEvents(ledger),
+      delayAfter,
+      position: positionStore(store, "recovery-set-position", setPosition, isWhole),
+    },
+  };
 }
 
 /** Closes all parts, and then throws the first failure. */

@@ -76,6 +76,7 @@ export class LossReporter {
         "only a device with a vote can report a loss",
         "Report it on one of the account's devices; a guardian uses recover",
       );
+    this.#requireSurvivors(id);
     if (survivors.length >= quorum)
       return void (await account.keeper.change(
         { remove: [id] },
@@ -96,6 +97,21 @@ export class LossReporter {
         survivors.filter((one) => one !== open.device.id),
         signal,
       );
+  }
+
+  /** Fails at once if the devices that other calls have named as lost are needed for this removal. */
+  #requireSurvivors(id: string): void {
+    const { voters, quorum } = this.#open.ledger.state.constitution;
+    const named = new Set([...this.#losses.calls].map((call) => call.id));
+    const lost = voters.map((one) => one.id).filter((one) => named.has(one));
+    const needed = voters.length === 3 && lost.includes(id) ? 2 : quorum;
+    if (lost.every((one) => one === id) || voters.length - lost.length >= needed) return;
+    throw this.#open.error(
+      "InvalidState",
+      `without ${lost.join(" and ")}, too few devices are left to remove ${id}`,
+      `Have a guardian call recover(${JSON.stringify(lost)}), or use changedByHand and Home.adopt`,
+      lost,
+    );
   }
 
   async #report(

@@ -41,9 +41,10 @@ export class RelayConnection {
       : "loading";
   }
 
-  /** Checks for a key rotation after the roster changed without an event. */
+  /** Checks for a key rotation, and for changes of the recovery set, after the roster changed without an event. */
   refresh(): void {
     this.room.refresh();
+    this.room.recoverySet.refresh();
   }
 
   readonly leave = async (): Promise<void> => {

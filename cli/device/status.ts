@@ -53,8 +53,14 @@ function statusLines(status: HomeStatus): readonly string[] {
         `Key ${key.keyset}: ${anyOf(key)}`,
         key.guardians === undefined ? "not entrusted" : `guardians: ${anyOf(key.guardians)}`,
         ...(key.hasShare ? [] : ["no share on this device"]),
+        ...(key.loweredFrom === undefined ? [] : [`threshold lowered from ${key.loweredFrom}`]),
         ...(key.usable ? [] : ["too few shares left"]),
       ].join("; "),
+    ),
+    ...status.guardians.flatMap(({ id, behindSince }) =>
+      behindSince === undefined
+        ? []
+        : `Guardian ${id} has not acknowledged the changes since ${new Date(behindSince * 1000).toISOString().slice(0, 10)}`,
     ),
     ...status.pending.map(({ kind, subject, waitingFor, error }) =>
       `Pending: ${kind} ${subject}${waiting(waitingFor)}. ${error ?? ""}`.trim(),

@@ -5,6 +5,7 @@
 import type { SignedEvent } from "../../runtime/event/envelope.ts";
 import type { Ledger } from "../../runtime/ledger/ledger.ts";
 import { recentEvents } from "../../runtime/ledger/live.ts";
+import { floorOf } from "./high-marks.ts";
 
 /** How far ahead of what it knows a voter follows: else one device could use up all places at once. */
 const MOST_AHEAD = 2 ** 20;
@@ -13,6 +14,13 @@ const MOST_AHEAD = 2 ** 20;
 export interface Row {
   readonly step: string;
   readonly decided: number;
+}
+
+/** The row of a counter's or a lock's step. */
+export function rowAt({ state }: Ledger, step: string): Row {
+  const name = step.slice(step.indexOf(".") + 1);
+  const isCounter = step.startsWith("Counter.");
+  return { step, decided: isCounter ? state.counter(name).value : state.nextToken(name) - 1 };
 }
 
 /** What a device has voted for. */
@@ -38,7 +46,8 @@ export function nextPlace(ledger: Ledger, row: Row): number {
   }
   const spare = voters.length - quorum;
   const places = [...highest.values()].sort((a, b) => b - a);
-  const reachedBy = (devices: number): number => Math.max(row.decided, places[devices - 1] ?? 0);
+  const taken = Math.max(row.decided, floorOf(ledger, row.step));
+  const reachedBy = (devices: number): number => Math.max(taken, places[devices - 1] ?? 0);
   // Where all have to vote, one that lies would else take the others to the last place, for good.
   const farthest = reachedBy(Math.min(2, voters.length)) + MOST_AHEAD;
   return 1 + Math.min(reachedBy(1 + spare), farthest);

@@ -1,6 +1,7 @@
 /** What is voted on when a device counts on. */
 import type { AccountPayload } from "../../runtime/account/events.ts";
 import type { Ledger } from "../../runtime/ledger/ledger.ts";
+import { rowAt } from "../ballot/places.ts";
 import type { Row } from "../ballot/places.ts";
 import { valuesOf } from "./actions/everyone.ts";
 import type { Proposed } from "./context.ts";
@@ -13,8 +14,8 @@ export type Count =
       readonly payload: AccountPayload<"ReserveCounterRange">;
     };
 
-export function rowOf({ state }: Ledger, relationship: string): Row {
-  return { step: `Counter.${relationship}`, decided: state.counter(relationship).value };
+export function rowOf(ledger: Ledger, relationship: string): Row {
+  return rowAt(ledger, `Counter.${relationship}`);
 }
 
 /** What the device in this session asks the account for. */

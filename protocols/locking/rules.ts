@@ -4,7 +4,7 @@ import type { AccountPayload } from "../../runtime/account/events.ts";
 import type { SignedEvent } from "../../runtime/event/envelope.ts";
 import { show } from "../../runtime/event/show.ts";
 import type { Ledger } from "../../runtime/ledger/ledger.ts";
-import { isAhead, votesAt, votesOf } from "../ballot/places.ts";
+import { isAhead, rowAt, votesAt, votesOf } from "../ballot/places.ts";
 import type { Row } from "../ballot/places.ts";
 import { byMajority, byQuorum, deciding } from "../ballot/shown-vote.ts";
 import type { VotesNeeded } from "../ballot/shown-vote.ts";
@@ -26,8 +26,8 @@ export function grantOf({ params, participants, session, Request }: Requested): 
   return { operation, holder: participants.holder, session, lease, ...Request };
 }
 
-export function rowOf({ state }: Ledger, operation: string): Row {
-  return { step: `GrantOperationLock.${operation}`, decided: state.nextToken(operation) - 1 };
+export function rowOf(ledger: Ledger, operation: string): Row {
+  return rowAt(ledger, `GrantOperationLock.${operation}`);
 }
 
 /**

@@ -8,6 +8,7 @@ import { toHex, utf8ToBytes } from "../crypto/hash.ts";
 import type { Device } from "../event/device.ts";
 import { signEvent } from "../event/envelope.ts";
 import type { EventBody, SignedEvent } from "../event/envelope.ts";
+import { getOrMake } from "../event/get-or-make.ts";
 import { fits } from "../schema.ts";
 import type { Schema } from "../schema.ts";
 import type { TimeSource } from "../time/time-source.ts";
@@ -19,10 +20,13 @@ interface NoteAuthor {
   readonly time: TimeSource;
 }
 
-type Note<Payload> = SignedEvent & { readonly payload: Payload };
+export type Note<Payload> = SignedEvent & { readonly payload: Payload };
 
 export interface NoteType<Payload> {
+  readonly topic: string;
   readonly session: string;
+  /** Whether the event is a well-formed note of this type. It does not check the signature. */
+  readonly matches: (event: SignedEvent) => event is Note<Payload>;
   /** The well-formed notes, in no meaningful order. Any member, present or former, may be the author. */
   readonly read: (ledger: Ledger) => readonly Note<Payload>[];
   /** Signs a note without appending it. */
@@ -57,13 +61,17 @@ export function noteType<Payload>(
     };
     return signEvent(body, device.signing.secretKey, device.signing);
   };
+  const isWellFormed = new WeakMap<SignedEvent, boolean>();
+  const matches = (event: SignedEvent): event is Note<Payload> =>
+    event.session === session &&
+    event.type === type &&
+    getOrMake(isWellFormed, event, () => fits(schema, event.payload));
   return {
+    topic,
     session,
+    matches,
     sign,
-    read: (ledger) =>
-      ledger
-        .events({ session, type })
-        .filter((event): event is Note<Payload> => fits(schema, event.payload)),
+    read: (ledger) => ledger.events({ session, type }).filter(matches),
     write: (author, payload) => {
       const event = sign(author, payload);
       const admission = author.ledger.append(event.bytes);

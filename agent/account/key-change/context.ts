@@ -9,6 +9,7 @@ import { formatOf } from "../../../runtime/format/support.ts";
 import type { AccountContext } from "../context.ts";
 import type { Locks } from "../operations/lock.ts";
 import { Packages } from "../packages.ts";
+import { RecoverySet } from "../recovery-set/recovery-set.ts";
 import { RecoveryLog } from "../recovery/log.ts";
 import { SessionLog } from "../session-log.ts";
 import type { LoggedSession } from "../session-log.ts";
@@ -26,6 +27,7 @@ export interface KeyContext extends AccountContext {
   readonly plans: SessionLog<KeyPlan>;
   readonly lockedResharings: SessionLog<ProtectedParams>;
   readonly recoveries: RecoveryLog;
+  readonly recoverySet: RecoverySet;
 }
 
 export function keyContext(context: AccountContext, locks: Locks): KeyContext {
@@ -47,6 +49,7 @@ export function keyContext(context: AccountContext, locks: Locks): KeyContext {
     plans,
     lockedResharings,
     recoveries: new RecoveryLog(context, packages),
+    recoverySet: new RecoverySet(context, packages),
   };
 }
 

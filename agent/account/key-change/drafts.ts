@@ -27,8 +27,7 @@ export async function recordOwnPackages({
 
 /**
  * Completes a sharing from the current one. Other devices stand in for holders that leave, as far as the threshold needs.
- *
- * @throws ProtocolError `InvalidInput` if the threshold would have to drop and the caller has not asked for that
+ * If the members are still too few, the threshold drops to their number, unless the caller has set one.
  */
 export function nextSharing(context: KeyContext, keyset: string, wanted: NewSharing): Sharing {
   const { ledger, device } = context;
@@ -49,13 +48,10 @@ export function nextSharing(context: KeyContext, keyset: string, wanted: NewShar
       todo: "List it in members or in remove",
     });
   }
-  if (wanted.threshold !== undefined || members.length === 0 || members.length >= threshold)
-    return { members, threshold };
-  throw new ProtocolError({
-    code: "InvalidInput",
-    what: `the ${keyset} key takes ${threshold} devices, and only ${members.join(", ")} would hold it`,
-    todo: `Add another device first, or accept a lower threshold by passing { threshold: ${members.length} }`,
-  });
+  return {
+    members,
+    threshold: wanted.threshold ?? Math.min(threshold, Math.max(members.length, 1)),
+  };
 }
 
 /**
@@ -63,16 +59,14 @@ export function nextSharing(context: KeyContext, keyset: string, wanted: NewShar
  *
  * @param lowest the lowest threshold that the caller accepts when too few devices remain
  * @param except a key that the caller plans itself
+ * @throws ProtocolError `InvalidInput` if a threshold would have to drop below `lowest`
  */
 export async function keysWithout(
   context: KeyContext,
   remove: readonly string[],
-  { lowest = Infinity, except }: { readonly lowest?: number | undefined; readonly except?: string },
+  { lowest = 1, except }: { readonly lowest?: number | undefined; readonly except?: string },
 ): Promise<readonly PlannedKey[]> {
   const { ledger, keys } = context;
-  const remaining = ledger.state.constitution.voters.filter(
-    ({ id }) => !remove.includes(id),
-  ).length;
   const planned: PlannedKey[] = [];
   for (const { keyset, threshold } of ledger.state.constitution.keys) {
     const { members } = withoutFormer(ledger, holdersOf(context, keyset));
@@ -80,10 +74,14 @@ export async function keysWithout(
     if (keyset === except || staying.length === members.length || isStranded(context, keyset))
       continue;
     if ((await keys.present(keyset)) !== undefined) {
-      const lowered = remaining < threshold && lowest <= remaining ? { threshold: remaining } : {};
-      planned.push(
-        plannedKey(context, keyset, nextSharing(context, keyset, { remove, ...lowered })),
-      );
+      const next = nextSharing(context, keyset, { remove });
+      if (next.threshold < Math.min(threshold, lowest))
+        throw new ProtocolError({
+          code: "InvalidInput",
+          what: `the ${keyset} key takes ${threshold} devices, and only ${next.members.join(", ")} would hold it`,
+          todo: `Add another device first, or accept a lower threshold by passing { threshold: ${next.threshold} }`,
+        });
+      planned.push(plannedKey(context, keyset, next));
     } else if (
       ableHolders(context, keyset).members.filter((id) => staying.includes(id)).length < threshold
     ) {

@@ -4,12 +4,14 @@ import { Entrusting } from "../operations/entrust.ts";
 import { KeyGeneration } from "../operations/keygen.ts";
 import { Removals } from "../operations/remove.ts";
 import { Resharings } from "../operations/reshare.ts";
+import type { Rewrap } from "../operations/rewrap.ts";
 import type { KeyChangeOptions, NewKey, RemovalOptions, Sharing, SlowSharing } from "../options.ts";
 import { requireMembers } from "../sharing.ts";
 import { Consent } from "./consent.ts";
 import { generatesKey } from "./context.ts";
 import type { KeyContext } from "./context.ts";
 import { recordOwnPackages } from "./drafts.ts";
+import { afterChoosing, beforeForcing } from "./lowered.ts";
 import { Proposer } from "./proposer.ts";
 import type { Draft, Execution, Proposing } from "./proposer.ts";
 
@@ -18,12 +20,14 @@ export class KeyChanges {
   readonly resharings: Resharings;
   readonly removals: Removals;
   readonly #context: KeyContext;
+  readonly #rewrap: Rewrap;
   readonly #proposer: Proposer;
   readonly #generation: KeyGeneration;
   readonly #entrusting: Entrusting;
 
-  constructor(context: KeyContext) {
+  constructor(context: KeyContext, rewrap: Rewrap) {
     this.#context = context;
+    this.#rewrap = rewrap;
     this.consent = new Consent(context);
     this.resharings = new Resharings(context, this.consent);
     this.#generation = new KeyGeneration(context, this.consent);
@@ -38,19 +42,19 @@ export class KeyChanges {
   }
 
   replaceKey(keyset: string, sharing: SlowSharing, present?: readonly string[]): Promise<void> {
-    return this.#propose(() => this.#generation.draftReplacement(keyset, sharing), {
-      ...sharing,
-      present,
-    });
+    const draft = (): Promise<Draft> => this.#generation.draftReplacement(keyset, sharing);
+    return this.#propose(draft, { ...sharing, present }, chosenIn(keyset, sharing));
   }
 
   reshare(keyset: string, sharing: SlowSharing, present?: readonly string[]): Promise<void> {
-    return this.#propose(() => this.resharings.draft(keyset, sharing), { ...sharing, present });
+    const draft = (): Promise<Draft> => this.resharings.draft(keyset, sharing);
+    return this.#propose(draft, { ...sharing, present }, chosenIn(keyset, sharing));
   }
 
   removeDevice(id: string, given: readonly string[] | RemovalOptions = {}): Promise<void> {
     const options: RemovalOptions = "length" in given ? { present: given } : given;
-    return this.#propose(() => this.removals.draft(id, options.threshold), options);
+    const isChosen = (): boolean => options.threshold !== undefined;
+    return this.#propose(() => this.removals.draft(id, options.threshold), options, isChosen);
   }
 
   async entrust(
@@ -65,20 +69,32 @@ export class KeyChanges {
     });
   }
 
-  async #propose(draft: () => Promise<Draft | undefined>, options: Proposing): Promise<void> {
-    const { ledger } = this.#context;
+  /** @param isChosen whether the caller has set the key's threshold, so that a lower one is not a forced drop */
+  async #propose(
+    draft: () => Promise<Draft | undefined>,
+    options: Proposing,
+    isChosen: (keyset: string) => boolean = () => false,
+  ): Promise<void> {
+    const { ledger, device } = this.#context;
+    let changed: Draft["keys"] = [];
     await this.#proposer.propose(async () => {
       await recordOwnPackages(this.#context);
       const drafted = await draft();
       if (drafted === undefined) return undefined;
       // Throws for a removal that the account could not adopt.
       amended(ledger.state.constitution, { remove: drafted.remove }, () => []);
+      changed = ["make", "entrust"].includes(drafted.operation) ? [] : drafted.keys;
+      for (const { keyset, threshold } of changed)
+        if (!isChosen(keyset)) beforeForcing(this.#context, keyset, threshold);
       return {
         ...drafted,
         remove: drafted.remove.filter((id) => ledger.state.member(id) !== undefined),
       };
     }, options);
+    if (ledger.state.member(device.id) === undefined) return;
+    for (const { keyset } of changed) if (isChosen(keyset)) afterChoosing(this.#context, keyset);
     await this.#entrusting.settle();
+    await this.#rewrap.settle();
   }
 
   #execute(execution: Execution): Promise<void> {
@@ -86,4 +102,8 @@ export class KeyChanges {
     if (generatesKey(params)) return this.#generation.execute(execution);
     return (params.operation === "entrust" ? this.#entrusting : this.resharings).execute(execution);
   }
+}
+
+function chosenIn(keyset: string, { threshold }: SlowSharing): (other: string) => boolean {
+  return (other) => other === keyset && threshold !== undefined;
 }

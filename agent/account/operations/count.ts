@@ -1,6 +1,7 @@
 /** Counters whose values are each given to one device, once. */
 import { ProtocolError } from "../../../dsl/index.ts";
 import { present } from "../../../dsl/present.ts";
+import { floorOf } from "../../../protocols/ballot/high-marks.ts";
 import { ShowCount, countProtocol } from "../../../protocols/index.ts";
 import type { CountedValues } from "../../../protocols/index.ts";
 import { labelled, toHex } from "../../../runtime/crypto/hash.ts";
@@ -79,10 +80,15 @@ export class Counters {
       if (!(error instanceof ProtocolError) || !error.what.includes("too few answer")) throw error;
       const silent = silentVoters(ledger, session.id, ShowCount.name);
       if (voter.length - silent.length < quorum) throw call.unanswered("Aborted", silent, quorum);
+      const step = `Counter.${relationship}`;
+      // Version 0.2 knows no skips, and refuses a value that is far ahead.
+      const hasSkipped = floorOf(ledger, step) > ledger.state.counter(relationship).value;
       throw call.error(
         "Aborted",
         `did not get ${quorum} votes from ${voter.join(", ")}`,
-        "Try again. If devices count at the same time, reserve ranges with size",
+        hasSkipped
+          ? `The counter has skipped ahead after a recovery or a restore: upgrade aura-choreography on ${voter.filter((id) => id !== device.id).join(", ")}, and try again`
+          : "Try again. If devices count at the same time, reserve ranges with size",
       );
     });
   }

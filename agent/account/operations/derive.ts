@@ -1,11 +1,13 @@
 /** Deterministic key derivation. */
 import { present } from "../../../dsl/present.ts";
 import { Deriver } from "../../../protocols/index.ts";
-import type { DerivedKey, DkdRequest } from "../../../protocols/index.ts";
+import type { DerivedKey, DkdRequest, KeyShare } from "../../../protocols/index.ts";
+import { memorySecrets } from "../../../runtime/event/erasable.ts";
+import { DeviceAgent, MemoryLedger } from "../../../runtime/index.ts";
 import { Call, isDeviceList } from "../calls.ts";
 import type { ApprovalOptions } from "../calls.ts";
 import type { AccountContext } from "../context.ts";
-import { helpersFor, ownShare } from "../share-holders.ts";
+import { contextFor, helpersFor, ownShare } from "../share-holders.ts";
 
 export interface DeriveOptions extends ApprovalOptions {
   /** The devices that take part and learn the key, including this one. By default, the share holders that are online. */
@@ -31,7 +33,7 @@ export class Derivations {
     request: DkdRequest,
     given: readonly string[] | DeriveOptions = {},
   ): Promise<DerivedKey> {
-    const context = this.#context;
+    const context = await contextFor(this.#context, "dkd");
     const options: DeriveOptions = isDeviceList(given) ? { devices: given } : given;
     const { devices, pace } = options;
     const call = new Call(context, "key derivation", options);
@@ -45,7 +47,26 @@ export class Derivations {
       if (devices !== undefined) await context.keys.requireFor("dkd", devices);
       const helpers =
         devices ?? (await helpersFor(context, call, await ownShare(context, call, "dkd"), pace));
-      return this.#deriver.derive(request, helpers, { signal: call.signal, ...present({ pace }) });
+      const session = { signal: call.signal, ...present({ pace }) };
+      return context === this.#context
+        ? this.#deriver.derive(request, helpers, session)
+        : this.#deriveAlone(request, call.signal);
     });
+  }
+
+  /** Runs the session on a ledger that is then discarded, since a suspended device must not publish events. */
+  async #deriveAlone(request: DkdRequest, signal: AbortSignal): Promise<DerivedKey> {
+    const { device, ledger, time, keys, policy } = this.#context;
+    const agent = new DeviceAgent({
+      device: { ...device, erasable: memorySecrets() },
+      ledger: new MemoryLedger(ledger.state.roster),
+      time,
+    });
+    await agent.offerSealingKey();
+    const done = new AbortController();
+    const key = (): Promise<KeyShare | undefined> => keys.present("dkd");
+    return new Deriver({ agent, key, approve: policy.derive, signal: done.signal })
+      .derive(request, [device.id], { signal })
+      .finally(() => done.abort());
   }
 }

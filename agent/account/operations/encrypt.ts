@@ -13,6 +13,7 @@ import { openAtRest, sealAtRest } from "../../../runtime/crypto/vault.ts";
 import { refuseNewer } from "../../../runtime/format/version.ts";
 import { Call } from "../calls.ts";
 import type { CallOptions } from "../calls.ts";
+import { readOnly } from "../context.ts";
 import type { AccountContext } from "../context.ts";
 import { KEY_ID_BYTES } from "../secrets/data-keys.ts";
 import type { Rewrap } from "./rewrap.ts";
@@ -45,7 +46,7 @@ export class Encryption {
   }
 
   async encrypt(plaintext: Uint8Array, options: EncryptionOptions = {}): Promise<Uint8Array> {
-    const call = new Call(this.#context, "encryption", options);
+    const call = new Call(readOnly(this.#context), "encryption", options);
     call.requireVoter();
     if (!(plaintext instanceof Uint8Array))
       throw call.error("InvalidInput", "takes a Uint8Array", "Encode text with TextEncoder first");
@@ -59,10 +60,7 @@ export class Encryption {
   }
 
   async decrypt(ciphertext: Uint8Array, options: EncryptionOptions = {}): Promise<Uint8Array> {
-    // A suspended device can still use the keys that it has.
-    const isSuspended = this.#context.signal.reason instanceof ProtocolError;
-    const signal = isSuspended ? new AbortController().signal : this.#context.signal;
-    const call = new Call({ ...this.#context, signal }, "decryption", options);
+    const call = new Call(readOnly(this.#context), "decryption", options);
     const todo = "Pass the unchanged bytes that encrypt returned, with the same context";
     if (!hasHeader(ciphertext))
       throw call.error("InvalidInput", "failed: the input is not a ciphertext", todo);
@@ -87,7 +85,8 @@ export class Encryption {
   }
 
   async #keyFor(call: Call, id: string): Promise<Uint8Array> {
-    await call.waitFor(async () => (await this.#rewrap.find(id)) !== undefined, KEY_WAIT);
+    const hasKey = async (): Promise<boolean> => (await this.#rewrap.find(id)) !== undefined;
+    await call.waitFor(hasKey, KEY_WAIT, () => this.#rewrap.holdersOf(id));
     const found = await this.#rewrap.find(id);
     if (found !== undefined) return found.key;
     call.requireVoter();

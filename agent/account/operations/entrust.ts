@@ -63,8 +63,7 @@ export class Entrusting {
 
   /** Gives a refresh whose participants are all online the time to finish. */
   async settle(): Promise<void> {
-    const { reconciler, time, ledger, device } = this.#context;
-    if (ledger.state.member(device.id) === undefined) return;
+    const { reconciler, time } = this.#context;
     const isSettled = (): boolean => this.#due().every(({ waitingFor }) => waitingFor.length > 0);
     await reconciler.until(isSettled, { deadline: time.epoch() + ROUND_TRIP });
   }

@@ -16,12 +16,14 @@ import { equalBytes, toHex } from "../../../runtime/crypto/hash.ts";
 import { encode, readCbor } from "../../../runtime/event/cbor.ts";
 import { EVENT_LIMITS } from "../../../runtime/event/envelope.ts";
 import { wallClock } from "../../../runtime/index.ts";
+import type { Note } from "../../../runtime/ledger/notes.ts";
 import { bytes, fits, record, text } from "../../../runtime/schema.ts";
 import { Call, voterIds } from "../calls.ts";
 import type { ApprovalOptions, CallOptions } from "../calls.ts";
-import { respondTo } from "../context.ts";
-import type { AccountContext } from "../context.ts";
-import { readRecords, writeRecord } from "../secrets/records.ts";
+import { readOnly, respondTo } from "../context.ts";
+import type { KeyContext } from "../key-change/context.ts";
+import { secretNotes, writeRecord } from "../secrets/records.ts";
+import type { SecretRecords } from "../secrets/records.ts";
 import { helpersFor, ownShare } from "../share-holders.ts";
 import { formatOf, requireFormat } from "../../../runtime/format/support.ts";
 import type { Encryption } from "./encrypt.ts";
@@ -56,11 +58,11 @@ const storedLink = record<Link>({
 const now = (): number => wallClock({ epochMs: 1000 }).epoch();
 
 export class Links {
-  readonly #context: AccountContext;
+  readonly #context: KeyContext;
   readonly #signing: Signing;
   readonly #encryption: Encryption;
 
-  constructor(context: AccountContext, signing: Signing, encryption: Encryption) {
+  constructor(context: KeyContext, signing: Signing, encryption: Encryption) {
     this.#context = context;
     this.#signing = signing;
     this.#encryption = encryption;
@@ -130,7 +132,7 @@ export class Links {
       this.#coordinate(call, { ephemeral, offer, groupKey: offers.publicKey }, options),
     );
     writeRecord(this.#context, "StoredLink", {
-      serial: readRecords(this.#context, "StoredLink").length,
+      serial: (this.#stored().at(-1)?.payload.serial ?? -1) + 1,
       ciphertext: await this.#encryption.encrypt(encode({ ...link })),
     });
     await device.erasable.erase(secretName(own));
@@ -139,12 +141,12 @@ export class Links {
 
   /** The latest link with each account. */
   async all(options: CallOptions = {}): Promise<readonly Link[]> {
-    new Call(this.#context, "reading links", options).requireVoter();
+    new Call(readOnly(this.#context), "reading links", options).requireVoter();
     const links = new Map<string, Link>();
-    const stored = readRecords(this.#context, "StoredLink").toSorted((a, b) => a.serial - b.serial);
-    for (const { ciphertext, isByVoter } of stored) {
+    for (const { payload, author } of this.#stored()) {
+      const isByVoter = voterIds(this.#context).includes(author);
       const plaintext = await this.#encryption
-        .decrypt(ciphertext, options)
+        .decrypt(payload.ciphertext, options)
         .catch((error: unknown) => {
           // A malformed record, or one whose key a removed device never shared, must not hide the other links.
           if (!(error instanceof ProtocolError)) throw error;
@@ -158,6 +160,13 @@ export class Links {
         links.set(reading.value.peer, reading.value);
     }
     return [...links.values()];
+  }
+
+  /** Oldest first. */
+  #stored(): readonly Note<SecretRecords["StoredLink"]>[] {
+    return this.#context.recoverySet
+      .trusted(secretNotes.StoredLink)
+      .toSorted((a, b) => a.payload.serial - b.payload.serial);
   }
 
   async #coordinate(

@@ -28,6 +28,7 @@ import { confirmRecovery } from "../recovery/release.ts";
 import { abortedBy, authorsOf } from "../session-log.ts";
 import { guardiansOf, idsOf, withoutFormer } from "../sharing.ts";
 import type { Resharings } from "./reshare.ts";
+import type { Rewrap } from "./rewrap.ts";
 import { successorIn } from "../../../runtime/account/successor.ts";
 import { lossReports } from "../../../runtime/membership/loss.ts";
 import { SponsorAdmission } from "../recovery/admission.ts";
@@ -52,13 +53,13 @@ export class Recoveries {
   readonly #resharings: Resharings;
   readonly #startedAt: number;
 
-  constructor(context: KeyContext, resharings: Resharings) {
+  constructor(context: KeyContext, resharings: Resharings, rewrap: Rewrap) {
     this.#context = context;
     this.#resharings = resharings;
     this.#startedAt = context.time.epoch();
     this.admission = new SponsorAdmission(context);
     this.outcomes = new RecoveryOutcomes(context);
-    this.completion = new RecoveryCompletion(context, resharings);
+    this.completion = new RecoveryCompletion(context, resharings, rewrap);
     respondTo(context, recoveryProtocol, (invitation) => this.#respond(invitation));
   }
 

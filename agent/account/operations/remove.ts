@@ -4,6 +4,7 @@ import { onlineMembers } from "../context.ts";
 import { WEEK, isUpgraded, standBy } from "../key-change/context.ts";
 import type { KeyContext } from "../key-change/context.ts";
 import { keysWithout } from "../key-change/drafts.ts";
+import { beforeForcing } from "../key-change/lowered.ts";
 import type { Draft, Proposer } from "../key-change/proposer.ts";
 import { blockers } from "../key-change/quorums.ts";
 import type { Quorum } from "../key-change/quorums.ts";
@@ -102,8 +103,9 @@ export class Removals {
     await standBy(this.#context, leaders, () => dueSharing(this.#context, keyset) === undefined);
     return this.#proposer.inTurn(async () => {
       const [target, online] = [dueSharing(this.#context, keyset), onlineMembers(this.#context)];
-      if (target !== undefined)
-        await this.#resharings.run(keyset, target, { isReady: (id) => online.includes(id) });
+      if (target === undefined) return;
+      beforeForcing(this.#context, keyset, target.threshold);
+      await this.#resharings.run(keyset, target, { isReady: (id) => online.includes(id) });
     });
   }
 }

@@ -10,9 +10,11 @@ import { EscrowSteps } from "../secrets/escrow-steps.ts";
 import type { Step } from "../secrets/escrow-steps.ts";
 import { publishRecipientKey, recipientKeys, sealTo, unseal } from "../secrets/recipients.ts";
 import { SECRETS_SESSION, readRecords, writeRecord } from "../secrets/records.ts";
+import { guardiansOf } from "../sharing.ts";
 
 /** Epochs for which the other devices leave a rotation to the first online one. Two new keys would only waste space. */
 const ROTATION_DELAY = 3;
+const SETTLE_WAIT = 10;
 
 export class Rewrap {
   readonly #context: KeyContext;
@@ -43,10 +45,30 @@ export class Rewrap {
       await this.#catchUp();
       const current = await this.#keys.current();
       if (current !== undefined) return current;
+      const suspension = this.#context.suspension();
+      if (suspension !== undefined) throw suspension;
       const made = await this.#keys.generate();
       await this.#catchUp();
       return made;
     });
+  }
+
+  /**
+   * After a change of keys or members: waits briefly for the new data key and its escrows, and for the online guardians
+   * to acknowledge them, so that `status()` shows the result.
+   */
+  async settle(): Promise<void> {
+    const context = this.#context;
+    const { reconciler, recoverySet, ledger, device, time } = context;
+    if (guardiansOf(ledger).length === 0 || ledger.state.member(device.id) === undefined) return;
+    const isSettled = async (): Promise<boolean> =>
+      this.#keys.currentIds().length > 0 && (await this.isEscrowed()) && recoverySet.isDelivered();
+    await reconciler.until(isSettled, { deadline: time.epoch() + SETTLE_WAIT });
+  }
+
+  /** Whether each data key of this device is in escrow. */
+  async isEscrowed(): Promise<boolean> {
+    return this.#escrow.deposits(await this.#keys.all()).length === 0;
   }
 
   async find(id: string): Promise<DataKey | undefined> {

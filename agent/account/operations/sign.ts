@@ -23,7 +23,7 @@ import { declineIfImpersonated, onlineMembers, respondTo } from "../context.ts";
 import type { AccountContext } from "../context.ts";
 import type { NewStatement, SignedStatement } from "../options.ts";
 import { recipientKeys } from "../secrets/recipients.ts";
-import { ownShare, remainingHolders } from "../share-holders.ts";
+import { contextFor, ownShare, remainingHolders } from "../share-holders.ts";
 import type { Encryption } from "./encrypt.ts";
 
 export interface SignOptions extends ApprovalOptions {
@@ -88,7 +88,7 @@ export class Signing {
     given: readonly string[] | SignOptions = {},
   ): Promise<SignedStatement> {
     const options: SignOptions = isDeviceList(given) ? { present: given } : given;
-    const call = new Call(this.#context, "signing", options);
+    const call = new Call(await contextFor(this.#context, "sig"), "signing", options);
     if (typeof until !== "number")
       throw call.error(
         "InvalidInput",

@@ -3,7 +3,7 @@ import { concatBytes, equalBytes, labelled } from "../../../runtime/crypto/hash.
 import type { PresenceTicket } from "../../../runtime/index.ts";
 import { factEvent, factsIn } from "../../../runtime/ledger/propose.ts";
 import { requireAdmitted } from "../../../runtime/membership/cast-vote.ts";
-import { Call, voterIds } from "../calls.ts";
+import { Call, PEER_WAIT, voterIds } from "../calls.ts";
 import type { CallOptions } from "../calls.ts";
 import type { AccountContext } from "../context.ts";
 import { upgradedVoters } from "../voting.ts";
@@ -111,8 +111,9 @@ export class Tickets {
     await upgradedVoters(context, call, { feature, voters: voterIds(context), needed });
     const to = state.sessionEpoch + 1;
     await this.#vote(to);
-    if (!(await call.waitFor(() => state.sessionEpoch >= to)))
-      throw call.unanswered("Timeout", this.#missingVotes(to), needed);
+    const missing = (): readonly string[] => this.#missingVotes(to);
+    if (!(await call.waitFor(() => state.sessionEpoch >= to, PEER_WAIT, missing)))
+      throw call.unanswered("Timeout", missing(), needed);
   }
 
   #vote(to: number): Promise<unknown> {

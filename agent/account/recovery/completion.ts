@@ -8,6 +8,7 @@ import { ROUND_TRIP, WEEK, isUpgraded } from "../key-change/context.ts";
 import type { KeyContext } from "../key-change/context.ts";
 import { isStranded } from "../key-change/targets.ts";
 import type { Resharings } from "../operations/reshare.ts";
+import type { Rewrap } from "../operations/rewrap.ts";
 import type { Sharing } from "../options.ts";
 import type { GuardianPackage } from "../packages.ts";
 import type { DueWork, PendingWork } from "../reconcile.ts";
@@ -19,9 +20,11 @@ const KINDS: ReadonlySet<string> = new Set(["restore", "reshare", "session-epoch
 export class RecoveryCompletion {
   readonly #context: KeyContext;
   readonly #resharings: Resharings;
+  readonly #rewrap: Rewrap;
 
-  constructor(context: KeyContext, resharings: Resharings) {
+  constructor(context: KeyContext, resharings: Resharings, rewrap: Rewrap) {
     this.#context = context;
+    this.#rewrap = rewrap;
     this.#resharings = resharings;
     context.reconciler.add({ kind: "restore", due: () => this.#dueKeys() });
     context.reconciler.add({ kind: "session-epoch", due: () => this.#dueBump() });
@@ -29,12 +32,15 @@ export class RecoveryCompletion {
 
   /** Waits until the recovery that this device has adopted leaves nothing to do. */
   async completed(signal?: AbortSignal): Promise<void> {
-    const { reconciler, recoveries, time, ledger } = this.#context;
+    const { members } = this.#context.recoveries.latest()?.newDevices ?? {};
     // A format 1 device leaves this work to its application.
-    if (
-      recoveries.latest()?.newDevices.members.every((id) => isUpgraded(this.#context, id)) !== true
-    )
-      return;
+    if (members?.every((id) => isUpgraded(this.#context, id)) !== true) return;
+    await this.#followedUp(signal);
+    await this.#rewrap.settle();
+  }
+
+  async #followedUp(signal: AbortSignal | undefined): Promise<void> {
+    const { reconciler, time, ledger } = this.#context;
     const pending = async (): Promise<readonly PendingWork[]> =>
       (await reconciler.pending()).filter(({ kind }) => KINDS.has(kind));
     const waitingFor = async (): Promise<readonly string[]> => [

@@ -9,6 +9,7 @@ import type { AccountRoster, Constitution } from "../../../runtime/index.ts";
 import { onClose } from "../context.ts";
 import type { KeyContext } from "../key-change/context.ts";
 import type { DueWork } from "../reconcile.ts";
+import { beforeAdopting } from "../recovery-set/history-gaps.ts";
 import { abortedBy } from "../session-log.ts";
 import { guardiansOf, idsOf, isSameSet } from "../sharing.ts";
 import type { Attempt } from "./log.ts";
@@ -164,7 +165,9 @@ export class RecoveryOutcomes {
       await this.#endorsement(attempt)
     )?.();
     await reconciler.until(() => !this.#isPlaying(attempt), { deadline: time.epoch() + WIND_DOWN });
-    this.#move(this.#followed, attempt, recoveries.rosterAfter(attempt, base));
+    const roster = recoveries.rosterAfter(attempt, base);
+    if (!this.#followed.has(attempt.id)) beforeAdopting(this.#context, roster.constitution);
+    this.#move(this.#followed, attempt, roster);
   }
 
   #move(done: Set<string>, { id }: Attempt, roster: AccountRoster): void {

@@ -6,16 +6,21 @@ import { memberNumber } from "../../../protocols/shared-key.ts";
 import { equalBytes, labelled, toHex } from "../../../runtime/crypto/hash.ts";
 import { isElement } from "../../../runtime/crypto/ristretto.ts";
 import { getOrMake } from "../../../runtime/event/get-or-make.ts";
+import { membersOf } from "../../../runtime/event/session.ts";
+import type { GroupKey } from "../../../runtime/index.ts";
+import { keptNotes } from "../../../runtime/ledger/kept-notes.ts";
 import type { KeyContext } from "../key-change/context.ts";
+import { guardiansOf } from "../sharing.ts";
 import type { DataKey, DataKeys } from "./data-keys.ts";
 import { decryptionShare, escrowOf, isWellFormed, openEscrow } from "./escrow.ts";
 import type { Escrow } from "./escrow.ts";
 import { recipientKeys, sealTo, unseal } from "./recipients.ts";
-import { readRecords, writeRecord } from "./records.ts";
+import { readRecords, secretNotes, writeRecord } from "./records.ts";
 
 /** Local work that is due. Once it has run, it is no longer due. */
 export type Step = () => Awaitable<unknown>;
 
+const escrows = secretNotes.EscrowedDataKey;
 const FIELDS = ["groupKey", "ephemeral", "proof", "sealed"] as const;
 
 export class EscrowSteps {
@@ -35,12 +40,27 @@ export class EscrowSteps {
   deposits(keys: readonly DataKey[]): readonly Step[] {
     const { ledger, packages } = this.#context;
     return ledger.state.constitution.keys
-      .filter(({ keyset }) => packages.ofGuardians(keyset) !== undefined)
+      .filter(
+        (key) => packages.ofGuardians(key.keyset) !== undefined || this.#isBeingEntrusted(key),
+      )
       .flatMap(({ groupKey }) => this.#depositsTo(groupKey, keys));
   }
 
+  /** A guardian that comes online only to take its share must find the escrows then. */
+  #isBeingEntrusted({ packageHash: hash }: GroupKey): boolean {
+    const { packages, ledger, device, time } = this.#context;
+    return packages.resharings
+      .open(time.epoch())
+      .some(
+        ({ leader, params, participants }) =>
+          leader === device.id &&
+          equalBytes(params.packageHash, hash) &&
+          membersOf(participants, "member").every((id) => guardiansOf(ledger).includes(id)),
+      );
+  }
+
   #depositsTo(groupKey: Uint8Array, keys: readonly DataKey[]): readonly Step[] {
-    const published = readRecords(this.#context, "EscrowedDataKey");
+    const published = this.#context.recoverySet.trusted(escrows).map(({ payload }) => payload);
     return keys.flatMap(({ id, key }) => {
       const escrow = getOrMake(this.#expected, id + toHex(groupKey), () =>
         escrowOf(id, key, groupKey),
@@ -57,16 +77,15 @@ export class EscrowSteps {
     const { ledger, keys } = this.#context;
     const held = new Set((await this.#keys.all()).map(({ id }) => id));
     const steps: Step[] = [];
-    for (const escrow of readRecords(this.#context, "EscrowedDataKey")) {
+    // One guardian's copy is enough: the key's id shows whether the escrow held it.
+    for (const { note } of keptNotes(ledger, escrows)) {
+      const escrow = note.payload;
       const named = ledger.state.constitution.keys.find(({ groupKey }) =>
         equalBytes(groupKey, escrow.groupKey),
       );
       if (held.has(escrow.id) || named === undefined) continue;
       const share = await keys.present(named.keyset);
-      if (
-        share !== undefined &&
-        getOrMake(this.#wellFormed, escrow.hash, () => isWellFormed(escrow))
-      )
+      if (share !== undefined && getOrMake(this.#wellFormed, note.hash, () => isWellFormed(escrow)))
         steps.push(...this.#withdrawal(escrow, share));
     }
     return steps;

@@ -53,11 +53,22 @@ const schemas: { readonly [Type in keyof SecretRecords]: Schema<SecretRecords[Ty
   StoredLink: record({ serial: integer({ min: 0 }), ciphertext: sealed }),
 };
 
-function notes<Type extends keyof SecretRecords>(type: Type): NoteType<SecretRecords[Type]> {
+function notesOf<Type extends keyof SecretRecords>(type: Type): NoteType<SecretRecords[Type]> {
   return noteType<SecretRecords[Type]>("secrets", type, schemas[type]);
 }
 
-export const SECRETS_SESSION: string = notes("RecipientKey").session;
+export const secretNotes: {
+  readonly [Type in keyof SecretRecords]: NoteType<SecretRecords[Type]>;
+} = {
+  RecipientKey: notesOf("RecipientKey"),
+  NewDataKey: notesOf("NewDataKey"),
+  WrappedDataKey: notesOf("WrappedDataKey"),
+  EscrowedDataKey: notesOf("EscrowedDataKey"),
+  DecryptionShare: notesOf("DecryptionShare"),
+  StoredLink: notesOf("StoredLink"),
+};
+
+export const SECRETS_SESSION: string = secretNotes.RecipientKey.session;
 
 interface Origin {
   readonly author: string;
@@ -77,7 +88,7 @@ export function readRecords<Type extends keyof SecretRecords>(
     ...voters,
     ...ledger.state.constitution.former.map((member) => member.id),
   ]);
-  return notes(type)
+  return secretNotes[type]
     .read(ledger)
     .filter(({ author, authorization }) => authors.has(author) && authorization.kind === "device")
     .map(({ author, hash, payload }) => ({
@@ -93,5 +104,5 @@ export function writeRecord<Type extends keyof SecretRecords>(
   type: Type,
   payload: SecretRecords[Type],
 ): void {
-  notes(type).write(context, payload);
+  secretNotes[type].write(context, payload);
 }

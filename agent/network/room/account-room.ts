@@ -21,10 +21,15 @@ import { batches } from "../../../runtime/sync/replicator.ts";
 import { MAX_BATCH_BYTES, MAX_BATCH_EVENTS } from "./event-batch.ts";
 import { removalProof } from "./removal-proof.ts";
 import { Room } from "./room.ts";
+import { StoredSets } from "./stored-sets.ts";
+import type { RecoveryContents } from "./stored-sets.ts";
 
 export interface AccountRoomOptions {
   readonly relay: NegotiatedClient;
   readonly positions?: PositionStore;
+  readonly recoverySet?: RecoveryContents;
+  /** Called when more has been read from the relay. */
+  readonly onProgress?: () => void;
   /** Called after the board, the account or the announced moves have changed. */
   readonly onRefresh?: () => void;
   readonly device: Device;
@@ -66,6 +71,7 @@ interface Parts {
 }
 
 export class AccountRoom {
+  readonly recoverySet: StoredSets;
   readonly #options: AccountRoomOptions;
   readonly #unsubscribe: () => void;
   readonly #inTurn = oneByOne();
@@ -79,6 +85,9 @@ export class AccountRoom {
     this.#options = options;
     this.#kept = options.kept;
     this.#board = new Board(options, options.kept, () => this.refresh());
+    const onProgress = (): void => options.onProgress?.();
+    const stored = { ...options, device: options.device.id, onProgress };
+    this.recoverySet = new StoredSets(stored, this.#board.room);
     this.#parts = this.#enter();
     const { ledger } = options;
     this.#unsubscribe = ledger.subscribe(() => this.refresh(), { session: ledger.account });
@@ -100,8 +109,13 @@ export class AccountRoom {
 
   get state(): ChannelState {
     if (!this.#options.relay.isConnected()) return "disconnected";
+    if (!this.recoverySet.isCurrent) return "loading";
     if (this.#board.hasMovedFrom(this.#kept)) return "locked-out";
     return this.mailboxes.state;
+  }
+
+  aheadOfDevice(): readonly string[] {
+    return this.#board.aheadOfDevice();
   }
 
   postMembership(): void {
@@ -111,6 +125,8 @@ export class AccountRoom {
   close(): void {
     this.#isClosed = true;
     this.mailboxes.flush();
+    this.recoverySet.flush();
+    this.recoverySet.close();
     this.#unsubscribe();
     this.#cancelTimer?.();
     this.#board.close();
@@ -124,7 +140,9 @@ export class AccountRoom {
     // Peers that were met earlier would send the events of the mailbox a second time.
     const onLoaded = (): void => {
       meeting ??= new Meeting({ ...this.#options, room, random: device.random });
+      this.#options.onProgress?.();
     };
+    this.recoverySet.enter(room);
     return {
       meeting: { close: () => meeting?.close() },
       moves: new Moves({ ...this.#options, room }, () => this.refresh()),
@@ -146,9 +164,13 @@ export class AccountRoom {
     if (this.#isClosed) return;
     this.#options.onRefresh?.();
     const next = await this.#board.direction(this.#kept);
-    if (next !== undefined) this.#move(next);
-    else if (this.#options.isRestoring?.() === true) await this.#board.requestKey(this.#kept);
-    else if (!this.#board.isSettled(this.#kept)) this.#wait();
+    if (next !== undefined) return this.#move(next);
+    const { ledger, device, isRestoring, onProgress } = this.#options;
+    // A voter that is locked out rotates the key again.
+    const isVoter = ledger.state.constitution.voters.some(({ id }) => id === device.id);
+    if (isRestoring?.() === true || !isVoter) await this.#board.requestKey(this.#kept);
+    if (isRestoring?.() !== true && !this.#board.isSettled(this.#kept)) this.#wait();
+    onProgress?.();
   }
 
   #move(next: RoomSecret): void {

@@ -29,7 +29,8 @@ export interface BoardOptions {
 export class Board {
   readonly #reader: NoticeReader & Pick<BoardOptions, "ledger">;
   readonly #key: Uint8Array;
-  readonly #room: Room;
+  /** Its key never changes. */
+  readonly room: Room;
   readonly #log: RelayLog;
   readonly #notices: RoomNotice[] = [];
   readonly #requests: KeyRequest[] = [];
@@ -46,12 +47,12 @@ export class Board {
 
   constructor({ relay, device, ledger }: BoardOptions, secret: RoomSecret, onNotice: () => void) {
     this.#key = secret.boardKey ?? labelled("aura/board/v1", secret.roomKey);
-    this.#room = new Room(this.#key, device.random);
-    this.#reader = { device, ledger, room: this.#room.document("notices") };
+    this.room = new Room(this.#key, device.random);
+    this.#reader = { device, ledger, room: this.room.document("notices") };
     this.#log = relay.log(this.#reader.room);
     this.close = this.#log.read((letters) => {
       const events: Uint8Array[] = [];
-      for (const opened of letters.flatMap((sealed) => this.#room.open(sealed) ?? [])) {
+      for (const opened of letters.flatMap((sealed) => this.room.open(sealed) ?? [])) {
         const notice = readNotice(opened);
         const request = readKeyRequest(opened);
         if (notice !== undefined) this.#notices.push(notice);
@@ -81,6 +82,13 @@ export class Board {
     return said !== undefined && !isOf(said, room) && ledger.state.member(device.id) !== undefined;
   }
 
+  /** The voters that have announced a rotation for a removal that this device has not adopted. */
+  aheadOfDevice(): readonly string[] {
+    const gone = this.#reader.ledger.state.constitution.former.length;
+    const later = this.#notices.filter((said) => said.left > gone && this.#isGood(said));
+    return [...new Set(later.map(({ from }) => from))];
+  }
+
   /** Asks the other devices for the current channel key, if this is not it. */
   async requestKey(room: RoomSecret): Promise<void> {
     const { ledger, device } = this.#reader;
@@ -89,7 +97,7 @@ export class Board {
     const secret = device.random(32);
     const key = await sealingKeyOf(secret);
     this.#requested = { left, secret, name: nameOfKey(key) };
-    this.#log.append(this.#room.seal(makeKeyRequest(this.#reader, this.#requests.length, key)));
+    this.#log.append(this.room.seal(makeKeyRequest(this.#reader, this.#requests.length, key)));
   }
 
   /** Whether nobody who has left knows the room, and the board leads all to it who have posted their key. */
@@ -127,7 +135,7 @@ export class Board {
       roomKey,
       requesters(this.#reader, this.#requests),
     );
-    this.#log.append(this.#room.seal(notice));
+    this.#log.append(this.room.seal(notice));
   }
 
   /** Lets a member that was offline past the relay's retention learn who may sign announcements. */
@@ -138,7 +146,7 @@ export class Board {
 
   #post(events: readonly SignedEvent[]): void {
     for (const { hash, bytes } of events)
-      if (!this.#posted.has(hash)) this.#log.append(this.#room.seal(bytes));
+      if (!this.#posted.has(hash)) this.#log.append(this.room.seal(bytes));
   }
 
   #lastOffer(id: string): readonly SignedEvent[] {

@@ -12,9 +12,9 @@ export interface MailboxPosition {
   readonly unposted: readonly string[];
 }
 
-export interface PositionStore {
-  readonly load: () => MailboxPosition | undefined;
-  readonly save: (position: MailboxPosition) => void;
+export interface PositionStore<Position = MailboxPosition> {
+  readonly load: () => Position | undefined;
+  readonly save: (position: Position) => void;
 }
 
 export const MAX_UNPOSTED = 1024;

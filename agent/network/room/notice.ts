@@ -4,8 +4,8 @@
  * device keeps however long it is off.
  */
 import { ProtocolError } from "../../../dsl/errors.ts";
-import { labelled, lengthPrefixed, toHex } from "../../../runtime/crypto/hash.ts";
-import { open, seal } from "../../../runtime/crypto/hpke.ts";
+import { hkdf, labelled, lengthPrefixed, toHex } from "../../../runtime/crypto/hash.ts";
+import { open, seal, sealingKeyOf } from "../../../runtime/crypto/hpke.ts";
 import { signatures } from "../../../runtime/crypto/signature.ts";
 import { encode, readCbor } from "../../../runtime/event/cbor.ts";
 import type { Device } from "../../../runtime/event/device.ts";
@@ -39,6 +39,9 @@ export interface RoomNotice extends Said {
 }
 
 const INFO = "aura/notice/v2";
+const MAX_BOXES = 64;
+/** Names the sealing key that every backup of a device can derive. */
+const OWN = "identity";
 const LIMITS = { maxBytes: 1 << 17, maxDepth: 4 };
 const notice = record<RoomNotice>({
   from: text({ max: 64 }),
@@ -47,7 +50,7 @@ const notice = record<RoomNotice>({
   commitment: text({ max: 64 }),
   boxes: list(
     record<Box>({ to: text({ max: 64 }), key: text({ max: 64 }), sealed: bytes({ max: 2048 }) }),
-    { max: 64 },
+    { max: MAX_BOXES },
   ),
   signature: bytes(64),
 });
@@ -74,7 +77,7 @@ export async function makeNotice(
   requesters: readonly Recipient[] = [],
 ): Promise<Uint8Array> {
   const { random, id: from } = device;
-  const { members, former } = ledger.state.constitution;
+  const { members, former, voters } = ledger.state.constitution;
   const about = { from, left: former.length, serial, commitment: commitmentTo(plaintext) };
   const boxes: Box[] = [];
   const offers = members.flatMap(({ id: to }) =>
@@ -82,7 +85,12 @@ export async function makeNotice(
       .slice(0, 1)
       .map((offer) => ({ ...offer, to })),
   );
-  for (const { to, key, name } of [...offers, ...requesters]) {
+  // Nobody could answer the key request of a sole device that is restored from an older backup.
+  const own =
+    voters.length === 1
+      ? [{ to: from, key: await sealingKeyOf(ownSecret(device)), name: OWN }]
+      : [];
+  for (const { to, key, name } of [...offers, ...requesters, ...own].slice(0, MAX_BOXES)) {
     const aad = aadOf(room, about, to);
     const letter = { recipient: key, info: INFO, aad, plaintext, entropy: random(64) };
     // Whoever offers a malformed key is told nothing, and holds nobody up.
@@ -113,16 +121,21 @@ export async function openNotice(
   { device, room }: NoticeReader,
   requested?: { readonly name: string; readonly secret: Uint8Array },
 ): Promise<Uint8Array | undefined> {
-  const answer = said.boxes.find(({ to, key }) => to === device.id && key === requested?.name);
-  const box = answer ?? said.boxes.find(({ to }) => to === device.id);
-  const secret = answer
-    ? requested?.secret
-    : box && (await device.erasable.load(secretOfKey(box.key)));
+  const boxes = said.boxes.filter(({ to }) => to === device.id);
+  const known = [requested ?? [], { name: OWN, secret: ownSecret(device) }]
+    .flat()
+    .find(({ name }) => boxes.some(({ key }) => key === name));
+  const box = boxes.find(({ key }) => key === known?.name) ?? boxes[0];
+  const secret = known?.secret ?? (box && (await device.erasable.load(secretOfKey(box.key))));
   if (box === undefined || secret === undefined) return undefined;
   const aad = aadOf(room, said, device.id);
   const opened = await open(secret, { info: INFO, aad, sealed: box.sealed }).catch(refusal);
   const isRight = opened?.length === ROOM_KEY_BYTES && commitmentTo(opened) === said.commitment;
   return isRight ? opened : undefined;
+}
+
+function ownSecret({ signing, id }: Device): Uint8Array {
+  return hkdf(signing.secretKey, "aura/notice-key/v1", id, 32);
 }
 
 export function commitmentTo(roomKey: Uint8Array): string {

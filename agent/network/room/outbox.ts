@@ -14,10 +14,10 @@ interface OutboxOptions {
 }
 
 /** Small enough to leave a slow link free for other traffic. A batch ends with the event that reaches it. */
-const BATCH_BYTES = 32 * 1024;
+export const BATCH_BYTES: number = 32 * 1024;
 const MAX_FLUSHED_BATCHES = 128;
 /** Epochs until the next attempt, after the relay has refused a batch. */
-const RETRY_AFTER = 30;
+export const RETRY_AFTER = 30;
 
 export class Outbox {
   /** The epoch from which each event is to be sent, by hash. */

@@ -26,7 +26,7 @@ it("moves no share before the last answer, and a no blocks nothing", async () =>
 it("replaces a phone with one question, answered days and a restart later, at the same thresholds", async () => {
   const w = await Scene.create(both.members);
   for (const keyset of ["dkd", "sig"]) await w.run(w.on("laptop").makeKey(keyset, both));
-  await expect(w.run(w.on("laptop").removeDevice("phone"))).rejects.toThrow(
+  await expect(w.run(w.on("laptop").removeDevice("phone", { threshold: 2 }))).rejects.toThrow(
     /passing \{ threshold: 1 \}/,
   );
   await w.add("laptop", "tablet");

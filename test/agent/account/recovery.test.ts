@@ -66,8 +66,10 @@ it("works with guardians who are never online together", async () => {
   await w.visit("bob", "cy", "bob", "cy");
   expect(await w.on("new").status()).toMatchObject({
     keys: [of(1, "new"), of(1, "new")],
-    pending: [],
+    pending: [{ kind: "recovery-set", waitingFor: ["bob"] }],
   });
+  await w.visit("bob");
+  expect(await w.on("new").status()).toMatchObject({ recoverable: true, pending: [] });
   expect(w.takeQuestions("cy")).toEqual(["recovery"]);
 });
 

@@ -57,7 +57,8 @@ it("a copy stays read-only while it is offline or the original runs", async () =
   await expect(world.run(copy.count("invoice"))).rejects.toThrow(/another copy of it is running/);
   await world.run(laptop.count("invoice"));
   await world.close("laptop");
-  expect(await world.run(copy.count("invoice"))).toMatchObject({ first: 2 });
+  // The original may have counted offline.
+  expect(await world.run(copy.count("invoice"))).toMatchObject({ first: 10_000_001 });
 });
 
 it("a backup from before the first start gets its share from a reshare, and decrypts", async () => {

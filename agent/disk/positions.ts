@@ -1,28 +1,33 @@
-/** Stores the mailbox position. It is only a cache: without it, the device reads the mailbox from the start. */
+/** Stores how far a device has read a log at the relay. It is only a cache: without it, the device reads from the start. */
 import { ProtocolError } from "../../dsl/errors.ts";
 import { equalBytes } from "../../runtime/crypto/hash.ts";
 import { encode } from "../../runtime/event/cbor.ts";
+import type { CborValue } from "../../runtime/event/cbor.ts";
 import { FORMAT } from "../../runtime/format/version.ts";
 import { fits, oneOf, record } from "../../runtime/schema.ts";
-import { mailboxPosition } from "../network/room/mailbox-position.ts";
-import type { MailboxPosition, PositionStore } from "../network/room/mailbox-position.ts";
+import type { Schema } from "../../runtime/schema.ts";
+import type { PositionStore } from "../network/room/mailbox-position.ts";
 import type { KeyStore } from "./key-store.ts";
 
-const NAME = "mailbox";
-const stored = record<{ version: typeof FORMAT; position: MailboxPosition }>({
-  version: oneOf(FORMAT),
-  position: mailboxPosition,
-});
-
-export function positionStore(store: KeyStore): PositionStore {
-  const loaded = unlessStorageFails(() => store.load(NAME));
+/** @param isValid false ignores the stored position */
+export function positionStore<Position extends Record<keyof Position, CborValue>>(
+  store: KeyStore,
+  name: string,
+  schema: Schema<Position>,
+  isValid: boolean = true,
+): PositionStore<Position> {
+  const stored = record<{ version: typeof FORMAT; position: Position }>({
+    version: oneOf(FORMAT),
+    position: schema,
+  });
+  const loaded = isValid ? unlessStorageFails(() => store.load(name)) : undefined;
   let saved = fits(stored, loaded) ? loaded.position : undefined;
   return {
     load: () => saved,
     save: (position) =>
       unlessStorageFails(() => {
         if (saved !== undefined && equalBytes(encode(saved), encode(position))) return;
-        store.save(NAME, { version: FORMAT, position: { ...position } });
+        store.save(name, { version: FORMAT, position });
         saved = position;
       }),
   };

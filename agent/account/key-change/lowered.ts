@@ -1,0 +1,54 @@
+/** Remembers a threshold that a removal or a recovery has forced down, until the user restores it or accepts the new one. */
+import { keptNotes } from "../../../runtime/ledger/kept-notes.ts";
+import { noteType } from "../../../runtime/ledger/notes.ts";
+import type { NoteType } from "../../../runtime/ledger/notes.ts";
+import { integer, record, text } from "../../../runtime/schema.ts";
+import type { AccountContext } from "../context.ts";
+
+interface IntendedThreshold {
+  readonly keyset: string;
+  readonly threshold: number;
+  /** Orders a key's notes. */
+  readonly serial: number;
+}
+
+export const thresholdNotes: NoteType<IntendedThreshold> = noteType(
+  "keys",
+  "IntendThreshold",
+  record<IntendedThreshold>({
+    keyset: text({ max: 32 }),
+    threshold: integer({ min: 1, max: 64 }),
+    serial: integer({ min: 0, max: 2 ** 48 }),
+  }),
+);
+
+/** The threshold that the key had before it was forced down, while it is still lower. */
+export function loweredFrom(context: AccountContext, keyset: string): number | undefined {
+  const intended = latestOf(context, keyset)?.threshold ?? 0;
+  return intended > context.keys.require(keyset).threshold ? intended : undefined;
+}
+
+/** Call it before the key is reshared with a threshold that the user did not choose. */
+export function beforeForcing(context: AccountContext, keyset: string, threshold: number): void {
+  const current = context.keys.require(keyset).threshold;
+  if (threshold < current && current > (latestOf(context, keyset)?.threshold ?? 0))
+    intend(context, keyset, current);
+}
+
+/** Call it when the key has a threshold that the user chose. */
+export function afterChoosing(context: AccountContext, keyset: string): void {
+  if (loweredFrom(context, keyset) !== undefined)
+    intend(context, keyset, context.keys.require(keyset).threshold);
+}
+
+function intend(context: AccountContext, keyset: string, threshold: number): void {
+  const serial = (latestOf(context, keyset)?.serial ?? -1) + 1;
+  thresholdNotes.write(context, { keyset, threshold, serial });
+}
+
+function latestOf({ ledger }: AccountContext, keyset: string): IntendedThreshold | undefined {
+  return keptNotes(ledger, thresholdNotes)
+    .map(({ note }) => note.payload)
+    .filter((intended) => intended.keyset === keyset)
+    .toSorted((a, b) => b.serial - a.serial || b.threshold - a.threshold)[0];
+}
