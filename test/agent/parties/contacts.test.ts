@@ -108,16 +108,20 @@ it.each(Array.from({ length: sized(2, 40) }, (_, seed) => seed))(
       .start(escrow, { ...sale, ...joining("buyer"), participants: cards });
     for (const name of names) world.home(name).handle(escrow, () => joining(name));
     await world.settle();
+    let powerCuts = 0;
     for (let round = 6; round >= 0; round -= 1) {
       for (const name of names) {
-        if (world.device(name).home === undefined)
+        if (world.device(name).home === undefined) {
+          powerCuts += 1;
           (await world.open(name)).handle(escrow, () => joining(name));
+        }
         world.crash(name, round > 0 ? below(25) : Infinity);
         world.device(name).isOnline = round === 0 || below(4) > 0;
       }
       await world.pass(15);
     }
     await world.settle();
+    expect(powerCuts, "no crash point was reached").toBeGreaterThan(0);
     expect([...results.values()], world.errors.join("\n")).toEqual(["buyer", "buyer", "buyer"]);
     for (const name of names) {
       expect(world.home(name).receipt(session.id)).toMatchObject({
