@@ -300,6 +300,7 @@ export class AccountKeeper {
     for (const [hash, question] of this.#asking) if (!hashes.has(hash)) question.abort();
     for (const hash of this.#wanted) if (!hashes.has(hash)) this.#wanted.delete(hash);
     this.#ask(open);
+    if (!on.voters.some(({ id }) => id === device.id)) return;
     const isWanted = ({ hash }: Constitution): boolean => this.#wanted.has(hash);
     const proposals = all.map(({ proposal }) => proposal);
     const closed = this.#withdrawn(all, open);
