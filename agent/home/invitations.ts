@@ -94,7 +94,7 @@ export class DeviceInvitations {
       );
     const add: Record<string, VotingKey> = {};
     const invitation = await this.#start(options, async (member, pending) => {
-      await open.informed();
+      await open.requireInformed();
       await this.#approve(member, pending);
       await open.account.cancelRecovery();
       this.#requireSideChosen(lost);

@@ -171,6 +171,18 @@ export class OpenDevice {
     return this.ready();
   }
 
+  /** @throws ProtocolError `Timeout` unless the device has read what the relay holds */
+  async requireInformed(): Promise<void> {
+    const hasRead = (): boolean => !["disconnected", "loading"].includes(this.relay?.state() ?? "");
+    if (await this.until(hasRead, CATCH_UP_WAIT)) return;
+    this.requireOpen();
+    throw this.error(
+      "Timeout",
+      "this device has not read the account's latest membership from the relay",
+      "Check its connection, and try again",
+    );
+  }
+
   /** After a restore: waits briefly until the relay has what the device wrote when it caught up. */
   async published(): Promise<void> {
     const { recoverySet } = this.relay?.room ?? {};
@@ -215,11 +227,22 @@ export class OpenDevice {
   }
 
   close(): Promise<void> {
+    if (!this.isClosed && this.catchUp === undefined) this.#restamp();
     this.isClosed = true;
     this.catchUp?.close();
     this.account.close();
     this.notify();
     return closeAll(this.#closers);
+  }
+
+  /** A backup from this run is then detected even if it is restored in place. */
+  #restamp(): void {
+    try {
+      stampFolder(this.options, this.storage.disk.files);
+    } catch (error) {
+      // Closing must work on a full disk.
+      if (!(error instanceof ProtocolError) || error.code !== "Storage") throw error;
+    }
   }
 
   /** Offers a fresh sealing key. The event wakes everything that follows the account, and stops an older copy. */

@@ -8,6 +8,8 @@ import type { HomeFolder } from "../../../agent/home/folder.ts";
 import { PLATFORM, platformOf } from "../../../agent/home/platform.ts";
 import type { Inode } from "../../../agent/home/platform.ts";
 import { isCopy, stampFolder, voidStamp } from "../../../agent/home/stamp.ts";
+import { Home, createAccount } from "../../../agent/index.ts";
+import { accepted } from "../../../dsl/index.ts";
 import { writeWhole } from "../../../runtime/store/files.ts";
 import { nodeFiles } from "../../../runtime/store/node-files.ts";
 import { findProgram, testWith } from "../../tools.ts";
@@ -153,4 +155,21 @@ it("writes the stamp that earlier releases expect", () => {
   stampFolder(home, nodeFiles);
   const { ctimeNs } = statSync(`${home.folder}/instance`, { bigint: true });
   expect(readFileSync(`${home.folder}/instance.stamp`, "utf8")).toBe(`changed ${ctimeNs}`);
+});
+
+test("a backup of a running device is detected when it is restored in place after the device has closed", async () => {
+  const machine = new Machine();
+  const folder = `${machine.root}/till`;
+  const policy = { change: () => true, reshare: () => accepted, derive: () => accepted };
+  const open = () => Home.open({ folder, policy, onError: () => undefined });
+  await createAccount({ folder }, "till");
+  const before = await open();
+  await before.count("invoices");
+  await machine.shell("cp -r till backup");
+  const { first } = await before.count("invoices");
+  await before.close();
+  await machine.shell("cp -r backup/. till");
+  const after = await open();
+  onTestFinished(() => after.close());
+  expect((await after.count("invoices")).first).toBeGreaterThan(first + 1_000_000);
 });
