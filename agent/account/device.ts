@@ -147,8 +147,9 @@ export class AccountDevice {
   }
 
   /** Waits until the keys that a former member held have been reshared. */
-  reshared({ signal }: Pick<KeyChangeOptions, "signal"> = {}): Promise<void> {
-    return this.#keyChanges.removals.reshared(signal);
+  async reshared({ signal }: Pick<KeyChangeOptions, "signal"> = {}): Promise<void> {
+    await this.#keyChanges.removals.reshared(signal);
+    await this.#rewrap.settle();
   }
 
   /** After this device has adopted a recovery, waits until every entrusted key is back and old tickets are refused. */

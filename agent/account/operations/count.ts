@@ -82,12 +82,14 @@ export class Counters {
       if (voter.length - silent.length < quorum) throw call.unanswered("Aborted", silent, quorum);
       const step = `Counter.${relationship}`;
       // Version 0.2 knows no skips, and refuses a value that is far ahead.
-      const hasSkipped = floorOf(ledger, step) > ledger.state.counter(relationship).value;
+      const others = voter.filter((id) => id !== device.id);
+      const hasSkipped =
+        others.length > 0 && floorOf(ledger, step) > ledger.state.counter(relationship).value;
       throw call.error(
         "Aborted",
         `did not get ${quorum} votes from ${voter.join(", ")}`,
         hasSkipped
-          ? `The counter has skipped ahead after a recovery or a restore: upgrade aura-choreography on ${voter.filter((id) => id !== device.id).join(", ")}, and try again`
+          ? `The counter has skipped ahead after a recovery or a restore: upgrade aura-choreography on ${others.join(", ")}, and try again`
           : "Try again. If devices count at the same time, reserve ranges with size",
       );
     });

@@ -6,6 +6,7 @@
 import { markNotes, skipNotes } from "../../../protocols/ballot/high-marks.ts";
 import { equalBytes, labelled, toHex } from "../../../runtime/crypto/hash.ts";
 import { encode } from "../../../runtime/event/cbor.ts";
+import { EVENT_HASH } from "../../../runtime/event/envelope.ts";
 import { getOrMake } from "../../../runtime/event/get-or-make.ts";
 import type { SignedEvent } from "../../../runtime/index.ts";
 import { copies, keptNotes } from "../../../runtime/ledger/kept-notes.ts";
@@ -38,16 +39,20 @@ const contentIds = new WeakMap<SignedEvent, string>();
 export class RecoverySet {
   readonly #context: AccountContext;
   readonly #packages: Packages;
+  /** The reconciler asks after every account event, and few of those change the set. */
+  #cached: { readonly constitution: string; readonly entries: readonly Entry[] } | undefined;
 
   constructor(context: AccountContext, packages: Packages) {
     this.#context = context;
     this.#packages = packages;
     const { ledger, reconciler, signal } = context;
     reconciler.add({ kind: "recovery-set", due: () => this.#due() });
-    onClose(
-      signal,
-      ledger.subscribe(() => reconciler.wake(), { session: copies.session }),
-    );
+    const invalidate = ({ session }: SignedEvent): void => {
+      if (!EVENT_HASH.test(session)) this.#cached = undefined;
+      if (session === copies.session) reconciler.wake();
+    };
+    onClose(signal, ledger.subscribe(invalidate));
+    onClose(signal, ledger.onRetract(invalidate));
   }
 
   /**
@@ -134,6 +139,15 @@ export class RecoverySet {
   }
 
   #entries(): readonly Entry[] {
+    const { ledger, signal } = this.#context;
+    const { hash: constitution } = ledger.state.constitution;
+    // A suspended device has no subscriptions.
+    if (this.#cached?.constitution !== constitution || signal.aborted)
+      this.#cached = { constitution, entries: this.#readEntries() };
+    return this.#cached.entries;
+  }
+
+  #readEntries(): readonly Entry[] {
     const { keys } = this.#context.ledger.state.constitution;
     const escrows = this.#trusted(secretNotes.EscrowedDataKey).filter(({ note }) =>
       keys.some(({ groupKey }) => equalBytes(groupKey, note.payload.groupKey)),
