@@ -24,7 +24,8 @@ export function memberCommands({ home, print }: CommandContext): Commands {
     },
     remove: {
       usage: "<device> [threshold]",
-      summary: "remove a member and reshare its keys, lowering a threshold only as far as given",
+      summary:
+        "remove a member and reshare its keys, lowering a threshold if it must, but not below the given one",
       run: async ({ words: [id = "", threshold], signal }) => {
         await home.removeDevice(
           id,
