@@ -1,6 +1,6 @@
 /**
  * Whole `Home`s in the simulator. A seed determines the run. An epoch is a second, and time passes only inside
- * `run`, `until`, `pass` and `settle`, of which one may be active at a time.
+ * `run`, `until`, `within`, `pass` and `settle`, of which one may be active at a time.
  */
 import { setImmediate as drainMicrotasks } from "node:timers/promises";
 import { Home, createAccount, joinAccount } from "../../../agent/index.ts";
@@ -152,12 +152,12 @@ export class World {
   }
 
   async until(condition: () => boolean, limit = 30 * DAY): Promise<void> {
-    if (!(await this.#drive(condition, limit)))
+    if (!(await this.within(condition, limit)))
       throw new Error([`still pending after ${limit} epochs`, ...this.errors].join("\n"));
   }
 
   async pass(epochs: number): Promise<void> {
-    await this.#drive(() => false, epochs);
+    await this.within(() => false, epochs);
   }
 
   /** Runs until no device has written to its disk for a few seconds. */
@@ -165,7 +165,8 @@ export class World {
     return this.until(() => this.clock.isIdle, HOUR);
   }
 
-  async #drive(condition: () => boolean, epochs: number): Promise<boolean> {
+  /** Runs until the condition holds, for at most so many epochs. Returns whether it holds. */
+  async within(condition: () => boolean, epochs: number): Promise<boolean> {
     const { clock, relay } = this;
     const end = clock.now + epochs;
     for (clock.markBusy(); ; clock.advance(end)) {
