@@ -6,6 +6,7 @@ const long = [
   "agent/{account-device,apart,killing,lost,replaced-key,tab}",
   "agent/account/{crashes,interference,key-changes,recovery,absence,removals}",
   "agent/home/{ageing,audit,backup,lost}",
+  "agent/lives/follow-ups",
   "agent/network/{relay,room/account-room,room/mailbox}",
   "examples/{24-derive,39-account}",
   "package/{declarations,explorer-page,explorer-server,first-day,parties,programs,relay}",

@@ -1,183 +1,171 @@
-/** Lost devices and restored backups. If a fault defeats the first attempt, the second, without faults, must succeed. */
+/** Lost devices. A disaster meets the account as it is: with its faults, and with members away. */
 import assert from "node:assert/strict";
-import type { HomeStatus } from "../../../agent/index.ts";
-import { changedByHand, checkReceipt, makeReceipt } from "../../../runtime/index.ts";
-import { DAY } from "../world/world.ts";
-import { derive, sign } from "./everyday.ts";
-import { checkSecrets } from "./invariants.ts";
-import type { Life, Operation } from "./life.ts";
+import type { KeyStatus } from "../../../agent/index.ts";
+import { changedByHand } from "../../../runtime/index.ts";
+import { DAY, HOUR } from "../world/world.ts";
+import { leave, passTime, summon } from "./absences.ts";
+import { attempt, insist } from "./calls.ts";
+import type { Call } from "./calls.ts";
+import { MOST_DEVICES } from "./changes.ts";
+import { outlastFaults } from "./faults.ts";
+import type { Life, Operation, Plan, View } from "./life.ts";
+import { allOf, holdersOf, votes } from "./prediction.ts";
+import { cancelRecovery, checkNumbers, prospectOf, recover } from "./recovery.ts";
+import type { Prospect } from "./recovery.ts";
 
-async function lost(life: Life): Promise<void> {
-  const gone = life.pick(life.devices);
-  const survivor = life.pick(life.devices.filter((id) => id !== gone));
-  life.lose(gone);
-  const report = (): Promise<unknown> =>
-    life.call(survivor, `lost ${gone}`, (home, options) =>
-      home.lost(gone, { ...options, abandonKeys: true }),
-    );
-  if ((await report()) !== undefined) return;
-  await life.repair();
-  await report();
+/** Goes by the status of a lost device, or by a survivor's if the lost ones were closed. */
+function prospectAfter(life: Life, { all }: View, gone: readonly string[]): Prospect | undefined {
+  const witness = life.callers.find((id) => gone.includes(id)) ?? life.pick(life.callers);
+  const status = all.get(witness);
+  return status && prospectOf(life, witness, status);
 }
 
-async function adopt(life: Life): Promise<void> {
-  await life.repair();
-  const gone = life.pick(life.devices);
-  life.lose(gone);
-  life.model.hasOverridden = true;
-  const roster = changedByHand(life.reference.account.agent.ledger, { remove: [gone] });
-  for (const id of life.homes.keys())
-    await life.call(id, `adopt a roster without ${gone}`, (home) => home.adopt(roster));
-}
-
-/** `status()` said recoverable, so every entrusted key and every secret must come back. */
-async function recover(life: Life, status: HomeStatus, gone: readonly string[]): Promise<void> {
-  const { world, model } = life;
-  const keys = status.keys.filter(({ recoverable }) => recoverable);
-  const sponsor = life.pick(keys[0]?.guardians?.members ?? []);
-  const survivors = life.devices.filter((id) => !gone.includes(id));
-  const ticket = await life.call(
-    life.pick(survivors.length > 0 ? survivors : gone),
-    "issueTicket",
-    (home) => home.issueTicket({ lifetime: 1000 * DAY }),
-  );
-  const { sessionEpoch } = life.reference.account.agent.ledger.state;
-  for (const { keyset } of status.keys)
-    model.allowThreshold(keyset, "devices", survivors.length + 1);
+/** The devices are gone, sometimes with the relay's database, and it can be a year until the owner acts. */
+async function strike(life: Life, gone: readonly string[], wipeRate: number): Promise<void> {
+  life.remember();
+  life.note(`lose ${gone.join() || "no device"}`);
   for (const id of gone) life.lose(id);
-  const id = life.newName("new");
-  const attempt = (): Promise<unknown> =>
-    life.call(sponsor, `recover ${gone.join()} on ${id}`, async (home, options) => {
-      const { code, recovered } = await home.recover(gone, options);
-      await world.join(id, code);
-      await life.open(id);
-      await recovered;
-    });
-  const isRecovered = (await attempt()) !== undefined;
-  if (life.repairs.length > 0) await life.repair();
-  if (!isRecovered) {
-    // A recovery continues after its sponsor has restarted.
-    await world.pass(30 * DAY);
-    if (life.home(sponsor).constitution.voters.every((voter) => voter.id !== id)) {
-      if (life.homes.delete(id)) await world.close(id);
-      await attempt();
-    }
+  if (life.chance.happens(0.5)) await leave(life, life.healthy);
+  if (life.chance.happens(wipeRate)) {
+    life.note(`${life.relayHost} loses its database`);
+    life.world.relay.wipe(life.relayHost);
+    life.model.isRelayWiped = true;
   }
-  await checkSecrets(life, [id]);
-  const home = life.home(id);
-  assert(
-    home.account.agent.ledger.state.sessionEpoch > sessionEpoch,
-    "the session epoch was not bumped",
-  );
-  if (ticket !== undefined)
-    await assert.rejects(world.run(home.checkTicket(ticket.value)), { code: "NotAdmitted" });
-  for (const { keyset, usable, members } of (await home.status()).keys) {
-    if (keys.every((key) => key.keyset !== keyset)) continue;
-    assert(usable, `${keyset} was not recovered`);
-    if (keyset !== "link")
-      await (keyset === "dkd" ? derive : sign)(
-        life,
-        members.includes(id) ? id : life.pick(members),
-      );
-  }
+  const delay = life.pick([0, 0, HOUR, 32 * DAY, 365 * DAY]);
+  if (delay > 0) await passTime(life, delay);
 }
 
-/** The guardians are never online together. A receipt verifies as soon as the recovery is complete. */
-async function recoverInTurns(life: Life, { keys }: HomeStatus): Promise<void> {
-  const { world, model, guardians, devices } = life;
-  await life.repair();
-  const sponsor = life.pick(keys.find(({ recoverable }) => recoverable)?.guardians?.members ?? []);
-  const id = life.newName("new");
-  life.log.push(`${sponsor}: recover on ${id}, with one guardian online at a time`);
-  for (const { keyset } of keys) model.allowThreshold(keyset, "devices", 1);
-  for (const device of devices) life.lose(device);
-  world.offline(...guardians.filter((guardian) => guardian !== sponsor));
-  const { code, recovered } = await world.run(life.home(sponsor).recover());
-  await world.run(world.join(id, code).then(() => life.open(id)));
-  const settled: unknown[] = [];
-  void Promise.allSettled([recovered]).then((outcome) => settled.push(outcome));
-  for (let turn = 0; settled.length === 0 && turn < 60; turn += 1) {
-    world.offline(...guardians);
-    world.online(...guardians.filter((_, index) => index === turn % guardians.length));
-    await world.pass(DAY / 2);
-  }
-  await world.run(recovered, 1);
-  await world.run(life.home(id).count("receipts"));
-  const { ledger } = life.home(id).account.agent;
-  const session = ledger.state
-    .sessions()
-    .find(({ participants }) => participants["counter"] === id);
-  const { unproved } = checkReceipt(JSON.stringify(makeReceipt(ledger, session?.id ?? "")));
-  assert(model.hasOverridden || unproved.length === 0, "a receipt does not prove the recovery");
-  world.online(...guardians);
-  for (const { keyset } of keys.filter(({ recoverable }) => recoverable))
-    assert(await life.home(id).account.key(keyset), `${keyset} was not recovered`);
+function strandedBy(keys: readonly KeyStatus[], gone: readonly string[]): readonly KeyStatus[] {
+  return keys.filter(
+    (key) => key.usable && holdersOf(key).filter((id) => !gone.includes(id)).length < key.threshold,
+  );
 }
 
-/** A backup lacks the shares made after it, so the other holders must be enough to deal new ones. */
-function restore(life: Life, { keys }: HomeStatus): ReturnType<Operation["plan"]> {
-  const needed = new Set(
-    keys.flatMap(({ members, threshold, usable, guardians }) =>
-      usable ? (members.length > threshold ? [] : members) : (guardians?.members ?? []),
-    ),
-  );
-  const backups = [...life.backups].filter(
-    ([id]) => life.homes.has(id) && !needed.has(id) && life.devices.some((other) => other !== id),
-  );
-  if (backups.length === 0) return undefined;
-  const [id, backup] = life.pick(backups);
-  return async () => {
-    await life.repair();
-    life.log.push(`${id}: restore its backup`);
-    life.world.restore(id, backup);
-    await life.world.run(life.open(id));
-    await life.world.pass(60);
-    for (const { keyset, hasShare, members, usable } of (await life.home(id).status()).keys) {
-      if (hasShare || !usable || !members.includes(id)) continue;
-      const other = life.pick(members.filter((member) => member !== id));
-      await life.call(other, `reshare ${keyset}, as the status of ${id} calls for`, (home) =>
-        home.reshare(keyset),
-      );
-    }
+function reporting(life: Life, on: string, id: string, abandonKeys: boolean): Call<void> {
+  const others = life.devices.filter((device) => device !== id);
+  const request: Call<void> = {
+    on,
+    what: `lost ${id} ${JSON.stringify({ abandonKeys })}`,
+    run: (home, options) => home.lost(id, { ...options, abandonKeys }),
+  };
+  if (others.length === 1) return { ...request, mustFail: ["InvalidState"] };
+  return {
+    ...request,
+    isChange: true,
+    ifAbsent: ["Timeout", "Aborted"],
+    ifRefused: ["Aborted"],
+    needs: [others.length === 2 ? allOf(others) : votes(life)],
+    // The call also waits for the resharing.
+    wants: [allOf(others)],
   };
 }
 
-async function backUpAll(life: Life): Promise<void> {
-  life.log.push("back up every folder");
-  for (const id of life.homes.keys()) life.backups.set(id, life.world.backup(id));
+/** A quorum, or two of three, remove the lost devices one by one. */
+async function removeLost(
+  life: Life,
+  on: string,
+  gone: readonly string[],
+  abandonKeys: boolean,
+): Promise<void> {
+  for (const id of gone.slice(1))
+    for (let tries = 1; life.devices.includes(id); tries += 1) {
+      assert(tries <= 3, `${id} is not removed although the owner follows the advice`);
+      if (tries > 1) await outlastFaults(life);
+      await attempt(life, reporting(life, on, id, abandonKeys), true);
+    }
+  await insist(life, reporting(life, on, gone[0] ?? "", abandonKeys));
 }
 
+/** The members that are at hand adopt the roster. The others learn of it when they return. */
+async function override(life: Life, on: string, gone: readonly string[]): Promise<void> {
+  if (life.hasFault(on)) await outlastFaults(life);
+  const roster = changedByHand(life.home(on).account.agent.ledger, { remove: gone });
+  life.model.overrides += 1;
+  for (const id of life.healthy) {
+    life.note(`${id}: adopt a roster without ${gone.join()}`);
+    await life.world.run(life.home(id).adopt(roster));
+    life.machine(id).overrides = life.model.overrides;
+  }
+  await life.world.pass(40);
+}
+
+type Remedy = "lost" | "adopt" | "recover";
+
+/** Some devices survive. The owner reports the loss on one, and goes on as the outcome suggests. */
+function loseSome(preferred: Remedy): Plan {
+  return (life, view) => {
+    const { devices } = life;
+    const count = life.varies(0.4) ? life.chance.between(1, Math.max(1, devices.length - 1)) : 1;
+    const gone = life.shuffled(devices).slice(0, count);
+    const survivors = devices.filter((id) => !gone.includes(id));
+    const on = survivors.find((id) => life.isCurrent(id));
+    const prospect = prospectAfter(life, view, gone);
+    if (on === undefined || (preferred === "recover" && prospect === undefined)) return undefined;
+    const canVote = survivors.length >= votes(life).count || (devices.length === 3 && count === 1);
+    const isStranding = strandedBy(view.status.keys, gone).length > 0;
+    return async () => {
+      await strike(life, gone, prospect?.isPromised === false ? 0 : 0.2);
+      if (preferred === "recover" && prospect !== undefined)
+        return recover(life, { prospect, gone });
+      await summon(life, [on]);
+      const isEnough = preferred === "lost" && canVote && !(isStranding && prospect !== undefined);
+      if (preferred === "lost" && (!canVote || (isStranding && count === 1))) {
+        const request = reporting(life, on, gone[0] ?? "", !canVote);
+        const mustFail = canVote
+          ? (["InvalidState"] as const)
+          : (["InvalidState", "Timeout"] as const);
+        if (!life.model.isChanging) await attempt(life, { mustFail, ...request }, false);
+      }
+      if (isEnough) await removeLost(life, on, gone, isStranding || life.model.isChanging);
+      else if (preferred === "lost" && prospect !== undefined)
+        return recover(life, { prospect, gone });
+      else await override(life, on, gone);
+      life.model.dropUnreadable();
+      return checkNumbers(life, on);
+    };
+  };
+}
+
+function loseAll({ isInTurns = false, wipeRate = 0.25 } = {}): Plan {
+  return (life, view) => {
+    const gone = life.devices;
+    const prospect = prospectAfter(life, view, gone);
+    if (prospect === undefined || (isInTurns && prospect.guardians.length < 2)) return undefined;
+    if (wipeRate === 1 && !prospect.isPromised) return undefined;
+    return async () => {
+      const on = life.healthy.find((id) => life.callers.includes(id) && life.chance.happens(0.5));
+      const ticket =
+        on === undefined
+          ? undefined
+          : await life.world.run(life.home(on).issueTicket({ lifetime: 5000 * DAY }));
+      await strike(life, gone, prospect.isPromised ? wipeRate : 0);
+      await recover(life, { prospect, gone, isInTurns });
+      if (ticket !== undefined)
+        await assert.rejects(
+          life.world.run(life.home(life.pick(life.devices)).checkTicket(ticket)),
+          {
+            code: "NotAdmitted",
+          },
+        );
+    };
+  };
+}
+
+/** `recover([])` adds a device, and removes none. */
+const loseNone: Plan = (life, view) => {
+  const prospect = prospectAfter(life, view, []);
+  if (prospect === undefined || life.devices.length >= MOST_DEVICES) return undefined;
+  return () => recover(life, { prospect, gone: [] });
+};
+
 export const disasters = {
-  backup: { weight: 2, plan: (life) => () => backUpAll(life) },
-  restore: { weight: 4, isDisaster: true, plan: restore },
-  lost: {
-    weight: 3,
-    isDisaster: true,
-    plan: (life) => (life.devices.length > 2 ? () => lost(life) : undefined),
-  },
-  adopt: {
-    weight: 1,
-    isDisaster: true,
-    plan: (life) => (life.devices.length > 1 ? () => adopt(life) : undefined),
-  },
-  recoverOne: {
-    weight: 1,
-    isDisaster: true,
-    plan: (life, status) =>
-      status.recoverable ? () => recover(life, status, [life.pick(life.devices)]) : undefined,
-  },
-  recoverInTurns: {
-    weight: 1,
-    isDisaster: true,
-    plan: (life, status) =>
-      status.recoverable && life.guardians.length > 1
-        ? () => recoverInTurns(life, status)
-        : undefined,
-  },
-  recoverAll: {
-    weight: 1,
-    isDisaster: true,
-    plan: (life, status) =>
-      status.recoverable ? () => recover(life, status, life.devices) : undefined,
-  },
+  cancelRecovery,
+  lost: { weight: 4, plan: loseSome("lost") },
+  adopt: { weight: 1, plan: loseSome("adopt") },
+  recoverSome: { weight: 2, plan: loseSome("recover") },
+  recoverNone: { weight: 1, plan: loseNone },
+  recoverAll: { weight: 2, plan: loseAll() },
+  recoverInTurns: { weight: 1, isUndisturbed: true, plan: loseAll({ isInTurns: true }) },
+  // Scripted lives only: the guardians' own copies are all that is left.
+  recoverWithoutRelay: { weight: 0, plan: loseAll({ wipeRate: 1 }) },
 } satisfies Record<string, Operation>;

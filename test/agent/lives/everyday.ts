@@ -1,182 +1,249 @@
 /** Operations that leave the members and keys as they are. */
 import assert from "node:assert/strict";
-import type { Home, HomeStatus } from "../../../agent/index.ts";
+import { contact, createAccount } from "../../../agent/index.ts";
+import type { Home, KeyStatus } from "../../../agent/index.ts";
 import { pingPong } from "../../../examples/01-ping-pong/generated/ping-pong.protocol.ts";
+import { checkout } from "../../../examples/42-checkout/generated/checkout.protocol.ts";
 import { verifyStatement } from "../../../protocols/index.ts";
-import { makeReceipt } from "../../../runtime/receipt/make.ts";
-import { DAY } from "../world/world.ts";
+import { DAY, HOUR } from "../world/world.ts";
+import { call } from "./calls.ts";
+import type { Call } from "./calls.ts";
 import type { Life, Operation } from "./life.ts";
+import { allOf, holdersOf, shares, votes } from "./prediction.ts";
 
 const until = 2 ** 40;
+const LARGEST_RANGE = 2 ** 20;
 
-function holdersOf({ keys }: HomeStatus, keyset: string): readonly string[] {
-  return keys.find((key) => key.keyset === keyset && key.usable)?.members ?? [];
+/** Sometimes a call waits for hours instead of seconds. */
+export function drawPace(life: Life): { readonly pace?: number } {
+  return life.varies(0.15) ? { pace: HOUR } : {};
 }
 
-export async function derive(life: Life, id: string): Promise<void> {
-  const derived = await life.call(id, "derive", (home, options) =>
-    home.derive({ application: "mail", context: "inbox" }, options),
-  );
-  if (derived !== undefined) life.model.observe("dkd", derived.value.secretKey);
-}
-
-export async function sign(life: Life, id: string): Promise<void> {
+/** Derives with `dkd`, or signs with `sig`. */
+export function usingKey(life: Life, on: string, key: KeyStatus): Call<void> {
+  const pace = drawPace(life);
   const asked = { purpose: "login", message: Uint8Array.of(life.chance.below(256)), until };
-  const signed = await life.call(id, "sign", (home, options) => home.sign(asked, options));
-  if (signed === undefined) return;
-  const { statement, signature, publicKey } = signed.value;
-  assert(
-    verifyStatement({ ...statement, ...asked }, signature, publicKey, 0),
-    "the signature is invalid",
-  );
-  life.model.observe("sig", publicKey);
+  const run: Call<void>["run"] = async (home, options) => {
+    const given = { ...options, ...pace };
+    if (key.keyset === "dkd") {
+      const { secretKey } = await home.derive({ application: "mail", context: "inbox" }, given);
+      return life.model.observe("dkd", secretKey);
+    }
+    const { statement, signature, publicKey } = await home.sign(asked, given);
+    assert(
+      verifyStatement({ ...statement, ...asked }, signature, publicKey, 0),
+      "the signature is invalid",
+    );
+    return life.model.observe("sig", publicKey);
+  };
+  const what = `${key.keyset === "dkd" ? "derive" : "sign"} ${JSON.stringify(pace)}`;
+  return { on, what, run, needs: [shares(key)], ifRefused: ["Aborted"] };
 }
 
-async function encrypt(life: Life, id: string): Promise<void> {
-  const plaintext = Uint8Array.of(life.model.secrets.length);
-  const sealed = await life.call(id, "encrypt", (home) => home.encrypt(plaintext));
-  if (sealed !== undefined) life.model.secrets.push({ plaintext, ciphertext: sealed.value });
+export function encrypting({ model, chance }: Life, on: string): Call<void> {
+  const plaintext = Uint8Array.of(chance.below(256), chance.below(256));
+  const run = async (home: Home): Promise<void> => {
+    const ciphertext = await home.encrypt(plaintext);
+    model.ciphertexts.push({ plaintext, ciphertext, readers: new Set([on]) });
+  };
+  return { on, what: "encrypt", run };
+}
+
+export function counting(
+  life: Life,
+  on: string,
+  size = life.pick([1, 10, LARGEST_RANGE]),
+): Call<void> {
+  const { model } = life;
+  const run: Call<void>["run"] = async (home, options) => {
+    const { first } = await home.count("invoices", { ...options, size });
+    assert(first > model.lastCount, `counter value ${first} follows ${model.lastCount}`);
+    model.lastCount = first + size - 1;
+  };
+  return { on, what: `count ${size}`, run, needs: [votes(life)], ifAbsent: ["Timeout", "Aborted"] };
+}
+
+/** Uses up more values than a recovery skips. */
+async function countFar(life: Life, id: string): Promise<void> {
+  for (let left = 11; left > 0; left -= 1)
+    if ((await call(life, counting(life, id, LARGEST_RANGE))) === undefined) return;
 }
 
 /** Up to two devices ask at once. At most one holds the lock, and one gets it if it is free. */
+export function locking(life: Life, on: string, rival = on): Call<void> {
+  const { model, chance, world } = life;
+  const terms = { majority: chance.happens(0.5), lease: life.pick([100, 3 * DAY]) };
+  const rivals = [...new Set([on, rival])];
+  const take = async (holder: string, signal: AbortSignal): Promise<void> => {
+    // A lease ends a little later for the voters than for its holder.
+    const claim = (): unknown => model.lockClaims.set(holder, world.clock.now + terms.lease + 200);
+    claim();
+    const held = await life
+      .home(holder)
+      .lock("backup", { ...terms, signal })
+      .finally(claim);
+    const [before, lastToken] = [model.lock, model.lastToken];
+    [model.lock, model.lastToken] = [{ holder, held }, held.token];
+    assert(
+      before?.held.signal.aborted !== false || !life.devices.includes(before.holder),
+      `${before?.holder} and ${holder} hold the lock`,
+    );
+    assert(held.token > lastToken, `token ${held.token} follows ${lastToken}`);
+  };
+  const run: Call<void>["run"] = async (_, { signal }) => {
+    const outcomes = await Promise.allSettled(rivals.map((holder) => take(holder, signal)));
+    const errors = outcomes.flatMap((one): unknown =>
+      one.status === "rejected" ? one.reason : [],
+    );
+    const violation = errors.find((error) => error instanceof assert.AssertionError);
+    if (violation !== undefined) throw violation;
+    if (errors.length === rivals.length) throw errors[0];
+  };
+  const count = terms.majority ? Math.floor(life.devices.length / 2) + 1 : votes(life).count;
+  return {
+    on,
+    run,
+    what: `lock ${JSON.stringify({ rivals, ...terms })}`,
+    needs: [{ among: life.devices, count }],
+    ifAbsent: ["Aborted", "Timeout"],
+    get mayFail() {
+      const isClaimed = [...model.lockClaims.values()].some((end) => end > world.clock.now);
+      return isClaimed || (rival !== on && life.hasFault(rival)) ? (["Aborted"] as const) : [];
+    },
+  };
+}
+
 async function lock(life: Life, id: string): Promise<void> {
   const { model, chance, world } = life;
-  if (chance.happens(0.5) && model.lock !== undefined) {
+  if (chance.happens(0.5) && model.lock !== undefined && life.healthy.includes(model.lock.holder)) {
     const { holder, held } = model.lock;
+    life.note(`${holder}: release the lock`);
     model.lock = undefined;
-    await life.call(holder, "release", async () => held.release());
+    held.release();
+    model.lockClaims.delete(holder);
+    await world.pass(5);
   }
-  const terms = { majority: chance.happens(0.5), lease: life.pick([100, 3 * DAY]) };
-  // A lease ends a little later for the voters than for its holder.
-  const isFree = model.lock === undefined || world.clock.now > model.lock.held.until + 60;
-  const rivals = [...new Set([id, life.pick(life.devices)])];
-  const overlaps: string[] = [];
-  const take = async (holder: string, signal: AbortSignal): Promise<void> => {
-    const held = await life.home(holder).lock("backup", { ...terms, signal });
-    const before = model.lock;
-    if (before?.held.signal.aborted === false && life.devices.includes(before.holder))
-      overlaps.push(`${before.holder} and ${holder} hold the lock`);
-    if (held.token <= model.lastToken)
-      overlaps.push(`token ${held.token} follows ${model.lastToken}`);
-    [model.lock, model.lastToken] = [{ holder, held }, held.token];
-  };
-  await life.call(id, `lock ${JSON.stringify({ rivals, ...terms })}`, async (_, { signal }) => {
-    const outcomes = await Promise.allSettled(rivals.map((rival) => take(rival, signal)));
-    const refusals = outcomes.filter((outcome) => outcome.status === "rejected");
-    if (isFree && refusals.length === rivals.length) throw refusals[0]?.reason;
-  });
-  assert.deepEqual(overlaps, []);
+  const rivals = life.callers.filter((other) => life.healthy.includes(other));
+  await call(life, locking(life, id, life.pick([id, ...rivals])));
 }
 
-async function count(life: Life, id: string): Promise<void> {
-  const size = life.pick([1, 10]);
-  const counted = await life.call(id, "count", (home, options) =>
-    home.count("invoices", { ...options, size }),
-  );
-  if (counted === undefined) return;
-  assert(counted.value.first > life.model.lastCount, "a counter value was given out twice");
-  life.model.lastCount = counted.value.first + size - 1;
-}
-
-async function tickets(life: Life, id: string): Promise<void> {
-  const ticket = await life.call(id, "issueTicket", (home) => home.issueTicket());
+async function tickets(life: Life, on: string): Promise<void> {
+  const ticket = await call(life, { on, what: "issueTicket", run: (home) => home.issueTicket() });
   if (ticket === undefined) return;
-  const checked = await life.call(life.pick([...life.homes.keys()]), "checkTicket", (home) =>
-    home.checkTicket(ticket.value),
-  );
-  assert.equal(checked?.value.device ?? id, id);
-  if (await life.call(id, "revokeTickets", (home, options) => home.revokeTickets(options)))
-    await assert.rejects(life.world.run(life.home(id).checkTicket(ticket.value)));
+  const checker = life.pick([on, ...life.healthy.filter((id) => life.isCurrent(id))]);
+  const { pending } = await life.home(checker).status();
+  await call(life, {
+    on: checker,
+    what: "checkTicket",
+    run: async (home) => assert.equal((await home.checkTicket(ticket.value)).device, on),
+    wants: checker === on ? [] : [allOf([on])],
+    ifAbsent: ["NotAdmitted"],
+    mayFail: pending.some(({ kind }) => kind === "revoke-tickets") ? ["NotAdmitted"] : [],
+  });
+  await call(life, {
+    on,
+    what: "revokeTickets",
+    ifAbsent: ["Timeout", "Aborted"],
+    needs: [votes(life)],
+    run: async (home, options) => {
+      await home.revokeTickets(options);
+      await assert.rejects(home.checkTicket(ticket.value), { code: "NotAdmitted" });
+    },
+  });
 }
 
+/** Another account, with a relay of its own. */
 async function peerOf({ world }: Life): Promise<Home> {
   if (world.devices.has("peer")) return world.home("peer");
-  const peer = await world.account(["peer"]);
+  await world.run(createAccount(world.device("peer").options(), "peer", "ws://peer.invalid"));
+  const peer = await world.open("peer");
+  peer.handle(checkout, () => ({ inputs: { cents: 450 } }));
   for (const keyset of ["sig", "link"])
     await world.run(peer.makeKey(keyset, { members: ["peer"], threshold: 1 }));
   return peer;
 }
 
-async function link(life: Life, id: string): Promise<void> {
+async function link(life: Life, on: string, keys: readonly KeyStatus[]): Promise<void> {
   const peer = await peerOf(life);
-  const linked = await life.call(id, "link", async (home, options) => {
-    const [ours, theirs] = [
-      await home.offerLink({ ...options, until }),
-      await peer.offerLink({ until }),
-    ];
-    const made = await home.link({ own: ours.offer, ...theirs }, options);
-    assert.deepEqual((await peer.link({ own: theirs.offer, ...ours })).secret, made.secret);
-    return made;
+  await call(life, {
+    on,
+    what: "link",
+    needs: keys.map(shares),
+    ifRefused: ["Aborted"],
+    run: async (home, options) => {
+      const ours = await home.offerLink({ ...options, until });
+      const theirs = await peer.offerLink({ until });
+      life.model.link = undefined;
+      const value = await home.link({ own: ours.offer, ...theirs }, options);
+      assert.deepEqual((await peer.link({ own: theirs.offer, ...ours })).secret, value.secret);
+      life.model.link = { value, readers: new Set([on]) };
+    },
   });
-  life.model.link = linked?.value;
 }
 
 function session(life: Life, pinger: string): Promise<unknown> {
-  const participants = { pinger, ponger: life.pick([...life.homes.keys()]) };
-  return life.call(
-    pinger,
-    `session with ${participants.ponger}`,
-    async (home, options) =>
-      home.start(pingPong, { participants, params: { rounds: 1 }, ...options }).result,
-  );
+  const participants = { pinger, ponger: life.pick(life.members) };
+  const pace = drawPace(life);
+  return call(life, {
+    on: pinger,
+    what: `session with ${participants.ponger} ${JSON.stringify(pace)}`,
+    needs: [allOf([participants.ponger])],
+    isShown: () => false,
+    run: async (home, options) =>
+      home.start(pingPong, { participants, params: { rounds: 1 }, ...options, ...pace }).result,
+  });
 }
 
-/** Not a fault: calls must succeed with a clock 30 epochs ahead. */
-function skew(life: Life, id: string): Promise<void> {
-  life.log.push(`${id}: clock 30 epochs ahead`);
-  life.world.skew(id, 30);
-  return life.world.settle();
-}
-
-/** Once every device has chosen a retention, an old session is deleted on all of them. */
-async function expireHistory(life: Life, id: string): Promise<void> {
-  const { world } = life;
-  const takeLock = (): Promise<unknown> =>
-    life.call(id, "lock and release", async (home) => (await home.lock("history")).release());
-  await takeLock();
-  const old = life.home(id).account.agent.ledger.state.lock("history")?.session;
-  assert(old !== undefined, "the lock has no session");
-  // Enough later history for that session to be archived.
-  for (let left = 14; left > 0; left -= 1) await takeLock();
-  await world.settle();
-  for (const device of life.devices) {
-    life.log.push(`${device}: restart with a retention of one day`);
-    await world.close(device);
-    await world.run(life.open(device, { retention: DAY }));
-  }
-  await world.pass(4 * DAY);
-  await world.settle();
-  for (const device of life.devices)
-    assert.throws(() => makeReceipt(life.home(device).account.agent.ledger, old), /retention/);
+/** The device orders from another account, or takes its order. No other member is involved. */
+async function trade(life: Life, on: string): Promise<void> {
+  const peer = await peerOf(life);
+  const isShop = life.chance.happens(0.5);
+  const request: Call<void> = {
+    on,
+    what: `${isShop ? "sell to" : "buy from"} a contact`,
+    wants: [allOf([on])],
+    isShown: () => false,
+    run: async (home, options) => {
+      const [customer, shop] = isShop ? [peer, home] : [home, peer];
+      const participants = { customer: customer.id, shop: contact(await shop.card()) };
+      const order = { params: { item: "tea" }, inputs: { address: "Elm Street" }, ...options };
+      const { result } = customer.start(checkout, { participants, ...order });
+      assert.deepEqual(await result, { order: "tea to Elm Street" });
+    },
+  };
+  await call(life, request);
 }
 
 /** An operation on any device that has a share of these keys. */
-function onDevice(
+export function onDevice(
   weight: number,
-  run: (life: Life, id: string) => Promise<unknown>,
+  run: (life: Life, id: string, keys: readonly KeyStatus[]) => Promise<unknown>,
   ...keysets: readonly string[]
 ): Operation {
   return {
     weight,
-    plan: (life, status) => {
-      const able = life.devices.filter((id) =>
-        keysets.every((keyset) => holdersOf(status, keyset).includes(id)),
-      );
-      return able.length === 0 ? undefined : () => run(life, life.pick(able));
+    plan: (life, { status }) => {
+      const keys = status.keys.filter(({ keyset, usable }) => usable && keysets.includes(keyset));
+      const able = life.callers.filter((id) => keys.every((key) => holdersOf(key).includes(id)));
+      if (keys.length < keysets.length || able.length === 0) return undefined;
+      return () => run(life, life.pick(able), keys);
     },
   };
 }
 
+function useKey(life: Life, id: string, keys: readonly KeyStatus[]): Promise<unknown> {
+  return call(life, usingKey(life, id, life.pick(keys)));
+}
+
 export const everyday = {
-  derive: onDevice(4, derive, "dkd"),
-  sign: onDevice(4, sign, "sig"),
-  link: onDevice(4, link, "sig", "link"),
-  encrypt: onDevice(4, encrypt),
-  lock: onDevice(5, lock),
-  count: onDevice(2, count),
+  derive: onDevice(3, useKey, "dkd"),
+  sign: onDevice(3, useKey, "sig"),
+  link: onDevice(5, link, "sig", "link"),
+  encrypt: onDevice(4, (life, id) => call(life, encrypting(life, id))),
+  lock: onDevice(4, lock),
+  count: onDevice(4, (life, id) => call(life, counting(life, id))),
+  countFar: onDevice(1, countFar),
   tickets: onDevice(2, tickets),
-  session: onDevice(2, session),
-  skew: onDevice(1, skew),
-  // Scripted lives only: it assumes that there are no faults.
-  expireHistory: onDevice(0, expireHistory),
+  session: onDevice(1, session),
+  trade: onDevice(2, trade),
 };

@@ -1,20 +1,66 @@
-/** One account in a simulated world, as its owner handles it. */
+/** One account in a simulated world: its machines, and which of them are in use. */
 import assert from "node:assert/strict";
 import { Home } from "../../../agent/index.ts";
-import type { HomeStatus } from "../../../agent/index.ts";
-import { ProtocolError } from "../../../dsl/index.ts";
+import type { HomeStatus, OpenHomeOptions } from "../../../agent/index.ts";
+import { present } from "../../../dsl/present.ts";
 import { pingPong } from "../../../examples/01-ping-pong/generated/ping-pong.protocol.ts";
+import { checkout } from "../../../examples/42-checkout/generated/checkout.protocol.ts";
+import type { Constitution } from "../../../runtime/index.ts";
 import { Chance } from "../../../runtime/simulator/world/chance.ts";
 import type { Backup } from "../world/disk.ts";
-import { DAY, World } from "../world/world.ts";
+import { World } from "../world/world.ts";
 import { Model } from "./model.ts";
+
+/** What the open members' `status()` said just before an operation. */
+export interface View {
+  /** Of a device that is up to date. */
+  readonly status: HomeStatus;
+  readonly all: ReadonlyMap<string, HomeStatus>;
+}
+
+export type Plan = (life: Life, view: View) => (() => Promise<unknown>) | undefined;
 
 export interface Operation {
   readonly weight: number;
-  /** The operation loses devices or data, so it starts from a checked account and is followed by a check. */
-  readonly isDisaster?: true;
   /** Chooses the arguments. Returns nothing if the account's state does not allow the operation. */
-  readonly plan: (life: Life, status: HomeStatus) => (() => Promise<unknown>) | undefined;
+  readonly plan: Plan;
+  /** The operation brings its own faults, so none is drawn for it. */
+  readonly isUndisturbed?: true;
+}
+
+export type FaultKind =
+  | "refuses"
+  | "answers late"
+  | "is offline"
+  | "is off"
+  | "crashes"
+  | "cancels";
+
+export interface Fault {
+  readonly id: string;
+  readonly kind: FaultKind;
+  readonly ended: Promise<unknown>;
+  isOver: boolean;
+}
+
+/** What a folder's user has to know about it. A backup keeps its own. */
+interface Folder {
+  passphrase?: string | undefined;
+  /** The number of manual overrides that it has adopted. */
+  overrides: number;
+}
+
+export interface Machine extends Folder {
+  /** The latest one, which may be closed. */
+  home?: Home;
+
+  /** While it is closed: the epoch after which its user opens it again unasked. */
+  awayUntil?: number | undefined;
+  backup?: Folder & {
+    readonly disk: Backup;
+    readonly epoch: number;
+    readonly secrets: readonly object[];
+  };
 }
 
 export class Life {
@@ -22,44 +68,107 @@ export class Life {
   readonly chance: Chance;
   readonly model = new Model();
   readonly log: string[] = [];
-  /** The machines that the owner and the guardians still have, each with its latest `Home`. */
-  readonly homes = new Map<string, Home>();
-  readonly backups = new Map<string, Backup>();
-  /** Ends each fault that was injected since the last check. While there is none, every call must succeed. */
-  readonly repairs: (() => unknown)[] = [];
+  /** The machines that the owner and the guardians still have. */
+  readonly machines = new Map<string, Machine>();
+  /** The faults that have not ended, or whose end the members may not have noticed yet. */
+  readonly faults = new Set<Fault>();
   /** Passed to the current call. */
   cancel = new AbortController();
+  relayHost = "relay.invalid";
+  /** The application's setting, which each device gets at its next start. */
+  retention: number | undefined;
+  readonly #isScripted: boolean;
+  readonly #start: number;
+  #constitution: Constitution | undefined;
   #names = 0;
 
-  constructor(seed: number) {
+  constructor(seed: number, isScripted: boolean) {
+    this.#isScripted = isScripted;
     this.world = new World(seed);
     this.chance = new Chance(seed, "life");
+    this.#start = this.world.clock.now;
   }
 
-  /** The device that knows the most. */
-  get reference(): Home {
-    const [first] = [...this.homes.values()]
+  /** The latest constitution that any device has adopted. */
+  get constitution(): Constitution {
+    const adopted = this.open
+      .map((id) => this.home(id))
       .filter(({ id, constitution }) => constitution.voters.some((voter) => voter.id === id))
-      .toSorted((a, b) => b.constitution.height - a.constitution.height);
-    return first ?? assert.fail("no device has a vote");
+      .map(({ constitution }) => constitution);
+    const [latest] = [...adopted, this.#constitution ?? []]
+      .flat()
+      .toSorted((a, b) => b.height - a.height);
+    return latest ?? assert.fail("no device has a vote");
+  }
+
+  /** Keeps the latest constitution for when its devices are closed or lost. */
+  remember(constitution = this.constitution): void {
+    this.#constitution = constitution;
   }
 
   get devices(): readonly string[] {
-    return this.reference.constitution.voters.map(({ id }) => id);
+    return this.constitution.voters.map(({ id }) => id);
   }
 
   get guardians(): readonly string[] {
-    return this.reference.constitution.members
-      .filter(({ kind }) => kind === "guardian")
-      .map(({ id }) => id);
+    return this.constitution.members.filter(({ kind }) => kind === "guardian").map(({ id }) => id);
+  }
+
+  get members(): readonly string[] {
+    return [...this.devices, ...this.guardians];
+  }
+
+  /** The machines that run the application. */
+  get open(): readonly string[] {
+    return [...this.machines.keys()].filter((id) => this.world.device(id).home !== undefined);
+  }
+
+  get away(): readonly string[] {
+    return [...this.machines].flatMap(([id, { awayUntil }]) => (awayUntil === undefined ? [] : id));
+  }
+
+  /** The open members without a fault. */
+  get healthy(): readonly string[] {
+    const { members } = this;
+    return this.open.filter((id) => members.includes(id) && !this.hasFault(id));
+  }
+
+  /** The devices on which the owner can make a call: open, and up to date. */
+  get callers(): readonly string[] {
+    return this.devices.filter((id) => this.open.includes(id) && this.isCurrent(id));
+  }
+
+  hasFault(id: string): boolean {
+    return [...this.faults].some((fault) => fault.id === id && fault.kind !== "cancels");
+  }
+
+  /** Whether the member, open or not, has the latest constitution. */
+  isCurrent(id: string): boolean {
+    return this.machines.get(id)?.home?.constitution.hash === this.constitution.hash;
+  }
+
+  machine(id: string): Machine {
+    return this.machines.get(id) ?? assert.fail(`${id} is a member, but nobody has that device`);
   }
 
   home(id: string): Home {
-    return this.homes.get(id) ?? assert.fail(`${id} is a member, but nobody has that device`);
+    return this.machine(id).home ?? assert.fail(`${id} has never been open`);
   }
 
   pick<Item>(items: readonly Item[]): Item {
     return items[this.chance.below(items.length)] ?? assert.fail("nothing to choose from");
+  }
+
+  /** Whether to depart from an operation's usual course. A scripted life never does. */
+  varies(probability: number): boolean {
+    return !this.#isScripted && this.chance.happens(probability);
+  }
+
+  shuffled<Item>(items: readonly Item[]): readonly Item[] {
+    return items
+      .map((item) => ({ item, rank: this.chance.draw() }))
+      .toSorted((a, b) => a.rank - b.rank)
+      .map(({ item }) => item);
   }
 
   /** A random first letter varies which device leads the follow-up work. */
@@ -67,46 +176,32 @@ export class Life {
     return `${this.pick(["a", "m", "z"])}-${kind}${(this.#names += 1)}`;
   }
 
-  /** Starts the application, which registers its handler once. */
-  async open(id: string, options: { readonly retention?: number } = {}): Promise<void> {
+  note(text: string): void {
+    const epochs = this.world.clock.now - this.#start;
+    this.log.push(`[${Math.floor(epochs / 86_400)}d ${epochs % 86_400}s] ${text}`);
+  }
+
+  /** Starts the application, which registers its handlers once. Pass the result to `world.run`. */
+  async start(id: string, options: Pick<OpenHomeOptions, "restored"> = {}): Promise<void> {
     const device = this.world.device(id);
-    device.home = await Home.open({ ...device.options(), ...options });
-    device.home.handle(pingPong, () => ({ onRun: () => undefined }));
-    this.homes.set(id, device.home);
+    const machine = this.machines.get(id) ?? { overrides: this.model.overrides };
+    const [{ passphrase }, { retention }] = [machine, this];
+    const given = { ...device.options(), ...present({ passphrase, retention }), ...options };
+    const home = await Home.open(given);
+    home.handle(pingPong, () => ({ onRun: () => undefined }));
+    home.handle(checkout, () => ({ inputs: { cents: 450 } }));
+    device.home = home;
+    this.machines.set(id, Object.assign(machine, { home, awayUntil: undefined }));
   }
 
+  /** The machine is gone for good. */
   lose(id: string): void {
-    this.homes.delete(id);
+    this.machines.delete(id);
     this.world.crash(id);
+    this.model.lockClaims.delete(id);
     if (this.model.lock?.holder === id) this.model.lock = undefined;
-  }
-
-  /** Runs a call to its end. It may fail only under a fault, and never with blame or an untyped error. */
-  async call<Result>(
-    id: string,
-    what: string,
-    call: (home: Home, options: { signal: AbortSignal }) => Promise<Result>,
-  ): Promise<{ readonly value: Result } | undefined> {
-    const home = this.home(id);
-    this.log.push(`${id}: ${what}`);
-    const [outcome] = await this.world.run(
-      Promise.allSettled([call(home, { signal: this.cancel.signal })]),
-      60 * DAY,
-    );
-    if (outcome.status === "fulfilled") return outcome;
-    const error: unknown = outcome.reason;
-    this.log.push(`  rejected: ${String(error)}`);
-    // A crashed process reports nothing to anyone.
-    if (this.world.device(id).home !== home) return undefined;
-    if (this.repairs.length === 0 || !(error instanceof ProtocolError) || error.blamed.length > 0)
-      throw error;
-    return undefined;
-  }
-
-  /** Ends all faults. */
-  async repair(): Promise<void> {
-    this.cancel = new AbortController();
-    for (const repair of this.repairs.splice(0)) await this.world.run(Promise.resolve(repair()));
-    await this.world.settle();
+    for (const { readers } of this.model.secrets) readers.delete(id);
+    for (const fault of this.faults)
+      if (fault.id === id && fault.kind !== "cancels") this.faults.delete(fault);
   }
 }

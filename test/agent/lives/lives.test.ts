@@ -2,7 +2,7 @@ import { expect, it } from "vitest";
 import { seedOfRun, sized } from "../../seed.ts";
 import { randomLife } from "./run.ts";
 
-const OPERATIONS = 20;
+const OPERATIONS = 12;
 const first = seedOfRun();
 const seeds = Array.from(
   { length: Number(process.env["LIVES"] ?? sized(1, 1000)) },

@@ -1,32 +1,48 @@
 /** Runs a life. A seed determines it, and a failure lists everything that the owner did. */
+import assert from "node:assert/strict";
 import { createAccount } from "../../../agent/index.ts";
-import { changes } from "./changes.ts";
+import type { HomeStatus } from "../../../agent/index.ts";
+import { absences, returnWhenDue, reunite, summon } from "./absences.ts";
+import { insist } from "./calls.ts";
+import { changes, inviting } from "./changes.ts";
 import { disasters } from "./disasters.ts";
 import { everyday } from "./everyday.ts";
-import { injectFault } from "./faults.ts";
+import { clearEndedFaults, injectFault, outlastFaults } from "./faults.ts";
 import { check } from "./invariants.ts";
 import { Life } from "./life.ts";
-import type { Operation } from "./life.ts";
+import type { Operation, View } from "./life.ts";
+import { restores } from "./restores.ts";
+import { settings } from "./settings.ts";
 
-const operations = { ...everyday, ...changes, ...disasters };
+const operations = { ...everyday, ...settings, ...changes, ...absences, ...disasters, ...restores };
 export type OperationName = keyof typeof operations;
 
 const weighted = Object.values<Operation>(operations).flatMap((operation) =>
   Array.from({ length: operation.weight }, () => operation),
 );
 
-/** Sets up an account, draws operations and faults, and ends with a recovery if `status()` promises one. */
+/** Sets up an account and draws operations and faults. Often all devices are lost at the end. Then everybody meets. */
 export function randomLife(seed: number, length: number): Promise<readonly string[]> {
-  return live(seed, async (life) => {
-    const { chance } = life;
-    for (let more = chance.between(0, 2); more > 0; more -= 1)
+  return live(new Life(seed, false), async (life) => {
+    for (let more = life.pick([0, 0, 0, 0, 1, 1, 1, 1, 2, 2, 2, 3, 3, 4, 5]); more > 0; more -= 1)
       await perform(life, operations.addDevice);
     for (let more = life.pick([0, 1, 1, 2, 2, 3]); more > 0; more -= 1)
       await perform(life, operations.addGuardian);
-    for (const name of ["makeKey", "entrust", "derive", "encrypt"] as const)
+    for (const name of ["makeKey", "entrust", "backup"] as const)
       await perform(life, operations[name]);
-    for (let done = 0; done < length;) if (await perform(life, life.pick(weighted), 0.4)) done += 1;
-    await perform(life, operations.recoverAll);
+    // Most guardians open the application when they are asked to, and then not for months.
+    if (life.chance.happens(0.5)) await perform(life, operations.guardiansLeave);
+    for (const name of ["derive", "encrypt", "count"] as const)
+      await perform(life, operations[name]);
+    if (life.chance.happens(0.15))
+      for (const name of ["makeKey", "makeKey", "link"] as const)
+        await perform(life, operations[name]);
+    for (let done = 0; done < length;)
+      if (await perform(life, life.pick(weighted), 0.35)) done += 1;
+    if (life.chance.happens(0.6)) await perform(life, operations.recoverAll);
+    await reunite(life);
+    await prepare(life);
+    await check(life);
   });
 }
 
@@ -35,44 +51,51 @@ export function scriptedLife(
   seed: number,
   script: readonly OperationName[],
 ): Promise<readonly string[]> {
-  return live(seed, async (life) => {
+  return live(new Life(seed, true), async (life) => {
     for (const name of script)
       if (!(await perform(life, operations[name]))) throw new Error(`${name} is not possible`);
   });
 }
 
-/** Returns whether the operation was possible. Half of the faults last into the next operation. */
-async function perform(
-  life: Life,
-  { plan, isDisaster }: Operation,
-  faultRate: number = 0,
-): Promise<boolean> {
-  if (
-    life.repairs.length > 0 &&
-    (isDisaster === true || life.world.device(life.reference.id).home === undefined)
-  )
-    await check(life);
-  const run = plan(life, await life.reference.status());
+/** Returns whether the operation was possible. */
+async function perform(life: Life, operation: Operation, faultRate = 0): Promise<boolean> {
+  const run = operation.plan(life, await prepare(life));
   if (run === undefined) return false;
-  life.cancel = new AbortController();
-  if (life.chance.happens(faultRate)) injectFault(life);
+  if (operation.isUndisturbed !== true && life.chance.happens(faultRate)) injectFault(life);
   await run();
-  if (isDisaster === true || life.repairs.length === 0 || life.chance.happens(0.5))
-    await check(life);
+  await clearEndedFaults(life);
+  await check(life);
   return true;
 }
 
-async function live(seed: number, body: (life: Life) => Promise<void>): Promise<readonly string[]> {
-  const life = new Life(seed);
+/** The owner picks up a device that is up to date, and reads its status. */
+async function prepare(life: Life): Promise<View> {
+  await clearEndedFaults(life);
+  await returnWhenDue(life);
+  if (life.callers.length === 0) await outlastFaults(life);
+  if (life.callers.length === 0)
+    await summon(life, life.devices.filter((id) => life.isCurrent(id)).slice(0, 1));
+  assert(life.callers.length > 0, "no device has the latest constitution");
+  for (const { id, kind } of life.constitution.members)
+    // The vote has passed, but the answer has not reached the new member. Its error says to try again.
+    if (!life.machines.has(id))
+      await insist(life, inviting(life, life.pick(life.callers), id, kind));
+  const all = new Map<string, HomeStatus>();
+  for (const id of life.open) all.set(id, await life.home(id).status());
+  const reference = life.callers.find((id) => !life.hasFault(id)) ?? life.pick(life.callers);
+  return { all, status: all.get(reference) ?? assert.fail(`${reference} is closed`) };
+}
+
+async function live(life: Life, body: (life: Life) => Promise<void>): Promise<readonly string[]> {
   const { world, log } = life;
   try {
     const id = life.newName("device");
-    await world.run(createAccount(world.device(id).options(), id, "ws://relay.invalid"));
-    await world.run(life.open(id));
+    await world.run(createAccount(world.device(id).options(), id, `ws://${life.relayHost}`));
+    await world.run(life.start(id));
     await body(life);
     return log;
   } catch (cause) {
-    throw new Error([`life ${seed}: ${String(cause)}`, ...log, ...world.errors].join("\n"), {
+    throw new Error([`life ${world.seed}: ${String(cause)}`, ...log, ...world.errors].join("\n"), {
       cause,
     });
   } finally {
