@@ -37,13 +37,22 @@ export function randomLife(seed: number, length: number): Promise<readonly strin
     if (life.chance.happens(0.15))
       for (const name of ["makeKey", "makeKey", "link"] as const)
         await perform(life, operations[name]);
-    for (let done = 0; done < length;)
-      if (await perform(life, life.pick(weighted), 0.35)) done += 1;
+    for (let done = 0; done < length;) {
+      const operation = life.pick(weighted);
+      if (await perform(life, operation, 0.35)) done += stepsFor(life, operation);
+    }
     if (life.chance.happens(0.6)) await perform(life, operations.recoverAll);
     await reunite(life);
     await prepare(life);
     await check(life);
   });
+}
+
+/** Disasters and large accounts take much longer to simulate, so they use up more of a life. */
+function stepsFor(life: Life, operation: Operation): number {
+  if (Object.values<Operation>(absences).includes(operation)) return 1;
+  const isHeavy = [...Object.values<Operation>(disasters), restores.restore].includes(operation);
+  return (isHeavy ? 3 : 1) * (life.members.length > 5 ? 2 : 1);
 }
 
 /** The same checks, for given operations without faults. */
