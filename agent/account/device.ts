@@ -56,7 +56,7 @@ import { statusOf } from "./status.ts";
 import type { AccountStatus } from "./status.ts";
 import { checkRetention, startRetention } from "./history/retention.ts";
 import { dueShareReports } from "./missing-shares.ts";
-import { startHighMarks } from "./recovery-set/history-gaps.ts";
+import { startHighMarks } from "./recovery-set/lost-history.ts";
 
 const contexts = new WeakMap<AccountDevice, KeyContext>();
 

@@ -1,6 +1,5 @@
 /** Choosing the voters for a lock, counter or revocation, and finding those that did not vote. */
 import { formatOf, requireFormat } from "../../runtime/format/support.ts";
-import type { Ledger } from "../../runtime/index.ts";
 import type { Call } from "./calls.ts";
 import { onlineMembers } from "./context.ts";
 import type { AccountContext } from "./context.ts";
@@ -27,12 +26,24 @@ export async function upgradedVoters(
   return voters.filter(isUpgraded);
 }
 
-/** The voters of a session that wrote no event of this type in its last round. */
-export function silentVoters(ledger: Ledger, session: string, type: string): readonly string[] {
+/**
+ * The voters of a session that wrote no event of this type in its last round. One that is online and answered an earlier
+ * round may only have been late, and is named only if no other is silent.
+ */
+export function silentVoters(
+  context: AccountContext,
+  session: string,
+  type: string,
+): readonly string[] {
+  const { ledger } = context;
   const voters = [ledger.state.session(session)?.participants["voter"] ?? []].flat();
   const events = ledger.events({ session, type });
   const last = Math.max(...events.map(({ iteration }) => iteration));
-  return voters.filter(
+  const silent = voters.filter(
     (id) => !events.some(({ author, iteration }) => author === id && iteration === last),
   );
+  const absent = silent.filter(
+    (id) => !onlineMembers(context).includes(id) || events.every(({ author }) => author !== id),
+  );
+  return absent.length > 0 ? absent : silent;
 }

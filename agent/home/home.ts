@@ -49,8 +49,8 @@ import type { HomeChange, HomeStatus } from "./status.ts";
 import { hasContacts } from "../parties/contacts/opening.ts";
 import { LazyContacts } from "./contacts.ts";
 import { loadSuite } from "../../runtime/crypto/hpke-load.ts";
-import { beforeAdopting } from "../account/recovery-set/history-gaps.ts";
-import { watchOverrides } from "./missed-override.ts";
+import { beforeAdopting } from "../account/recovery-set/lost-history.ts";
+import { watchMembership } from "./left-behind.ts";
 
 /** Keep it open for as long as the application runs: the other devices may need its help at any time. */
 export class Home {
@@ -67,7 +67,7 @@ export class Home {
     this.#handlers = new Handlers(open, this.#contacts);
     this.#losses = new Losses(open);
     watchForks(open);
-    watchOverrides(open);
+    watchMembership(open);
   }
 
   /**
@@ -83,7 +83,7 @@ export class Home {
     const open = await OpenDevice.open({ ...options, time: options.time ?? defaultTime() });
     const home = new Home(open);
     await home.#contacts.resume().catch(options.onError);
-    await open.ready().then(() => open.published(), options.onError);
+    await open.ready().then(() => open.untilPublished(), options.onError);
     return home;
   }
 
@@ -232,17 +232,17 @@ export class Home {
 
   /** Derives an application key from the `dkd` key. Every device that helps learns it. */
   async derive(request: DkdRequest, options?: DeriveOptions): Promise<DerivedKey> {
-    return (await this.#open.readable()).derive(request, options);
+    return (await this.#open.readyToRead()).derive(request, options);
   }
 
   /** Signs a statement with the `sig` key. `verifyStatement` checks the result. */
   async sign(statement: NewStatement, options?: SignOptions): Promise<SignedStatement> {
-    return (await this.#open.readable()).sign(statement, options);
+    return (await this.#open.readyToRead()).sign(statement, options);
   }
 
   /** Encrypts for all present, future and recovered devices. Works offline. */
   async encrypt(plaintext: Uint8Array, options?: EncryptionOptions): Promise<Uint8Array> {
-    return (await this.#open.readable()).encrypt(plaintext, options);
+    return (await this.#open.readyToRead()).encrypt(plaintext, options);
   }
 
   /** Decrypts the output of `encrypt`. Works offline, even before a restored device has caught up. */
@@ -253,12 +253,12 @@ export class Home {
 
   /** Takes a named lock that one device holds at a time. */
   async lock(operation: string, options?: OwnLockOptions): Promise<OwnLock> {
-    return (await this.#open.informed()).lock(operation, options);
+    return (await this.#open.readyAfterReading()).lock(operation, options);
   }
 
   /** Takes the next value of a named counter, or a range of values. */
   async count(name: string, options?: CountOptions): Promise<CountedValues> {
-    return (await this.#open.informed()).count(name, options);
+    return (await this.#open.readyAfterReading()).count(name, options);
   }
 
   /** Makes a signed, single-use offer to link with another account. Needs the `link` and `sig` keys. */
@@ -273,7 +273,7 @@ export class Home {
 
   /** The latest link with each other account. */
   async links(options?: CallOptions): Promise<readonly Link[]> {
-    return (await this.#open.readable()).links(options);
+    return (await this.#open.readyToRead()).links(options);
   }
 
   /** Issues a bearer token that shows this device's presence to any member. */

@@ -9,7 +9,7 @@ import { partsOf } from "../account/device.ts";
 import { invite } from "../network/invitation.ts";
 import type { DeviceInvitation, Inviting } from "../network/invitation.ts";
 import type { OpenDevice } from "./lifecycle.ts";
-import { devicesAhead, missedOverride } from "./missed-override.ts";
+import { devicesAhead, leftBehind } from "./left-behind.ts";
 import { DAY } from "./options.ts";
 import { relayAccess } from "./platform.ts";
 
@@ -76,7 +76,7 @@ export class DeviceInvitations {
         "recover takes a list of the owner's lost devices",
         'Call recover(["phone"], options), or recover(undefined, options) if all are lost',
       );
-    await (await open.informed()).requireRecovering();
+    await (await open.readyAfterReading()).requireRecovering();
     if (open.options.policy.recovery === undefined)
       throw open.error(
         "InvalidState",
@@ -94,7 +94,7 @@ export class DeviceInvitations {
       );
     const add: Record<string, VotingKey> = {};
     const invitation = await this.#start(options, async (member, pending) => {
-      await open.requireInformed();
+      await open.requireRelayRead();
       await this.#approve(member, pending);
       await open.account.cancelRecovery();
       this.#requireSideChosen(lost);
@@ -129,7 +129,7 @@ export class DeviceInvitations {
   #requireSideChosen(lost: readonly string[] | undefined): void {
     // Surviving devices could not follow a recovery from before their override.
     const ahead = devicesAhead(this.#open).filter((id) => lost?.includes(id) === false);
-    if (ahead.length > 0) throw missedOverride(this.#open, ahead);
+    if (ahead.length > 0) throw leftBehind(this.#open, ahead);
     const loss = lossesIn(this.#open.ledger).find(({ outcome }) => outcome !== undefined);
     if (loss === undefined) return;
     const survivors = [loss.reporter, loss.witness];

@@ -7,7 +7,7 @@ import { drive } from "../../runtime/session/task.ts";
 import { isOwnCopy } from "../../runtime/sync/secure-channel.ts";
 import { voterIds } from "../account/calls.ts";
 import { AccountDevice } from "../account/device.ts";
-import { afterRestoring } from "../account/recovery-set/history-gaps.ts";
+import { afterRestoring } from "../account/recovery-set/lost-history.ts";
 import type { DeviceNetwork } from "../network/network.ts";
 import type { RelayConnection } from "../network/relay.ts";
 import type { ChannelState } from "../network/room/account-room.ts";
@@ -64,7 +64,7 @@ export class OpenDevice {
     if (isRestored && storage.saved().place !== undefined) this.#startCatchUp();
     else {
       // Without a relay there is nothing to catch up with.
-      if (isRestored) afterRestoring(this, false);
+      if (isRestored) afterRestoring(this);
       stampFolder(options, files);
     }
     this.account = this.#startAccount();
@@ -153,7 +153,7 @@ export class OpenDevice {
   }
 
   /** The account for a call that may need no write. It waits only for a catch-up that is making progress. */
-  async readable(): Promise<AccountDevice> {
+  async readyToRead(): Promise<AccountDevice> {
     await this.until(() => this.catchUp?.need !== "events", CATCH_UP_WAIT);
     this.requireOpen();
     return this.account;
@@ -163,7 +163,7 @@ export class OpenDevice {
    * As `ready`, after reading what the relay holds. That shows a guardian the current membership, and a disk image its
    * own later votes. An unreachable relay delays the call only just after opening.
    */
-  async informed(): Promise<AccountDevice> {
+  async readyAfterReading(): Promise<AccountDevice> {
     const state = (): ChannelState | undefined => this.relay?.state();
     const connecting = this.#openedAt + CONNECT_WAIT - this.time.epoch();
     if (connecting > 0) await this.until(() => state() !== "disconnected", connecting);
@@ -172,7 +172,7 @@ export class OpenDevice {
   }
 
   /** @throws ProtocolError `Timeout` unless the device has read what the relay holds */
-  async requireInformed(): Promise<void> {
+  async requireRelayRead(): Promise<void> {
     const hasRead = (): boolean => !["disconnected", "loading"].includes(this.relay?.state() ?? "");
     if (await this.until(hasRead, CATCH_UP_WAIT)) return;
     this.requireOpen();
@@ -184,10 +184,10 @@ export class OpenDevice {
   }
 
   /** After a restore: waits briefly until the relay has what the device wrote when it caught up. */
-  async published(): Promise<void> {
-    const { recoverySet } = this.relay?.room ?? {};
-    if (!this.wasRestored || recoverySet === undefined) return;
-    await this.until(() => recoverySet.isComplete, CONNECT_WAIT);
+  async untilPublished(): Promise<void> {
+    const { storedSets } = this.relay?.room ?? {};
+    if (!this.wasRestored || storedSets === undefined) return;
+    await this.until(() => storedSets.isComplete, CONNECT_WAIT);
   }
 
   requireOpen(): void {
@@ -317,7 +317,7 @@ export class OpenDevice {
     if (this.isClosed || catchUp === undefined) return;
     this.catchUp = undefined;
     try {
-      afterRestoring(this, this.relay?.room.recoverySet.isEmpty === false);
+      afterRestoring(this);
       stampFolder(this.options, this.storage.disk.files);
     } catch (error) {
       this.catchUp = catchUp;

@@ -88,10 +88,10 @@ class RelayMove {
     if (url !== from) {
       await this.#store(from, moves.channel, departure, "current");
       // Nobody will refill the old mailbox. This comes second so that it cannot use up the announcement's quota.
-      room.postMembership();
+      room.board.postMembership();
     }
     await this.#wait(
-      () => relay.place().url === url && this.#hasRead() && relay.room.recoverySet.isComplete,
+      () => relay.place().url === url && this.#hasRead() && relay.room.storedSets.isComplete,
       "the move was announced, but the new relay stopped answering or another change came first",
       "Call moveRelay again",
     );

@@ -161,12 +161,14 @@ function recoveryContents({ ledger, store, isWhole }: Storage): RecoveryContents
   return {
     membership: {
       name: "membership",
+      isPermanent: true,
       events: () => membershipEvents(ledger),
       delayAfter: ({ type }) => (type === "AdoptConstitution" ? 1 : undefined),
       position: positionStore(store, "membership-position", setPosition, isWhole),
     },
     records: {
       name: "recovery-set",
+      isPermanent: false,
       events: () => recordEvents(ledger),
       delayAfter,
       position: positionStore(store, "recovery-set-position", setPosition, isWhole),

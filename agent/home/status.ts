@@ -10,7 +10,7 @@ import { forksIn } from "./forks.ts";
 import type { AccountFork } from "./forks.ts";
 import type { OpenDevice } from "./lifecycle.ts";
 import type { LossStatus, Losses } from "./lost.ts";
-import { pendingOverride } from "./missed-override.ts";
+import { pendingMembership } from "./left-behind.ts";
 
 interface MemberStatus {
   readonly id: string;
@@ -48,7 +48,7 @@ export async function statusOf(open: OpenDevice, losses: Losses): Promise<HomeSt
   const online = new Set([device.id, ...network.connected]);
   return {
     ...status,
-    pending: [...status.pending, ...losses.pending(), ...pendingOverride(open)],
+    pending: [...status.pending, ...losses.pending(), ...pendingMembership(open)],
     members: members.map(({ id, kind }) => ({
       id,
       kind,

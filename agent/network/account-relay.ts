@@ -44,7 +44,7 @@ export class RelayConnection {
   /** Checks for a key rotation, and for changes of the recovery set, after the roster changed without an event. */
   refresh(): void {
     this.room.refresh();
-    this.room.recoverySet.refresh();
+    this.room.storedSets.refresh();
   }
 
   readonly leave = async (): Promise<void> => {

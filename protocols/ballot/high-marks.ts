@@ -1,22 +1,31 @@
 /**
  * Bounds on the counter values and lock tokens that were given out, for devices that may not know the latest votes.
  *
- * Each counter and lock has a floor, and stays within one gap above it: a device raises the floor when half of the gap
- * is used. After a loss of history, a skip raises all floors by one gap, including those of names that nobody remembers.
+ * Each counter and lock has a floor, and stays within one skip above it: a device raises the floor when half of that is
+ * used. After a loss of history, a skip raises all floors of a kind, including those of names that nobody remembers.
  */
 import { keptNotes } from "../../runtime/ledger/kept-notes.ts";
 import type { Ledger } from "../../runtime/ledger/ledger.ts";
 import { noteType } from "../../runtime/ledger/notes.ts";
 import type { NoteType } from "../../runtime/ledger/notes.ts";
-import { integer, list, record, text } from "../../runtime/schema.ts";
+import { integer, list, oneOf, record, text } from "../../runtime/schema.ts";
 
-/** The sums of all skips that the author has made. */
-export interface Skips {
-  /** Identifies the latest loss of history, so that its other witnesses do not skip again. */
-  readonly cause: string;
-  readonly gaps: number;
-  /** Further places, for a device that cannot know of its own earlier skips. */
-  readonly places: number;
+export type SkipKind = "counters" | "locks";
+
+/** A counter's holds several of the largest ranges. A lock's is one that voters of version 0.2 follow. */
+export const SKIP_SIZE: Readonly<Record<SkipKind, number>> = {
+  counters: 10_000_000,
+  locks: 500_000,
+};
+
+export interface Skip {
+  readonly kind: SkipKind;
+  /** How many skips of this kind the author has made. */
+  readonly count: number;
+  /** The account's age in epochs, or 0. It puts the floors above those of an earlier skip that has left no trace. */
+  readonly age: number;
+  /** Hash of the constitution that the skip is for, so that its other voters do not skip again. Empty for a restore. */
+  readonly constitution: string;
 }
 
 export interface HighMark {
@@ -26,59 +35,60 @@ export interface HighMark {
   readonly offset: number;
 }
 
-/** With these limits, 1,024 Byzantine devices together cannot use up the 2^48 places. */
-export const MAX_SKIPS: Omit<Skips, "cause"> = { gaps: 2 ** 13, places: 2 ** 35 };
+/** With these limits, 1,024 Byzantine devices together cannot use up the 2^48 values. */
+export const MAX_SKIPS: number = 2 ** 13;
+export const MAX_AGE: number = 2 ** 45;
 export const MAX_OFFSET: number = 2 ** 47;
 export const MAX_MARKS = 64;
 
-export const skipNotes: NoteType<Skips> = noteType(
+export const skipNotes: NoteType<Skip> = noteType(
   "high-marks",
   "SkipAhead",
-  record<Skips>({
-    cause: text({ max: 64 }),
-    gaps: integer({ min: 0, max: MAX_SKIPS.gaps }),
-    places: integer({ min: 0, max: MAX_SKIPS.places }),
+  record<Skip>({
+    kind: oneOf("counters", "locks"),
+    count: integer({ min: 1, max: MAX_SKIPS }),
+    age: integer({ min: 0, max: MAX_AGE }),
+    constitution: text({ max: 64 }),
   }),
 );
+
+const highMark = record<HighMark>({
+  step: text({ max: 128 }),
+  offset: integer({ min: 0, max: MAX_OFFSET }),
+});
 
 export const markNotes: NoteType<readonly HighMark[]> = noteType(
   "high-marks",
   "RaiseHighMarks",
-  list(
-    record<HighMark>({ step: text({ max: 128 }), offset: integer({ min: 0, max: MAX_OFFSET }) }),
-    {
-      max: MAX_MARKS,
-    },
-  ),
+  list(highMark, { max: MAX_MARKS }),
 );
 
-/** A counter's gap holds several of the largest ranges. A lock's is one that voters of version 0.2 follow. */
-export function gapOf(step: string): number {
-  return step.startsWith("Counter.") ? 10_000_000 : 500_000;
+export function kindOf(step: string): SkipKind {
+  return step.startsWith("Counter.") ? "counters" : "locks";
 }
 
-/** Of one device, or summed over all. */
-export function skipsIn(ledger: Ledger, author?: string): Omit<Skips, "cause"> {
-  const latest = new Map<string, Skips>();
-  for (const { note } of keptNotes(ledger, skipNotes)) {
-    const isLater = note.payload.gaps > (latest.get(note.author)?.gaps ?? 0);
-    if (isLater && note.author === (author ?? note.author)) latest.set(note.author, note.payload);
+/** The skips of one device, or of all. */
+export function skipsIn(ledger: Ledger, kind: SkipKind, by?: string): Pick<Skip, "count" | "age"> {
+  const counts = new Map<string, number>();
+  let age = 0;
+  for (const { author, payload } of keptNotes(ledger, skipNotes).map(({ note }) => note)) {
+    if (payload.kind !== kind || author !== (by ?? author)) continue;
+    counts.set(author, Math.max(payload.count, counts.get(author) ?? 0));
+    age = Math.max(age, payload.age);
   }
-  const sum = (field: "gaps" | "places"): number =>
-    [...latest.values()].reduce((total, skips) => total + skips[field], 0);
-  return { gaps: sum("gaps"), places: sum("places") };
+  return { count: [...counts.values()].reduce((sum, count) => sum + count, 0), age };
 }
 
-/** The places that all skips have passed over. */
-export function skippedIn(ledger: Ledger, step: string): number {
-  const { gaps, places } = skipsIn(ledger);
-  return gaps * gapOf(step) + places;
+/** The number of values or tokens that all skips have passed over. */
+export function skippedIn(ledger: Ledger, kind: SkipKind): number {
+  const { count, age } = skipsIn(ledger, kind);
+  return count * SKIP_SIZE[kind] + age;
 }
 
-/** The last place that must not be given out. */
+/** The last value or token that must not be given out. */
 export function floorOf(ledger: Ledger, step: string): number {
   const offset = keptNotes(ledger, markNotes)
     .flatMap(({ note }) => note.payload)
     .reduce((highest, mark) => (mark.step === step ? Math.max(highest, mark.offset) : highest), 0);
-  return skippedIn(ledger, step) + offset;
+  return skippedIn(ledger, kindOf(step)) + offset;
 }

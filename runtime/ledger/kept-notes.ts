@@ -2,6 +2,7 @@
  * Copies of notes that must outlast their author. A removal retracts each event of the removed device that a replica
  * cannot link to its last one, as after a long absence. A copy is a note of the member that keeps it, so it stays.
  */
+import type { FormerMember, Member } from "../account/constitution.ts";
 import { EVENT_LIMITS, isSignedBy, readEvent } from "../event/envelope.ts";
 import type { SignedEvent } from "../event/envelope.ts";
 import { getOrMake } from "../event/get-or-make.ts";
@@ -27,42 +28,57 @@ export interface KeptNote<Payload> {
   readonly note: Note<Payload>;
   /** Whether the ledger has the note itself. */
   readonly isAdmitted: boolean;
-  /** Ids of the members, present or former, that keep a copy. */
+  /** Ids of the members and removed devices that keep a copy. */
   readonly keepers: readonly string[];
 }
 
-const parsed = new WeakMap<SignedEvent, readonly SignedEvent[]>();
+/** A copied event, and the verdict on its signature once its author's key is known. */
+interface Copied {
+  readonly event: SignedEvent;
+  isSigned?: boolean;
+}
+
+const parsed = new WeakMap<SignedEvent, readonly Copied[]>();
+
+/** The voters and the removed devices: those whose notes and copies speak for the account. */
+export function devicesEver({ state }: Ledger): readonly (Member | FormerMember)[] {
+  const { voters, former } = state.constitution;
+  return [...voters, ...former].filter(({ kind }) => kind === "device");
+}
 
 /** The notes that the account's present and former devices have signed, whether admitted or copied. */
 export function keptNotes<Payload>(
   ledger: Ledger,
   type: NoteType<Payload>,
 ): readonly KeptNote<Payload>[] {
-  const { voters, former } = ledger.state.constitution;
-  const devices = [...voters, ...former].filter(({ kind }) => kind === "device");
-  const keyOf = ({ author }: SignedEvent): Uint8Array | undefined =>
-    devices.find(({ id }) => id === author)?.signingKey;
+  const keys = new Map(devicesEver(ledger).map(({ id, signingKey }) => [id, signingKey]));
   const found = new Map<string, KeptNote<Payload> & { readonly keepers: string[] }>();
   for (const note of type.read(ledger))
-    if (keyOf(note) !== undefined && note.authorization.kind === "device")
-      found.set(note.hash, { note, isAdmitted: true, keepers: [] });
+    if (keys.has(note.author)) found.set(note.hash, { note, isAdmitted: true, keepers: [] });
   for (const copy of copies.read(ledger)) {
-    for (const note of copiedIn(copy).filter(type.matches)) {
-      const key = note.account === ledger.account ? keyOf(note) : undefined;
-      if (!found.has(note.hash) && key !== undefined && isSignedBy(note, key))
-        found.set(note.hash, { note, isAdmitted: false, keepers: [] });
-      const keepers = found.get(note.hash)?.keepers;
-      if (keepers?.includes(copy.author) === false) keepers.push(copy.author);
+    if (!keys.has(copy.author) && ledger.state.member(copy.author) === undefined) continue;
+    for (const copied of copiedIn(copy)) {
+      const { event: note } = copied;
+      const key = keys.get(note.author);
+      if (key === undefined || copied.isSigned === false || !type.matches(note)) continue;
+      copied.isSigned ??= note.account === ledger.account && isSignedBy(note, key);
+      if (!copied.isSigned) continue;
+      const { keepers } = getOrMake(found, note.hash, () => ({
+        note,
+        isAdmitted: false,
+        keepers: [],
+      }));
+      if (!keepers.includes(copy.author)) keepers.push(copy.author);
     }
   }
   return [...found.values()];
 }
 
-function copiedIn(copy: Note<Copies>): readonly SignedEvent[] {
+function copiedIn(copy: Note<Copies>): readonly Copied[] {
   return getOrMake(parsed, copy, () =>
-    copy.payload.events.flatMap((event) => {
-      const reading = readEvent(event, EVENT_LIMITS);
-      return reading.ok ? [reading.event] : [];
+    copy.payload.events.flatMap((encoded) => {
+      const reading = readEvent(encoded, EVENT_LIMITS);
+      return reading.ok ? [{ event: reading.event }] : [];
     }),
   );
 }

@@ -8,8 +8,8 @@ import type { AccountContext } from "../context.ts";
 interface IntendedThreshold {
   readonly keyset: string;
   readonly threshold: number;
-  /** Orders a key's notes. */
-  readonly serial: number;
+  /** The key's fencing token at the time. It orders the notes. */
+  readonly token: number;
 }
 
 export const thresholdNotes: NoteType<IntendedThreshold> = noteType(
@@ -18,7 +18,7 @@ export const thresholdNotes: NoteType<IntendedThreshold> = noteType(
   record<IntendedThreshold>({
     keyset: text({ max: 32 }),
     threshold: integer({ min: 1, max: 64 }),
-    serial: integer({ min: 0, max: 2 ** 48 }),
+    token: integer({ min: 0 }),
   }),
 );
 
@@ -42,13 +42,13 @@ export function afterChoosing(context: AccountContext, keyset: string): void {
 }
 
 function intend(context: AccountContext, keyset: string, threshold: number): void {
-  const serial = (latestOf(context, keyset)?.serial ?? -1) + 1;
-  thresholdNotes.write(context, { keyset, threshold, serial });
+  thresholdNotes.write(context, { keyset, threshold, token: context.keys.require(keyset).token });
 }
 
-function latestOf({ ledger }: AccountContext, keyset: string): IntendedThreshold | undefined {
+function latestOf({ ledger, keys }: AccountContext, keyset: string): IntendedThreshold | undefined {
+  const { token } = keys.require(keyset);
   return keptNotes(ledger, thresholdNotes)
     .map(({ note }) => note.payload)
-    .filter((intended) => intended.keyset === keyset)
-    .toSorted((a, b) => b.serial - a.serial || b.threshold - a.threshold)[0];
+    .filter((intended) => intended.keyset === keyset && intended.token <= token)
+    .toSorted((a, b) => b.token - a.token || b.threshold - a.threshold)[0];
 }

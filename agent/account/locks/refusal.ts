@@ -29,7 +29,7 @@ export function lockRefusal(
   if (latest !== undefined && isLive(latest)) return busy(latest, "is held by");
   const voters = [ledger.state.session(session)?.participants["voter"] ?? []].flat();
   const answers = ledger.events({ session, type: ShowGrant.name });
-  const absent = silentVoters(ledger, session, ShowGrant.name);
+  const absent = silentVoters(context, session, ShowGrant.name);
   const rival = voterIds(context)
     .flatMap((id) => grantsBy(ledger, operation, id))
     .find(isLive);

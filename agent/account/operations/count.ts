@@ -78,7 +78,7 @@ export class Counters {
     });
     return result.catch((error: unknown) => {
       if (!(error instanceof ProtocolError) || !error.what.includes("too few answer")) throw error;
-      const silent = silentVoters(ledger, session.id, ShowCount.name);
+      const silent = silentVoters(context, session.id, ShowCount.name);
       if (voter.length - silent.length < quorum) throw call.unanswered("Aborted", silent, quorum);
       const step = `Counter.${relationship}`;
       // Version 0.2 knows no skips, and refuses a value that is far ahead.

@@ -47,6 +47,8 @@ export interface LinkOffers extends OfferedLink {
   readonly own: Uint8Array;
 }
 
+const MAX_SERIAL_GAP = 2 ** 20;
+
 const storedLink = record<Link>({
   peer: text(),
   secret: bytes(32),
@@ -132,7 +134,7 @@ export class Links {
       this.#coordinate(call, { ephemeral, offer, groupKey: offers.publicKey }, options),
     );
     writeRecord(this.#context, "StoredLink", {
-      serial: (this.#stored().at(-1)?.payload.serial ?? -1) + 1,
+      serial: this.#nextSerial(),
       ciphertext: await this.#encryption.encrypt(encode({ ...link })),
     });
     await device.erasable.erase(secretName(own));
@@ -160,6 +162,15 @@ export class Links {
         links.set(reading.value.peer, reading.value);
     }
     return [...links.values()];
+  }
+
+  /** After a recovery, earlier records may be missing. A serial far beyond the others is a Byzantine device's. */
+  #nextSerial(): number {
+    const serials = this.#stored().map(({ payload }) => payload.serial);
+    return serials.reduce(
+      (next, serial) => (serial < next + MAX_SERIAL_GAP ? Math.max(next, serial + 1) : next),
+      serials.length,
+    );
   }
 
   /** Oldest first. */

@@ -9,7 +9,7 @@ import { encode } from "../../../runtime/event/cbor.ts";
 import { EVENT_HASH } from "../../../runtime/event/envelope.ts";
 import { getOrMake } from "../../../runtime/event/get-or-make.ts";
 import type { SignedEvent } from "../../../runtime/index.ts";
-import { copies, keptNotes } from "../../../runtime/ledger/kept-notes.ts";
+import { copies, devicesEver, keptNotes } from "../../../runtime/ledger/kept-notes.ts";
 import type { KeptNote } from "../../../runtime/ledger/kept-notes.ts";
 import type { Note, NoteType } from "../../../runtime/ledger/notes.ts";
 import { batches } from "../../../runtime/sync/replicator.ts";
@@ -123,8 +123,8 @@ export class RecoverySet {
 
   #trusted<Payload>(type: NoteType<Payload>): readonly KeptNote<Payload>[] {
     const { ledger } = this.#context;
-    const { keys, voters, former } = ledger.state.constitution;
-    const devices = idsOf([...voters, ...former].filter(({ kind }) => kind === "device"));
+    const { keys } = ledger.state.constitution;
+    const devices = idsOf(devicesEver(ledger));
     const guardians = guardiansOf(ledger);
     const areEnough = (keepers: readonly string[]): boolean =>
       keys.some(

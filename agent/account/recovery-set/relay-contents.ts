@@ -6,9 +6,9 @@ import { grouped } from "../../../runtime/ledger/archive/finished.ts";
 import { copies } from "../../../runtime/ledger/kept-notes.ts";
 import { recentEvents } from "../../../runtime/ledger/live.ts";
 import { PACKAGES_SESSION } from "../packages.ts";
-import { SECRETS_SESSION } from "../secrets/records.ts";
+import { SECRETS_SESSION, secretNotes } from "../secrets/records.ts";
 import { guardiansOf } from "../sharing.ts";
-import { placeVotes } from "./history-gaps.ts";
+import { counterAndLockVotes } from "./lost-history.ts";
 
 /** Skips cover the counters and locks that were used less recently. */
 const MAX_NAMES = 128;
@@ -33,12 +33,15 @@ export function recordEvents(ledger: Ledger): readonly SignedEvent[] {
   ];
   const events = [
     ...notes(FORMAT_SESSION),
-    ...notes(SECRETS_SESSION, "DecryptionShare"),
+    ...notes(SECRETS_SESSION, "DecryptionShare", "WrappedDataKey"),
+    ...secretNotes.WrappedDataKey.read(ledger).filter(
+      ({ payload }) => state.member(payload.to) !== undefined,
+    ),
     ...notes(PACKAGES_SESSION, "AnswerKeyChange"),
     ...notes(skipNotes.session),
     ...acknowledgements.filter(({ payload }) => payload.events.length > 0),
     ...latest([...acknowledgements, ...offers, ...epochVotes]),
-    ...recentPlaceVotes(ledger),
+    ...recentlyUsed(ledger),
   ];
   return [...new Set(events)].filter(({ author }) => state.member(author) !== undefined);
 }
@@ -57,8 +60,8 @@ function latest(events: readonly SignedEvent[]): readonly SignedEvent[] {
   );
 }
 
-function recentPlaceVotes(ledger: Ledger): readonly SignedEvent[] {
-  const newestFirst = latest(placeVotes(ledger)).toSorted(
+function recentlyUsed(ledger: Ledger): readonly SignedEvent[] {
+  const newestFirst = latest(counterAndLockVotes(ledger)).toSorted(
     (a, b) => b.epoch - a.epoch || (a.hash < b.hash ? -1 : 1),
   );
   return [...grouped(newestFirst, ({ step }) => step).values()].slice(0, MAX_NAMES).flat();

@@ -9,7 +9,7 @@ import type { AccountRoster, Constitution } from "../../../runtime/index.ts";
 import { onClose } from "../context.ts";
 import type { KeyContext } from "../key-change/context.ts";
 import type { DueWork } from "../reconcile.ts";
-import { beforeAdopting } from "../recovery-set/history-gaps.ts";
+import { beforeAdopting } from "../recovery-set/lost-history.ts";
 import { abortedBy } from "../session-log.ts";
 import { guardiansOf, idsOf, isSameSet } from "../sharing.ts";
 import type { Attempt } from "./log.ts";

@@ -71,12 +71,12 @@ interface Parts {
 }
 
 export class AccountRoom {
-  readonly recoverySet: StoredSets;
+  readonly board: Board;
+  readonly storedSets: StoredSets;
   readonly #options: AccountRoomOptions;
   readonly #unsubscribe: () => void;
   readonly #inTurn = oneByOne();
   #kept: RoomSecret;
-  readonly #board: Board;
   #parts: Parts;
   #cancelTimer: (() => void) | undefined;
   #isClosed = false;
@@ -84,10 +84,12 @@ export class AccountRoom {
   constructor(options: AccountRoomOptions) {
     this.#options = options;
     this.#kept = options.kept;
-    this.#board = new Board(options, options.kept, () => this.refresh());
+    this.board = new Board(options, options.kept, () => this.refresh());
     const onProgress = (): void => options.onProgress?.();
-    const stored = { ...options, device: options.device.id, onProgress };
-    this.recoverySet = new StoredSets(stored, this.#board.room);
+    const isSuperseded = (): boolean =>
+      this.board.hasMovedFrom(this.#kept) || this.board.aheadOfDevice().length > 0;
+    const stored = { ...options, device: options.device.id, onProgress, isSuperseded };
+    this.storedSets = new StoredSets(stored, this.board.room);
     this.#parts = this.#enter();
     const { ledger } = options;
     this.#unsubscribe = ledger.subscribe(() => this.refresh(), { session: ledger.account });
@@ -109,27 +111,19 @@ export class AccountRoom {
 
   get state(): ChannelState {
     if (!this.#options.relay.isConnected()) return "disconnected";
-    if (!this.recoverySet.isCurrent) return "loading";
-    if (this.#board.hasMovedFrom(this.#kept)) return "locked-out";
+    if (!this.storedSets.isCurrent) return "loading";
+    if (this.board.hasMovedFrom(this.#kept)) return "locked-out";
     return this.mailboxes.state;
-  }
-
-  aheadOfDevice(): readonly string[] {
-    return this.#board.aheadOfDevice();
-  }
-
-  postMembership(): void {
-    this.#board.postMembership();
   }
 
   close(): void {
     this.#isClosed = true;
     this.mailboxes.flush();
-    this.recoverySet.flush();
-    this.recoverySet.close();
+    this.storedSets.flush();
+    this.storedSets.close();
     this.#unsubscribe();
     this.#cancelTimer?.();
-    this.#board.close();
+    this.board.close();
     this.#leave();
   }
 
@@ -142,7 +136,7 @@ export class AccountRoom {
       meeting ??= new Meeting({ ...this.#options, room, random: device.random });
       this.#options.onProgress?.();
     };
-    this.recoverySet.enter(room);
+    this.storedSets.enter(room);
     return {
       meeting: { close: () => meeting?.close() },
       moves: new Moves({ ...this.#options, room }, () => this.refresh()),
@@ -163,13 +157,13 @@ export class AccountRoom {
   async #follow(): Promise<void> {
     if (this.#isClosed) return;
     this.#options.onRefresh?.();
-    const next = await this.#board.direction(this.#kept);
+    const next = await this.board.direction(this.#kept);
     if (next !== undefined) return this.#move(next);
     const { ledger, device, isRestoring, onProgress } = this.#options;
     // A voter that is locked out rotates the key again.
     const isVoter = ledger.state.constitution.voters.some(({ id }) => id === device.id);
-    if (isRestoring?.() === true || !isVoter) await this.#board.requestKey(this.#kept);
-    if (isRestoring?.() !== true && !this.#board.isSettled(this.#kept)) this.#wait();
+    if (isRestoring?.() === true || !isVoter) await this.board.requestKey(this.#kept);
+    if (isRestoring?.() !== true && !this.board.isSettled(this.#kept)) this.#wait();
     onProgress?.();
   }
 
@@ -207,8 +201,8 @@ export class AccountRoom {
 
   async #write(): Promise<void> {
     if (this.#isClosed || this.#options.isRestoring?.() === true) return;
-    if (this.#board.isSettled(this.#kept)) return;
-    await this.#board.write(this.#kept);
+    if (this.board.isSettled(this.#kept)) return;
+    await this.board.write(this.#kept);
     this.#leaveProof();
   }
 

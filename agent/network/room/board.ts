@@ -89,6 +89,12 @@ export class Board {
     return [...new Set(later.map(({ from }) => from))];
   }
 
+  /** The same for any author, and unverified. */
+  hasLaterNotice(): boolean {
+    const gone = this.#reader.ledger.state.constitution.former.length;
+    return this.#notices.some(({ left }) => left > gone);
+  }
+
   /** Asks the other devices for the current channel key, if this is not it. */
   async requestKey(room: RoomSecret): Promise<void> {
     const { ledger, device } = this.#reader;

@@ -39,6 +39,8 @@ export const setPosition: Schema<SetPosition> = record<SetPosition>({
 export interface SetContents {
   /** Names the channel. */
   readonly name: string;
+  /** The set only grows, and nobody can truncate its log: not even a removed device that has the key. */
+  readonly isPermanent: boolean;
   readonly events: () => readonly SignedEvent[];
   /** Epochs within which to look at the set again after this event; nothing if it cannot change the set. */
   readonly delayAfter: (event: SignedEvent) => number | undefined;
@@ -53,6 +55,8 @@ export interface StoredSetOptions {
   readonly time: TimeSource;
   /** A restored device only reads. */
   readonly isRestoring?: () => boolean;
+  /** Whether the channel key has been rotated. A log under the old one is not refilled. */
+  readonly isSuperseded: () => boolean;
   /** Called when the set has been read to its end, and after each append. */
   readonly onProgress: () => void;
   readonly onError: (error: unknown) => void;
@@ -94,10 +98,6 @@ export class StoredSet {
     [this.#cursor, this.#held] = [position?.cursor ?? "", new Set(position?.held)];
     this.#unsubscribe = ledger.subscribe((event) => this.#wake(contents.delayAfter(event)));
     this.#read();
-  }
-
-  get isEmpty(): boolean {
-    return this.#held.size === 0;
   }
 
   /** Whether the relay has every event of the set. */
@@ -154,7 +154,7 @@ export class StoredSet {
       const events = readBatch(opened);
       if (events === undefined) this.#reportNewer(opened);
       // An empty batch begins a replacement.
-      else if (events.length === 0) this.#forget();
+      else if (events.length === 0 && !this.#contents.isPermanent) this.#forget();
       else ledger.receive(events, members);
       for (const hash of (events ?? []).map(eventHash)) {
         this.#held.add(nameOf(hash));
@@ -179,9 +179,10 @@ export class StoredSet {
   }
 
   #mayPost(): boolean {
-    const { ledger, device, isRestoring } = this.#options;
+    const { ledger, device, isRestoring, isSuperseded } = this.#options;
+    if (!this.isCurrent || this.#isClosed || isRestoring?.() === true) return false;
     const isMember = ledger.state.member(device) !== undefined;
-    return this.isCurrent && !this.#isClosed && isMember && isRestoring?.() !== true;
+    return isMember && (this.#contents.isPermanent || !isSuperseded());
   }
 
   #missing(events: readonly SignedEvent[]): readonly SignedEvent[] {
@@ -203,7 +204,8 @@ export class StoredSet {
       this.#due.get(hash) ?? now + (author === device ? 0 : OTHERS_AFTER);
     this.#due = new Map(missing.map((event) => [event.hash, dueAt(event)]));
     const isVoter = ledger.state.constitution.voters.some(({ id }) => id === device);
-    if (isVoter && this.#inFlight.size === 0 && this.#held.size > 2 * events.length + SLACK)
+    const isBloated = !this.#contents.isPermanent && this.#held.size > 2 * events.length + SLACK;
+    if (isVoter && isBloated && this.#inFlight.size === 0)
       this.#track(events, this.#replace(events));
     else this.#post(missing.filter((event) => dueAt(event) <= now));
     if (this.#missing(missing).length > 0) this.#wake(OTHERS_AFTER);
@@ -247,14 +249,14 @@ export class StoredSet {
     return this.#logs.append(
       this.#channel,
       this.#options.room.seal(encode(batch)),
-      "until-truncated",
+      this.#contents.isPermanent ? "permanent" : "until-truncated",
     );
   }
 
   #save(): void {
     const waiting = new Set(this.#options.ledger.waiting().map(({ hash }) => hash));
     for (const hash of this.#waiting) if (!waiting.has(hash)) this.#waiting.delete(hash);
-    if (this.#waiting.size > 0 || this.#held.size > MAX_SAVED || this.isEmpty) return;
+    if (this.#waiting.size > 0 || this.#held.size > MAX_SAVED || this.#cursor === "") return;
     const position = { channel: this.#channel, cursor: this.#cursor, held: [...this.#held] };
     this.#contents.position?.save(position);
   }

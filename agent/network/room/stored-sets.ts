@@ -40,11 +40,6 @@ export class StoredSets {
     return this.#all.every(({ isComplete }) => isComplete);
   }
 
-  /** Whether the relay has shown that it lacks the records, as after losing its database. */
-  get isEmpty(): boolean {
-    return this.#records?.isEmpty ?? false;
-  }
-
   /** Moves the records to the channel of this key. */
   enter(room: Room): void {
     this.#records?.close();

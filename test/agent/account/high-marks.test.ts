@@ -32,7 +32,8 @@ it("skips what a lost phone gave out offline, in each of two recoveries", async 
     expect(await next(w, found)).toBeGreaterThan(value);
     expect(await token(w, found)).toBeGreaterThan(last);
   }
-  expect(await next(w, "third")).toBe(20_000_002);
+  // Two skips, and the account's age.
+  expect(await next(w, "third")).toBeLessThan(20_000_000 + 5 * DAY);
 });
 
 it("raises the mark of a counter that outgrows its gap, and is not recoverable until a guardian has it", async () => {
@@ -155,9 +156,52 @@ it("lets a copy without its relay do all that writes nothing, and says how to do
   expect(w.device("moved").errors.splice(0)).toMatchObject([{ code: "Storage" }]);
 });
 
+it.each(["a restore", "a recovery"])(
+  "passes an earlier skip that has left no trace, in %s",
+  async (how) => {
+    const w = await Scene.create(["phone"], ["bob"]);
+    await w.run(w.home("phone").makeKey("dkd", of(1, "phone")));
+    await w.run(w.home("phone").entrust("dkd", of(1, "bob")));
+    await w.close("bob");
+    const backup = w.backup("phone");
+    w.restore("phone", backup);
+    await w.open("phone");
+    const [value, last] = [await next(w, "phone"), await token(w, "phone")];
+    w.restore("phone", backup);
+    w.relay.wipe();
+    await w.open("bob");
+    await w.settle();
+    const name = how === "a restore" ? "phone" : "new";
+    if (how === "a restore") await w.open("phone");
+    else await w.run((await w.recover("bob", "new")).recovered);
+    await w.pass(60);
+    expect(await next(w, name)).toBeGreaterThan(value);
+    expect(await token(w, name)).toBeGreaterThan(last);
+  },
+);
+
+it("skips the tokens of a majority lock that the surviving device did not vote on", async () => {
+  const w = await Scene.create(["a", "b", "c"]);
+  await next(w, "a");
+  await w.settle();
+  await w.close("c");
+  const { token: last } = await w.run(w.home("a").lock("backup", { majority: true }));
+  for (const name of ["a", "b"]) w.crash(name);
+  w.relay.wipe();
+  const c = await w.open("c");
+  await w.run(c.adopt(changedByHand(c.account.agent.ledger, { remove: ["a", "b"] })));
+  expect(await token(w, "c")).toBeGreaterThan(last);
+  expect(await next(w, "c")).toBe(2);
+});
+
 it("ignores a guardian's skip", async () => {
   const w = await Scene.create(["phone"], ["bob"]);
-  skipNotes.write(w.home("bob").account.agent, { cause: "none", gaps: 5, places: 0 });
+  skipNotes.write(w.home("bob").account.agent, {
+    kind: "counters",
+    count: 5,
+    age: 0,
+    constitution: "",
+  });
   await w.settle();
   expect(await next(w, "phone")).toBe(1);
 });

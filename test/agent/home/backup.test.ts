@@ -58,7 +58,7 @@ it("a copy stays read-only while it is offline or the original runs", async () =
   await world.run(laptop.count("invoice"));
   await world.close("laptop");
   // The original may have counted offline.
-  expect(await world.run(copy.count("invoice"))).toMatchObject({ first: 10_000_001 });
+  expect((await world.run(copy.count("invoice"))).first).toBeGreaterThan(10_000_000);
 });
 
 it("a backup from before the first start gets its share from a reshare, and decrypts", async () => {

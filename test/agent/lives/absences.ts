@@ -37,7 +37,9 @@ export async function adoptWhereAdvised(life: Life): Promise<void> {
   for (const id of life.healthy) {
     const { pending } = await life.home(id).status();
     if (pending.every(({ kind }) => kind !== "membership")) continue;
-    assert(life.machine(id).overrides < model.overrides, `${id} has missed no manual override`);
+    // A restored member lacks the channel keys under which the proofs of later losses and recoveries are.
+    const { overrides, wasRestored } = life.machine(id);
+    assert(overrides < model.overrides || wasRestored, `${id} has missed no manual override`);
     const source = life.members.find((other) => other !== id && life.isCurrent(other));
     if (source === undefined) continue;
     life.note(`${id}: adopt the roster of ${source}, as advised`);

@@ -16,7 +16,7 @@ export async function check(life: Life): Promise<void> {
   await checkOneAccount(life);
   const current = life.healthy.filter((id) => life.isCurrent(id));
   for (const id of current) {
-    life.machine(id).overrides = model.overrides;
+    Object.assign(life.machine(id), { overrides: model.overrides, wasRestored: false });
     if (model.lock?.holder !== id && life.faults.size === 0) model.lockClaims.delete(id);
   }
   const devices = current.filter((id) => life.devices.includes(id));
@@ -185,7 +185,7 @@ function checkReports(life: Life): void {
         (error.code === "Storage" &&
           error.what.includes("restored") &&
           life.machine(id).backup !== undefined) ||
-        (error.todo.includes("adopt") && life.model.overrides > 0) ||
+        (error.todo.includes("adopt") && life.machine(id).backup !== undefined) ||
         (error.code === "NotAdmitted" && !life.members.includes(id));
       assert(isPredicted, `${id} reported an unpredicted error: ${error.message}`);
     }

@@ -53,7 +53,8 @@ interface Folder {
 export interface Machine extends Folder {
   /** The latest one, which may be closed. */
   home?: Home;
-
+  /** Whether it has been restored since it last had the latest constitution. */
+  wasRestored?: boolean;
   /** While it is closed: the epoch after which its user opens it again unasked. */
   awayUntil?: number | undefined;
   backup?: Folder & {

@@ -84,7 +84,7 @@ async function restore(life: Life, id: string, copy: Copy, prospect?: Prospect):
   life.remember();
   life.note(`${id}: restore ${copy}${isOffline ? ", without a network" : ""}`);
   world.restore(id, disk, { isImage: copy !== "a copied folder" });
-  Object.assign(machine, { passphrase, overrides });
+  Object.assign(machine, { passphrase, overrides, wasRestored: true });
   for (const secret of model.secrets) if (!secrets.includes(secret)) secret.readers.delete(id);
   if (model.lock?.holder === id) model.lock = undefined;
   if (isOffline) world.offline(id);

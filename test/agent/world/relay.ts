@@ -71,6 +71,11 @@ export class MemoryRelay {
       );
   }
 
+  /** Truncates every log up to its last message, as any client that knows the channels can. */
+  truncateAll(): void {
+    for (const [key, log] of this.#logs) this.#truncate(key, log.at(-1)?.cursor ?? "");
+  }
+
   /** Restarts a host with an empty database. Its clients reconnect. */
   wipe(host = DEFAULT_HOST): void {
     for (const key of this.#keysOf(host)) this.#logs.delete(key);

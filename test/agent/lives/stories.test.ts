@@ -1,0 +1,10 @@
+/** Short lives that random ones seldom draw. */
+import { expect, it } from "vitest";
+import { scriptedLife } from "./run.ts";
+
+it.each([
+  [2, ["addGuardian", "makeKey", "entrust", "backup", "recoverAll", "recoverAll", "restore"]],
+  [1, ["addDevice", "addDevice", "backup", "lost", "addDevice", "lost", "restore"]],
+] as const)("keeps every invariant in life %i: %j", async (seed, script) => {
+  expect(await scriptedLife(seed, script)).toContainEqual(expect.stringMatching(/restore/));
+});
