@@ -25,6 +25,7 @@ import type { KeyContext, Plan } from "./context.ts";
 import { answersTo, reply } from "./quorums.ts";
 import type { Answer } from "./quorums.ts";
 import { dueSharing, holdersOf, sourceOf } from "./targets.ts";
+import { postponedGuardians } from "./postponed.ts";
 
 const YES: Answer = { deals: true, votes: true };
 const NO: Answer = { deals: false, votes: false };
@@ -281,8 +282,9 @@ export class Consent {
     if (operation !== "entrust" || !automatic) return false;
     return keys.every((key) => {
       const current = packages.ofGuardians(key.keyset);
-      if (current !== undefined && packages.isOfCurrentKey(current))
-        return isSameSharing(key, withoutFormer(ledger, current));
+      const isHeld = current !== undefined && packages.isOfCurrentKey(current);
+      if (isHeld && isSameSharing(key, withoutFormer(ledger, current))) return true;
+      if (isHeld && postponedGuardians(this.#context, key.keyset).length === 0) return false;
       const approved = plans
         .all()
         .filter((plan) => generatesKey(plan.params) && this.#ownAnswer(plan)?.deals === true);
@@ -290,7 +292,11 @@ export class Consent {
         .toSorted((a, b) => a.params.height - b.params.height)
         .flatMap(({ params }) => params.keys)
         .findLast(({ keyset }) => keyset === key.keyset);
-      return policy.keyChange !== undefined && isSameSharing(key, latest?.guardians);
+      return (
+        policy.keyChange !== undefined &&
+        key.threshold === latest?.guardians?.threshold &&
+        key.members.every((id) => latest.guardians?.members.includes(id) === true)
+      );
     });
   }
 

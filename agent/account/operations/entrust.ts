@@ -26,6 +26,7 @@ import {
   withoutFormer,
 } from "../sharing.ts";
 import type { Resharings } from "./reshare.ts";
+import { endPostponement, postpone, postponedGuardians } from "../key-change/postponed.ts";
 
 export class Entrusting {
   readonly #context: KeyContext;
@@ -57,6 +58,8 @@ export class Entrusting {
   /** All keys go at once, so that each guardian has to come online as seldom as possible. */
   async execute(execution: Execution): Promise<void> {
     const keys = remainingKeys(this.#context, execution.plan.params);
+    if (!execution.plan.params.automatic)
+      for (const { keyset } of keys) endPostponement(this.#context, keyset);
     const results = await Promise.allSettled(keys.map((key) => this.#deal(key, execution)));
     for (const result of results) if (result.status === "rejected") throw result.reason;
   }
@@ -215,11 +218,44 @@ export class Entrusting {
       leaders,
       () => this.#isUnderWay(keyset) || this.#target(keyset) === undefined,
     );
+    let receivers: readonly string[] = [];
     const draft = async (): Promise<Draft | undefined> => {
       const target = this.#isUnderWay(keyset) ? undefined : this.#target(keyset);
-      return target && this.draft([keyset], target);
+      if (target === undefined) return undefined;
+      const first = this.#firstReceivers(keyset, target);
+      receivers = first.members;
+      const absent = target.members.filter((id) => !receivers.includes(id));
+      postpone(this.#context, keyset, absent);
+      return this.draft([keyset], first);
     };
-    return this.#proposer.propose(draft, { automatic: true });
+    await this.#proposer.propose(draft, { automatic: true }).catch((error: unknown) => {
+      // The removal of a receiver only changes the target.
+      if (receivers.every((id) => guardiansOf(this.#context.ledger).includes(id))) throw error;
+    });
+  }
+
+  /** A dealing needs all its receivers. A key that no guardian has yet goes to those who answer, if they are enough. */
+  #firstReceivers(keyset: string, target: Sharing): Sharing {
+    const { packages, keys, ledger } = this.#context;
+    const current = packages.ofGuardians(keyset);
+    if (current !== undefined && packages.isOfCurrentKey(current)) return target;
+    const { packageHash } = keys.require(keyset);
+    const last = packages.resharings
+      .all()
+      .filter(
+        ({ params, participants }) =>
+          equalBytes(params.packageHash, packageHash) &&
+          membersOf(participants, "member").some((id) => target.members.includes(id)),
+      )
+      .toSorted((a, b) => (b.expires ?? 0) - (a.expires ?? 0))[0];
+    const answering = [
+      ...onlineMembers(this.#context),
+      ...(last === undefined ? [] : authorsOf(ledger, last, "member", "Join")),
+    ];
+    const first = { ...target, members: target.members.filter((id) => answering.includes(id)) };
+    const isPossible =
+      first.members.length >= first.threshold && !this.#wasRefused(this.#planned(keyset, first));
+    return isPossible ? first : target;
   }
 
   /** The guardians who should get fresh shares of the key, if any. The threshold never changes. */
@@ -230,7 +266,10 @@ export class Entrusting {
     if (intended === undefined || isStranded(this.#context, keyset)) return undefined;
     const remaining = withoutFormer(ledger, intended);
     const { threshold } = remaining;
-    const newcomers = guardiansOf(ledger).filter((id) => current?.excluded.includes(id) === false);
+    const newcomers = [
+      ...postponedGuardians(this.#context, keyset),
+      ...guardiansOf(ledger).filter((id) => current?.excluded.includes(id) === false),
+    ];
     // With threshold 1, a second guardian would be given the whole key.
     const members =
       threshold === 1 ? remaining.members : [...new Set([...remaining.members, ...newcomers])];
