@@ -1,12 +1,13 @@
 /**
- * Tells a member that the account has continued without it: from a manual override, or, after a restore, from changes
- * whose proof is under a channel key that it lacks. Only its own user can make it adopt the result.
+ * Tells a member that the account has continued without it: from a manual override, or from changes
+ * whose proof the relay has lost or keeps under a channel key that it lacks. Only its own user can make it adopt the result.
  */
 import type { ProtocolError } from "../../dsl/errors.ts";
 import { lossesIn } from "../../runtime/membership/loss.ts";
 import { partsOf } from "../account/device.ts";
 import type { PendingWork } from "../account/reconcile.ts";
 import type { OpenDevice } from "./lifecycle.ts";
+import { voterIds } from "../account/calls.ts";
 
 /** Epochs for the votes or the proof of a removal to arrive after its announcement. */
 const GRACE = 10;
@@ -57,9 +58,14 @@ export function watchMembership(open: OpenDevice): void {
 function errorOf(open: OpenDevice): ProtocolError | undefined {
   const [ahead, room] = [devicesAhead(open), open.relay?.room];
   // No device answers a request for a channel key that has been rotated again.
-  const isCutOff =
-    room?.state === "locked-out" && room.board.hasLaterNotice() && isUnexplained(open);
-  return ahead.length > 0 || isCutOff ? leftBehind(open, ahead) : undefined;
+  const isCutOff = room?.state === "locked-out" || !reachesVoter(open);
+  const isBehind = isCutOff && room?.board.hasLaterNotice() === true && isUnexplained(open);
+  return ahead.length > 0 || isBehind ? leftBehind(open, ahead) : undefined;
+}
+
+/** If so, an announcement that nobody here can verify is junk from a removed device, or its proof is on the way. */
+function reachesVoter({ ledger, device, network }: OpenDevice): boolean {
+  return voterIds({ ledger }).some((id) => id === device.id || network.connected.includes(id));
 }
 
 function isUnexplained({ relay, ledger, account }: OpenDevice): boolean {

@@ -37,6 +37,7 @@ import {
 import { mailboxPosition } from "../network/room/mailbox-position.ts";
 import { setPosition } from "../network/room/stored-set.ts";
 import type { RecoveryContents } from "../network/room/stored-sets.ts";
+import { bytes, record } from "../../runtime/schema.ts";
 
 /** In the order in which they are called: the part that opened last comes first. */
 export type Closers = (() => unknown)[];
@@ -150,6 +151,7 @@ export async function openRelay(
     found: (channel) => network.add(channel, "relayed"),
     onProgress,
     positions: positionStore(store, "mailbox", mailboxPosition),
+    lastNotice: positionStore(store, "channel-notice", record({ encoded: bytes() })),
     recoverySet: recoveryContents(storage),
     keep: (next) => save({ place: next }),
   });

@@ -27,6 +27,7 @@ import type { RecoveryContents } from "./stored-sets.ts";
 export interface AccountRoomOptions {
   readonly relay: NegotiatedClient;
   readonly positions?: PositionStore;
+  readonly lastNotice?: PositionStore<{ readonly encoded: Uint8Array }>;
   readonly recoverySet?: RecoveryContents;
   /** Called when more has been read from the relay. */
   readonly onProgress?: () => void;
@@ -88,7 +89,8 @@ export class AccountRoom {
     const onProgress = (): void => options.onProgress?.();
     const isSuperseded = (): boolean =>
       this.board.hasMovedFrom(this.#kept) || this.board.aheadOfDevice().length > 0;
-    const stored = { ...options, device: options.device.id, onProgress, isSuperseded };
+    const onLost = (): void => this.board.refill();
+    const stored = { ...options, device: options.device.id, onProgress, onLost, isSuperseded };
     this.storedSets = new StoredSets(stored, this.board.room);
     this.#parts = this.#enter();
     const { ledger } = options;

@@ -2,7 +2,7 @@
  * The notices of an account: they say in which room it meets. The board never moves, so a member finds it however long it
  * was off. Those who have left can read and write there, too: so beside the notices are the votes that say who they are.
  */
-import { labelled } from "../../../runtime/crypto/hash.ts";
+import { equalBytes, labelled } from "../../../runtime/crypto/hash.ts";
 import { sealingKeyOf } from "../../../runtime/crypto/hpke.ts";
 import type { Device } from "../../../runtime/event/device.ts";
 import { eventHash } from "../../../runtime/event/envelope.ts";
@@ -19,12 +19,19 @@ import { ROOM_KEY_BYTES } from "../place.ts";
 import type { RoomSecret } from "../place.ts";
 import { Room } from "./room.ts";
 import { recentEvents } from "../../../runtime/ledger/live.ts";
+import type { PositionStore } from "./mailbox-position.ts";
+import { encode } from "../../../runtime/event/cbor.ts";
 
 export interface BoardOptions {
   readonly relay: RelayClient;
   readonly device: Device;
   readonly ledger: MemoryLedger;
+  /** The announcement of the channel key that this device uses. */
+  readonly lastNotice?: PositionStore<{ readonly encoded: Uint8Array }>;
 }
+
+/** More announcements than this before the last one are junk. */
+const MAX_REPEATS = 64;
 
 export class Board {
   readonly #reader: NoticeReader & Pick<BoardOptions, "ledger">;
@@ -32,6 +39,9 @@ export class Board {
   /** Its key never changes. */
   readonly room: Room;
   readonly #log: RelayLog;
+  readonly #lastNotice: BoardOptions["lastNotice"];
+  #saved: RoomNotice | undefined;
+  readonly #messages: Uint8Array[] = [];
   readonly #notices: RoomNotice[] = [];
   readonly #requests: KeyRequest[] = [];
   #requested:
@@ -45,13 +55,16 @@ export class Board {
   /** Hears no more notices. */
   readonly close: () => void;
 
-  constructor({ relay, device, ledger }: BoardOptions, secret: RoomSecret, onNotice: () => void) {
+  constructor(options: BoardOptions, secret: RoomSecret, onNotice: () => void) {
+    const { relay, device, ledger } = options;
+    this.#lastNotice = options.lastNotice;
     this.#key = secret.boardKey ?? labelled("aura/board/v1", secret.roomKey);
     this.room = new Room(this.#key, device.random);
     this.#reader = { device, ledger, room: this.room.document("notices") };
     this.#log = relay.log(this.#reader.room);
     this.close = this.#log.read((letters) => {
       const events: Uint8Array[] = [];
+      for (const sealed of letters) this.#messages.push(sealed);
       for (const opened of letters.flatMap((sealed) => this.room.open(sealed) ?? [])) {
         const notice = readNotice(opened);
         const request = readKeyRequest(opened);
@@ -70,7 +83,8 @@ export class Board {
     for (; this.#unstored[0] !== undefined; this.#unstored.shift())
       this.#reader.ledger.receive(this.#unstored[0], []);
     const said = this.#holding(from);
-    if (said === undefined || isOf(said, from)) return undefined;
+    if (said === undefined) return undefined;
+    if (isOf(said, from)) return void this.#save(said);
     const roomKey = await openNotice(said, this.#reader, this.#requested);
     return roomKey && { roomKey, left: said.left, boardKey: this.#key };
   }
@@ -133,7 +147,7 @@ export class Board {
     this.#post(this.#lastOffer(device.id));
     this.postMembership();
     const { voters, former } = ledger.state.constitution;
-    if (!voters.some(({ id }) => id === device.id)) return;
+    if (!voters.some(({ id }) => id === device.id)) return this.#repeatNotice(room);
     const roomKey = room.left === former.length ? room.roomKey : device.random(ROOM_KEY_BYTES);
     const notice = await makeNotice(
       this.#reader,
@@ -148,6 +162,30 @@ export class Board {
   postMembership(): void {
     const { ledger } = this.#reader;
     this.#post(ledger.events({ session: ledger.account, type: "AdoptConstitution" }));
+  }
+
+  /** Call it when the relay has lost what this device has read. */
+  refill(): void {
+    for (const message of this.#messages) this.#log.append(message);
+  }
+
+  #save(said: RoomNotice): void {
+    if (said === this.#saved) return;
+    const encoded = encode(said);
+    if (!equalBytes(encoded, this.#lastNotice?.load()?.encoded ?? new Uint8Array()))
+      this.#lastNotice?.save({ encoded });
+    this.#saved = said;
+  }
+
+  /** Only a voter can sign an announcement. If the relay has lost it, the others post the one that they have. */
+  #repeatNotice(room: RoomSecret): void {
+    const encoded = this.#lastNotice?.load()?.encoded;
+    const said = encoded && readNotice(encoded);
+    if (encoded === undefined || said === undefined || said.serial > MAX_REPEATS) return;
+    if (!isOf(said, room) || this.#holding(room) !== undefined) return;
+    // An announcement counts only on a board that has more of them than its serial.
+    for (let count = this.#notices.length; count <= said.serial; count += 1)
+      this.#log.append(this.room.seal(encoded));
   }
 
   #post(events: readonly SignedEvent[]): void {

@@ -59,6 +59,8 @@ export interface StoredSetOptions {
   readonly isSuperseded: () => boolean;
   /** Called when the set has been read to its end, and after each append. */
   readonly onProgress: () => void;
+  /** Called when a permanent log has vanished while this device was running: the relay has lost its database. */
+  readonly onLost: () => void;
   readonly onError: (error: unknown) => void;
 }
 
@@ -86,6 +88,7 @@ export class StoredSet {
   #refusedAt = -Infinity;
   #timer: { readonly epoch: number; readonly cancel: () => void } | undefined;
   #stopReading: (() => void) | undefined;
+  #hasRead = false;
   #isClosed = false;
 
   constructor(logs: LogClient, contents: SetContents, options: StoredSetOptions) {
@@ -150,6 +153,8 @@ export class StoredSet {
     const { ledger, room, onProgress } = this.#options;
     const members = ledger.state.constitution.members.map(({ id }) => id);
     if (isGap) this.#forget();
+    if (isGap && this.#hasRead && this.#contents.isPermanent) this.#options.onLost();
+    this.#hasRead = true;
     for (const opened of messages.map((message) => room.open(message))) {
       const events = readBatch(opened);
       if (events === undefined) this.#reportNewer(opened);
