@@ -7,6 +7,7 @@ import { connectClient } from "../network/connect.ts";
 import { readAddress } from "../network/pasted.ts";
 import type { OpenDevice } from "./lifecycle.ts";
 import { relayAccess } from "./platform.ts";
+import { moveNotes } from "../account/recovery-set/recovery-set.ts";
 
 /** Epochs that each step may take. */
 const STEP_WAIT = 60;
@@ -89,6 +90,7 @@ class RelayMove {
       await this.#store(from, moves.channel, departure, "current");
       // Nobody will refill the old mailbox. This comes second so that it cannot use up the announcement's quota.
       room.board.postMembership();
+      moveNotes.write(this.#open, { epoch: this.#open.time.epoch() });
     }
     await this.#wait(
       () => relay.place().url === url && this.#hasRead() && relay.room.storedSets.isComplete,

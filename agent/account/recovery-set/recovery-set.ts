@@ -1,7 +1,7 @@
 /**
  * The recovery set: what a recovery needs beyond the guardians' shares. It is the membership and the devices' records of
- * escrowed data keys, links, high marks and lowered thresholds. A guardian acknowledges it by copying the records into a
- * note of its own, which names its constitution. `relay-contents.ts` lists what the relay keeps.
+ * escrowed data keys, links, high marks, lowered thresholds and relay moves. A guardian acknowledges it by copying the
+ * records into a note of its own, which names its constitution. `relay-contents.ts` lists what the relay keeps.
  */
 import { markNotes, skipNotes } from "../../../protocols/ballot/high-marks.ts";
 import { equalBytes, labelled, toHex } from "../../../runtime/crypto/hash.ts";
@@ -21,6 +21,8 @@ import type { GuardianPackage, Packages } from "../packages.ts";
 import type { DueWork } from "../reconcile.ts";
 import { secretNotes } from "../secrets/records.ts";
 import { guardiansOf, idsOf } from "../sharing.ts";
+import { noteType } from "../../../runtime/ledger/notes.ts";
+import { integer, record } from "../../../runtime/schema.ts";
 
 /** One record. Several devices may have signed the same one. */
 interface Entry {
@@ -33,6 +35,13 @@ interface Entry {
 
 /** Leaves room in an event for its envelope. */
 const COPY_BYTES = 48 * 1024;
+
+/** The account has moved to another relay. A guardian that acknowledges this has heard of the move. */
+export const moveNotes: NoteType<{ readonly epoch: number }> = noteType(
+  "keys",
+  "RelayMoved",
+  record({ epoch: integer({ min: 0 }) }),
+);
 
 const contentIds = new WeakMap<SignedEvent, string>();
 
@@ -159,6 +168,7 @@ export class RecoverySet {
       ...this.#trusted(skipNotes),
       ...this.#trusted(markNotes),
       ...this.#trusted(thresholdNotes),
+      ...this.#trusted(moveNotes),
     ]) {
       const entry = getOrMake(entries, contentIdOf(note), () => ({
         note,
