@@ -4,9 +4,9 @@ import { defineConfig } from "vitest/config";
 /** Long end-to-end scenarios. `npm test` keeps shorter ones of each area; CI and `npm run soak` run these too. */
 const long = [
   "agent/{account-device,apart,killing,lost,replaced-key,tab}",
-  "agent/account/{crashes,interference,key-changes,recovery,absence,removals,recovery-set}",
+  "agent/account/{crashes,interference,key-changes,recovery,absence,removals,recovery-set,returning}",
   "agent/home/{ageing,audit,backup,lost}",
-  "agent/lives/follow-ups",
+  "agent/lives/{follow-ups,stories}",
   "agent/network/{relay,room/account-room,room/mailbox}",
   "examples/{24-derive,39-account}",
   "package/{declarations,explorer-page,explorer-server,first-day,parties,programs,relay}",

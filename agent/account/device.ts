@@ -237,7 +237,8 @@ export class AccountDevice {
    * @param operation what it is to do: a name of your own
    * @throws ProtocolError `Aborted` where another device has it, or comes first, or too few answer
    */
-  lock(operation: string, options: OwnLockOptions = {}): Promise<OwnLock> {
+  async lock(operation: string, options: OwnLockOptions = {}): Promise<OwnLock> {
+    this.#recoveries.outcomes.requireNotReplaced("take a lock");
     return this.#locks.lock(operation, options);
   }
 
@@ -305,7 +306,8 @@ export class AccountDevice {
   }
 
   /** Takes the next value of a named counter, or a range of values. A quorum of devices must be online. */
-  count(name: string, options?: CountOptions): Promise<CountedValues> {
+  async count(name: string, options?: CountOptions): Promise<CountedValues> {
+    this.#recoveries.outcomes.requireNotReplaced("count");
     return this.#counters.count(name, options);
   }
 

@@ -116,7 +116,8 @@ export class AccountKeys {
     this.require(keyset);
     const share = await this.usable(keyset);
     if (share !== undefined) return share;
-    const todo = "Have a device that has one share the key anew, with this one among the members";
+    const todo =
+      "Have a device that has one share the key anew, with this one among the members. If there is none, have a guardian call recover";
     throw this.refused(`this device has no share of the account's ${keyset} key`, todo);
   }
 

@@ -28,6 +28,7 @@ import type { AccountContext } from "../context.ts";
 import type { DueWork } from "../reconcile.ts";
 import { secretNotes } from "../secrets/records.ts";
 import { idsOf } from "../sharing.ts";
+import { votedConstitutions } from "../../../runtime/ledger/voted.ts";
 
 type Author = Pick<AccountContext, "ledger" | "device" | "time">;
 
@@ -143,9 +144,22 @@ function forgetfulVoters(ledger: Ledger, kind: SkipKind, next: Constitution): re
           (vote) => vote.payload.constitution.height <= payload.height,
         ),
     );
-  return voterIds({ ledger }).filter(
+  const forgetful = voterIds({ ledger }).filter(
     (id) => !idsOf(next.voters).includes(id) || restored.some(({ author }) => author === id),
   );
+  return forgetful.length === 0 ? [] : [...new Set([...forgetful, ...newcomers(ledger)])];
+}
+
+/** The voters that a recovery has added since the last vote on a change. They may never have met a survivor. */
+function newcomers(ledger: Ledger): readonly string[] {
+  const { state } = ledger;
+  const voted = votedConstitutions(ledger);
+  let last = state.constitution;
+  for (let at = state.past(last.hash); at !== undefined; at = state.past(at.previous ?? "")) {
+    last = at;
+    if (voted.has(at.hash)) break;
+  }
+  return voterIds({ ledger }).filter((id) => !idsOf(last.voters).includes(id));
 }
 
 function skip(author: Author, kind: SkipKind, next?: Constitution): void {

@@ -1,20 +1,15 @@
 /** What an offline member needs to follow a recovery or a loss, which have no votes to post on the board. */
-import { successorIn } from "../../../runtime/account/successor.ts";
 import { EVENT_HASH } from "../../../runtime/event/envelope.ts";
 import type { SignedEvent } from "../../../runtime/event/envelope.ts";
 import type { MemoryLedger } from "../../../runtime/ledger/memory.ts";
-import { factsIn } from "../../../runtime/ledger/propose.ts";
+import { votedConstitutions } from "../../../runtime/ledger/voted.ts";
 
 const PROTOCOLS = new Set(["recovery", "resharing", "protected-resharing"]);
 
 /** Empty if every change after the first `left` removals was voted for. No retention deletes these events. */
 export function removalProof(ledger: MemoryLedger, left: number): readonly SignedEvent[] {
   const { state } = ledger;
-  const voted = new Set(
-    factsIn(ledger, "AdoptConstitution").map(
-      ({ payload }) => successorIn(payload, (hash) => state.past(hash)).hash,
-    ),
-  );
+  const voted = votedConstitutions(ledger);
   let at = state.past(state.constitution.hash);
   while (at !== undefined && voted.has(at.hash)) at = state.past(at.previous ?? "");
   if (at === undefined || at.former.length <= left) return [];

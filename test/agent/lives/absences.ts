@@ -39,7 +39,10 @@ export async function adoptWhereAdvised(life: Life): Promise<void> {
     if (pending.every(({ kind }) => kind !== "membership")) continue;
     // A restored member lacks the channel keys under which the proofs of later losses and recoveries are.
     const { overrides, wasRestored } = life.machine(id);
-    assert(overrides < model.overrides || wasRestored, `${id} has missed no manual override`);
+    assert(
+      overrides < model.overrides || wasRestored === true,
+      `${id} has missed no manual override`,
+    );
     const source = life.members.find((other) => other !== id && life.isCurrent(other));
     if (source === undefined) continue;
     life.note(`${id}: adopt the roster of ${source}, as advised`);
