@@ -248,11 +248,11 @@ export class Entrusting {
           membersOf(participants, "member").some((id) => target.members.includes(id)),
       )
       .toSorted((a, b) => (b.expires ?? 0) - (a.expires ?? 0))[0];
-    const answering = [
+    const answering = new Set([
       ...onlineMembers(this.#context),
       ...(last === undefined ? [] : authorsOf(ledger, last, "member", "Join")),
-    ];
-    const first = { ...target, members: target.members.filter((id) => answering.includes(id)) };
+    ]);
+    const first = { ...target, members: target.members.filter((id) => answering.has(id)) };
     const isPossible =
       first.members.length >= first.threshold && !this.#wasRefused(this.#planned(keyset, first));
     return isPossible ? first : target;

@@ -84,7 +84,10 @@ export class Board {
       this.#reader.ledger.receive(this.#unstored[0], []);
     const said = this.#holding(from);
     if (said === undefined) return undefined;
-    if (isOf(said, from)) return void this.#save(said);
+    if (isOf(said, from)) {
+      this.#save(said);
+      return undefined;
+    }
     const roomKey = await openNotice(said, this.#reader, this.#requested);
     return roomKey && { roomKey, left: said.left, boardKey: this.#key };
   }
