@@ -82,10 +82,15 @@ describe("a bundle", () => {
   });
 
   it("of a device with its relay client fits 250 kB, without Automerge", async () => {
-    const bytes = await firstLoad("agent/index.ts");
+    const bytes = await firstLoad("dist/agent/index.js");
     console.info(`bundle: a device takes ${bytes} bytes, compressed`);
     expect(bytes).toBeGreaterThan(100_000);
     expect(bytes).toBeLessThan(250_000);
+  });
+
+  // The `browser` field of package.json defers the suite in `dist` only.
+  it("of a device fits 260 kB with the HPKE suite, which its first connection loads", async () => {
+    expect(await firstLoad("agent/index.ts")).toBeLessThan(260_000);
   });
 
   it("of what is for Node does not", async () => {
