@@ -87,10 +87,12 @@ class RelayMove {
     const { arrival, departure } = moves.announce(from, url, this.#open.time.epoch());
     await this.#store(url, moves.channel, arrival, "new");
     if (url !== from) {
-      await this.#store(from, moves.channel, departure, "current");
+      // An announcement that is not confirmed may still take effect.
+      await this.#store(from, moves.channel, departure, "current").finally(() => {
+        if (!this.#open.isClosed) moveNotes.write(this.#open, { epoch: this.#open.time.epoch() });
+      });
       // Nobody will refill the old mailbox. This comes second so that it cannot use up the announcement's quota.
       room.board.postMembership();
-      moveNotes.write(this.#open, { epoch: this.#open.time.epoch() });
     }
     await this.#wait(
       () => relay.place().url === url && this.#hasRead() && relay.room.storedSets.isComplete,

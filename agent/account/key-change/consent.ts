@@ -25,7 +25,8 @@ import type { KeyContext, Plan } from "./context.ts";
 import { answersTo, reply } from "./quorums.ts";
 import type { Answer } from "./quorums.ts";
 import { dueSharing, holdersOf, sourceOf } from "./targets.ts";
-import { postponedGuardians } from "./postponed.ts";
+import type { GuardianPackage } from "../packages.ts";
+import { equalBytes } from "../../../runtime/crypto/hash.ts";
 
 const YES: Answer = { deals: true, votes: true };
 const NO: Answer = { deals: false, votes: false };
@@ -276,6 +277,20 @@ export class Consent {
     return isYes(await policy.change(this.#preview(proposer, params), asking)) ? answer : NO;
   }
 
+  /** Whether the sharing only adds to the guardians' package, and nobody has chosen guardians for this key since. */
+  #completes(key: PlannedKey, current: GuardianPackage): boolean {
+    const { plans, ledger } = this.#context;
+    const isChoice = ({ params }: Plan): boolean =>
+      params.operation === "entrust" &&
+      !params.automatic &&
+      params.keys.some(({ before }) => before && equalBytes(before.groupKey, current.groupKey));
+    return (
+      key.threshold === current.threshold &&
+      withoutFormer(ledger, current).members.every((id) => key.members.includes(id)) &&
+      !plans.all().some(isChoice)
+    );
+  }
+
   /** Whether the plan only refreshes guardians that hold the key, or that this user approved when it was generated. */
   #isImplied({ operation, automatic, keys }: KeyPlan): boolean {
     const { packages, plans, ledger, policy } = this.#context;
@@ -284,7 +299,7 @@ export class Consent {
       const current = packages.ofGuardians(key.keyset);
       const isHeld = current !== undefined && packages.isOfCurrentKey(current);
       if (isHeld && isSameSharing(key, withoutFormer(ledger, current))) return true;
-      if (isHeld && postponedGuardians(this.#context, key.keyset).length === 0) return false;
+      if (isHeld && !this.#completes(key, current)) return false;
       const approved = plans
         .all()
         .filter((plan) => generatesKey(plan.params) && this.#ownAnswer(plan)?.deals === true);

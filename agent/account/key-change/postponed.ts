@@ -3,8 +3,8 @@ import { equalBytes } from "../../../runtime/crypto/hash.ts";
 import { devicesEver } from "../../../runtime/ledger/kept-notes.ts";
 import { noteType } from "../../../runtime/ledger/notes.ts";
 import { bytes, deviceId, list, record } from "../../../runtime/schema.ts";
-import type { AccountContext } from "../context.ts";
 import { guardiansOf, idsOf } from "../sharing.ts";
+import type { KeyContext } from "./context.ts";
 
 interface Postponed {
   readonly groupKey: Uint8Array;
@@ -18,33 +18,30 @@ const notes = noteType(
   record<Postponed>({ groupKey: bytes({ max: 64 }), guardians: list(deviceId, { max: 64 }) }),
 );
 
-export function postponedGuardians(
-  { ledger, keys }: AccountContext,
-  keyset: string,
-): readonly string[] {
-  const named = keys.named(keyset);
-  if (named === undefined) return [];
+/** The guardians that are meant to hold the key, but may be missing from its current package. */
+export function postponedGuardians(context: KeyContext, keyset: string): readonly string[] {
+  const shared = context.packages.ofGuardians(keyset);
+  return shared === undefined ? [] : postponedFor(context, shared.groupKey);
+}
+
+export function postpone(context: KeyContext, keyset: string, guardians: readonly string[]): void {
+  const { groupKey } = context.keys.require(keyset);
+  const known = postponedFor(context, groupKey);
+  if (guardians.some((id) => !known.includes(id))) notes.write(context, { groupKey, guardians });
+}
+
+export function endPostponement(context: KeyContext, keyset: string): void {
+  const { groupKey } = context.keys.require(keyset);
+  if (postponedFor(context, groupKey).length > 0) notes.write(context, { groupKey, guardians: [] });
+}
+
+function postponedFor({ ledger }: KeyContext, groupKey: Uint8Array): readonly string[] {
   const devices = idsOf(devicesEver(ledger));
   const lists = notes
     .read(ledger)
     .filter(({ author }) => devices.includes(author))
-    .filter(({ payload }) => equalBytes(payload.groupKey, named.groupKey))
+    .filter(({ payload }) => equalBytes(payload.groupKey, groupKey))
     .map(({ payload }) => payload.guardians);
   if (lists.some(({ length }) => length === 0)) return [];
   return guardiansOf(ledger).filter((id) => lists.flat().includes(id));
-}
-
-export function postpone(
-  context: AccountContext,
-  keyset: string,
-  guardians: readonly string[],
-): void {
-  const known = postponedGuardians(context, keyset);
-  if (guardians.some((id) => !known.includes(id)))
-    notes.write(context, { groupKey: context.keys.require(keyset).groupKey, guardians });
-}
-
-export function endPostponement(context: AccountContext, keyset: string): void {
-  if (postponedGuardians(context, keyset).length > 0)
-    notes.write(context, { groupKey: context.keys.require(keyset).groupKey, guardians: [] });
 }

@@ -58,9 +58,11 @@ export class Entrusting {
   /** All keys go at once, so that each guardian has to come online as seldom as possible. */
   async execute(execution: Execution): Promise<void> {
     const keys = remainingKeys(this.#context, execution.plan.params);
-    if (!execution.plan.params.automatic)
-      for (const { keyset } of keys) endPostponement(this.#context, keyset);
     const results = await Promise.allSettled(keys.map((key) => this.#deal(key, execution)));
+    const { params } = execution.plan;
+    const failed = remainingKeys(this.#context, params);
+    for (const key of params.automatic ? [] : params.keys)
+      if (!failed.includes(key)) endPostponement(this.#context, key.keyset);
     for (const result of results) if (result.status === "rejected") throw result.reason;
   }
 
@@ -266,18 +268,16 @@ export class Entrusting {
     if (intended === undefined || isStranded(this.#context, keyset)) return undefined;
     const remaining = withoutFormer(ledger, intended);
     const { threshold } = remaining;
-    const newcomers = [
-      ...postponedGuardians(this.#context, keyset),
-      ...guardiansOf(ledger).filter((id) => current?.excluded.includes(id) === false),
-    ];
+    const meant = new Set([...remaining.members, ...postponedGuardians(this.#context, keyset)]);
+    const newcomers = guardiansOf(ledger).filter((id) => current?.excluded.includes(id) === false);
     // With threshold 1, a second guardian would be given the whole key.
-    const members =
-      threshold === 1 ? remaining.members : [...new Set([...remaining.members, ...newcomers])];
+    const members = threshold === 1 ? remaining.members : [...new Set([...meant, ...newcomers])];
     const isIntact =
       current !== undefined &&
       packages.isOfCurrentKey(current) &&
       isSameSet(packages.holdersOf(current), current.members);
-    return [filledUp({ members, threshold }, guardiansOf(ledger)), remaining].find(
+    const all = filledUp({ members, threshold }, guardiansOf(ledger));
+    return [all, ...(threshold === 1 ? [] : [{ members: [...meant], threshold }]), remaining].find(
       (target) =>
         target.members.length >= threshold &&
         !(isIntact && isSameSharing(target, current)) &&

@@ -19,6 +19,7 @@ import type { NewKey, NewSharing, Sharing } from "../options.ts";
 import { abortedBy } from "../session-log.ts";
 import { idsOf, isSameSharing, sharingOf, withoutFormer } from "../sharing.ts";
 import { recentSessions } from "../../../runtime/ledger/live.ts";
+import { postponedGuardians } from "../key-change/postponed.ts";
 
 const MOST_KEYS = 16;
 
@@ -177,7 +178,10 @@ export class KeyGeneration {
   #guardiansOf(keysets: readonly string[]): Sharing | undefined {
     const { packages, ledger } = this.#context;
     const [shared] = keysets.flatMap((keyset) => packages.recoverable(keyset) ?? []);
-    return shared && withoutFormer(ledger, shared);
+    if (shared === undefined) return undefined;
+    const { members, threshold } = withoutFormer(ledger, shared);
+    const postponed = postponedGuardians(this.#context, shared.keyset);
+    return { members: [...new Set([...members, ...postponed])], threshold };
   }
 
   #requireSelf({ members }: Sharing): void {

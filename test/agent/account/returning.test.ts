@@ -2,6 +2,8 @@
 import { expect, it } from "vitest";
 import { DAY } from "../world/world.ts";
 import { MAIL, Scene, of } from "./scene.ts";
+import { partsOf } from "../../../agent/account/device.ts";
+import { postpone } from "../../../agent/account/key-change/postponed.ts";
 
 const GUARDIANS = ["bob", "cy", "di"];
 const DATA = Uint8Array.of(7);
@@ -117,6 +119,38 @@ it("leaves the absent guardian out if the user entrusts the key without it", asy
   await w.pass(DAY);
   expect(await guardiansOfKey(w)).toEqual(["bob", "cy"]);
   expect((await w.home("phone").status()).pending).toEqual([]);
+});
+
+it("remembers the absent guardian across further keys and a cancelled entrust", async () => {
+  const w = await entrusted();
+  const phone = w.home("phone");
+  await w.close("di");
+  await w.run(phone.replaceKey("dkd"));
+  await w.pass(60);
+  await w.run(phone.makeKey("other", of(1, "phone")));
+  await w.run(phone.replaceKey("dkd"));
+  await w.pass(60);
+  const cancel = new AbortController();
+  void w.sleep(60).then(() => cancel.abort());
+  const entrusting = phone.entrust("dkd", { ...of(2, ...GUARDIANS), signal: cancel.signal });
+  await expect(w.run(entrusting)).rejects.toMatchObject({ code: "Aborted" });
+  await w.open("di");
+  await w.pass(DAY);
+  const { keys } = await phone.status();
+  expect(keys.map((key) => key.guardians?.members.toSorted())).toEqual([GUARDIANS, GUARDIANS]);
+});
+
+it("asks before a device that claims a postponement brings back a guardian that the user left out", async () => {
+  const w = await entrusted(["phone", "laptop"]);
+  let isWilling = true;
+  const asked = await w.answerWith("laptop", () => isWilling);
+  await w.run(w.home("phone").replaceKey("dkd"));
+  await w.run(w.home("phone").entrust("dkd", of(2, "bob", "cy")));
+  isWilling = false;
+  postpone(partsOf(w.on("phone")), "dkd", ["di"]);
+  await w.pass(DAY);
+  expect(await guardiansOfKey(w)).toEqual(["bob", "cy"]);
+  expect(asked).toHaveLength(3);
 });
 
 it("gives a replaced key to the guardians that visit, once the wait for all of them is over", async () => {
