@@ -10,7 +10,7 @@ import { Tokenizer, Type } from "cborg";
 import * as v from "valibot";
 import { isEventChange } from "../../runtime/sync/document.ts";
 
-import { batches } from "../../runtime/sync/replicator.ts";
+import { batches } from "../../runtime/sync/batches.ts";
 
 /** No message has more CBOR items. */
 const MOST_ITEMS = 64;

@@ -29,6 +29,7 @@ import {
 } from "./frames.ts";
 import { newerMessage } from "../format/encoded.ts";
 import { getOrMake } from "../event/get-or-make.ts";
+import { batches } from "./batches.ts";
 
 export interface ReplicatorOptions {
   /** Repeats the comparison, which is what finds events that were lost on the way. */
@@ -288,25 +289,4 @@ function eventFrames(
 
 function countOf({ hashes }: { readonly hashes: Uint8Array }): number {
   return hashes.length / HASH_BYTES;
-}
-
-/** The list, cut into parts of at most so many items that together weigh at most so much. */
-export function batches<T>(
-  list: readonly T[],
-  most: number,
-  heaviest = Number.POSITIVE_INFINITY,
-  weigh: (item: T) => number = () => 0,
-): readonly T[][] {
-  const all: T[][] = [];
-  let weight = Number.POSITIVE_INFINITY;
-  for (const item of list) {
-    weight += weigh(item);
-    const last = all.at(-1);
-    if (last !== undefined && last.length < most && weight <= heaviest) last.push(item);
-    else {
-      all.push([item]);
-      weight = weigh(item);
-    }
-  }
-  return all;
 }

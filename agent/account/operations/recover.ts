@@ -13,7 +13,7 @@ import {
 import type { KeyShare, RecoveryDevice } from "../../../protocols/index.ts";
 import { membersOf } from "../../../runtime/event/session.ts";
 import { amended } from "../../../runtime/account/constitution.ts";
-import { factsIn } from "../../../runtime/ledger/propose.ts";
+import { votedConstitutions } from "../../../runtime/ledger/voted.ts";
 import { changedBack, votingKeyMade } from "../../../runtime/index.ts";
 import type { AccountRoster, Invitation, SessionRun } from "../../../runtime/index.ts";
 import { askWhileWanted } from "../asking.ts";
@@ -29,7 +29,6 @@ import { abortedBy, authorsOf } from "../session-log.ts";
 import { guardiansOf, idsOf, withoutFormer } from "../sharing.ts";
 import type { Resharings } from "./reshare.ts";
 import type { Rewrap } from "./rewrap.ts";
-import { successorIn } from "../../../runtime/account/successor.ts";
 import { lossReports } from "../../../runtime/membership/loss.ts";
 import { SponsorAdmission } from "../recovery/admission.ts";
 import { isSuperseded } from "../recovery/superseded.ts";
@@ -189,10 +188,7 @@ export class Recoveries {
     const add = constitution.devices.filter(
       ({ id, votingKey }) => !known.has(id) && votingKey === undefined,
     );
-    const isVoted = factsIn(ledger, "AdoptConstitution").some(
-      ({ payload }) =>
-        successorIn(payload, (hash) => ledger.state.past(hash)).hash === constitution.hash,
-    );
+    const isVoted = votedConstitutions(ledger).has(constitution.hash);
     const isAdmission =
       add.length > 0 &&
       constitution.previous === before.constitution.hash &&

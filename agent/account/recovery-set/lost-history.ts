@@ -21,7 +21,7 @@ import { recentEvents } from "../../../runtime/ledger/live.ts";
 import { noteType } from "../../../runtime/ledger/notes.ts";
 import { factsIn } from "../../../runtime/ledger/propose.ts";
 import { integer, record } from "../../../runtime/schema.ts";
-import { batches } from "../../../runtime/sync/replicator.ts";
+import { batches } from "../../../runtime/sync/batches.ts";
 import { voterIds } from "../calls.ts";
 import { onClose } from "../context.ts";
 import type { AccountContext } from "../context.ts";

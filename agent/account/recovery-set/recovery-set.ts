@@ -12,7 +12,7 @@ import type { SignedEvent } from "../../../runtime/index.ts";
 import { copies, devicesEver, keptNotes } from "../../../runtime/ledger/kept-notes.ts";
 import type { KeptNote } from "../../../runtime/ledger/kept-notes.ts";
 import type { Note, NoteType } from "../../../runtime/ledger/notes.ts";
-import { batches } from "../../../runtime/sync/replicator.ts";
+import { batches } from "../../../runtime/sync/batches.ts";
 import { voterIds } from "../calls.ts";
 import { onClose, onlineMembers } from "../context.ts";
 import type { AccountContext } from "../context.ts";

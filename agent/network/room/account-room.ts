@@ -17,7 +17,7 @@ import { Meeting } from "./meeting.ts";
 import type { RoomSecret } from "../place.ts";
 import type { NegotiatedClient } from "../log/log-client.ts";
 import { encode } from "../../../runtime/event/cbor.ts";
-import { batches } from "../../../runtime/sync/replicator.ts";
+import { batches } from "../../../runtime/sync/batches.ts";
 import { MAX_BATCH_BYTES, MAX_BATCH_EVENTS } from "./event-batch.ts";
 import { removalProof } from "./removal-proof.ts";
 import { Room } from "./room.ts";

@@ -11,7 +11,7 @@ import { newerReporter } from "../../../runtime/format/encoded.ts";
 import type { MemoryLedger } from "../../../runtime/ledger/memory.ts";
 import { list, record, text } from "../../../runtime/schema.ts";
 import type { Schema } from "../../../runtime/schema.ts";
-import { batches } from "../../../runtime/sync/replicator.ts";
+import { batches } from "../../../runtime/sync/batches.ts";
 import type { TimeSource } from "../../../runtime/time/time-source.ts";
 import type { LogClient, LogPage } from "../log/log-client.ts";
 import { MAX_BATCH_EVENTS, readBatch } from "./event-batch.ts";
