@@ -52,6 +52,8 @@ export class Prediction {
   readonly #terms: Terms;
   readonly #troubles = new Map<string, Trouble>();
   readonly #codes: Set<Code>;
+  /** An offline caller does not hear a refusal either. */
+  readonly #isCallerOffline: boolean;
   /** The members that keep a quorum from being reached. */
   readonly blockers: readonly string[];
 
@@ -59,13 +61,15 @@ export class Prediction {
     const { needs = [], wants = [], ifAbsent = ["Timeout"], ifRefused } = terms;
     [this.#life, this.#terms] = [life, terms];
     this.#findTroubles(caller);
+    this.#isCallerOffline = this.#troubles.get(caller) === "is offline";
     const own = ifRefused === undefined || !this.#isUnwilling(caller) ? [] : [allOf([caller])];
     this.blockers = [...needs, ...wants, ...own]
       .filter(({ among, count }) => among.filter((id) => !this.#troubles.has(id)).length < count)
       .flatMap(({ among }) => among.filter((id) => this.#troubles.has(id)));
     const codes = this.blockers.flatMap((id): readonly Code[] => {
       const trouble = this.#troubles.get(id);
-      if (trouble === "refuses") return ifRefused ?? [];
+      if (trouble === "refuses")
+        return [...(ifRefused ?? []), ...(this.#isCallerOffline ? ifAbsent : [])];
       // A member that comes back in the middle of a session may have to leave it.
       return trouble === "is away" ? ifAbsent : [...ifAbsent, "Aborted"];
     });
@@ -102,7 +106,7 @@ export class Prediction {
     );
     for (const id of error.missing.filter((name) => this.#life.world.devices.has(name)))
       assert(
-        (this.#troubles.get(id) ?? "refuses") !== "refuses",
+        this.#troubles.has(id) && (this.#troubles.get(id) !== "refuses" || this.#isCallerOffline),
         `${id} was online and answering, but is named as missing: ${error.message}`,
       );
     return error;
