@@ -47,6 +47,18 @@ export function lockRefusal(
     return call.error("Aborted", what, "Correct the clocks and try again");
   }
   if (refusing.length === 0 && absent.length > 0) return call.unanswered("Aborted", absent, quorum);
+  // A vote on a change erases the voter's key for the current constitution.
+  const changing = ledger.events({
+    session: ledger.account,
+    type: "AdoptConstitution",
+    iteration: ledger.state.constitution.height + 1,
+  });
+  const hasVoted = (id: string): boolean => changing.some(({ author }) => author === id);
+  if (refusing.some(hasVoted)) {
+    const missing = voterIds(context).filter((id) => !hasVoted(id));
+    const todo = `Try again when ${missing.join(", ")} can answer`;
+    return call.error("Aborted", "waits for an unfinished change of the account", todo, missing);
+  }
   const what = `did not get ${quorum} votes from ${voters.join(", ")}`;
   const todo =
     "Try again: a competing request or lease has just ended. If it persists, check status() on these devices";

@@ -1,10 +1,16 @@
 /** Short lives that random ones seldom draw. */
 import { expect, it } from "vitest";
-import { scriptedLife } from "./run.ts";
+import { randomLife, scriptedLife } from "./run.ts";
 
 it.each([
   [2, ["addGuardian", "makeKey", "entrust", "backup", "recoverAll", "recoverAll", "restore"]],
   [1, ["addDevice", "addDevice", "backup", "lost", "addDevice", "lost", "restore"]],
 ] as const)("keeps every invariant in life %i: %j", async (seed, script) => {
   expect(await scriptedLife(seed, script)).toContainEqual(expect.stringMatching(/restore/));
+});
+
+it("names the device whose crash has left a change unfinished, when that blocks a lock", async () => {
+  expect(await randomLife(360_087, 12)).toContainEqual(
+    expect.stringMatching(/waits for an unfinished change.*when m-device2 can answer/),
+  );
 });
