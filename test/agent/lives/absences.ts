@@ -38,9 +38,9 @@ export async function adoptWhereAdvised(life: Life): Promise<void> {
     const { pending } = await life.home(id).status();
     if (pending.every(({ kind }) => kind !== "membership")) continue;
     // A restored member lacks the channel keys under which the proofs of later losses and recoveries are.
-    const { overrides, wasRestored } = life.machine(id);
+    const { overrides, wasRestored, hasLostProof } = life.machine(id);
     assert(
-      overrides < model.overrides || wasRestored === true,
+      overrides < model.overrides || wasRestored === true || hasLostProof === true,
       `${id} has missed no manual override`,
     );
     const source = life.members.find((other) => other !== id && life.isCurrent(other));

@@ -30,6 +30,7 @@ async function strike(life: Life, gone: readonly string[], wipeRate: number): Pr
     life.note(`${life.relayHost} loses its database`);
     life.world.relay.wipe(life.relayHost);
     life.model.isRelayWiped = true;
+    for (const [id, machine] of life.machines) machine.hasLostProof ||= !life.isCurrent(id);
   }
   const delay = life.pick([0, 0, HOUR, 32 * DAY, 365 * DAY]);
   if (delay > 0) await passTime(life, delay);

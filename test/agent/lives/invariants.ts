@@ -16,7 +16,11 @@ export async function check(life: Life): Promise<void> {
   await checkOneAccount(life);
   const current = life.healthy.filter((id) => life.isCurrent(id));
   for (const id of current) {
-    Object.assign(life.machine(id), { overrides: model.overrides, wasRestored: false });
+    Object.assign(life.machine(id), {
+      overrides: model.overrides,
+      wasRestored: false,
+      hasLostProof: false,
+    });
     if (model.lock?.holder !== id && life.faults.size === 0) model.lockClaims.delete(id);
   }
   const devices = current.filter((id) => life.devices.includes(id));

@@ -55,6 +55,8 @@ export interface Machine extends Folder {
   home?: Home;
   /** Whether it has been restored since it last had the latest constitution. */
   wasRestored?: boolean;
+  /** Whether the relay has lost its database while this member lacked the latest constitution. */
+  hasLostProof?: boolean;
   /** While it is closed: the epoch after which its user opens it again unasked. */
   awayUntil?: number | undefined;
   backup?: Folder & {
