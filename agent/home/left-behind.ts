@@ -29,8 +29,17 @@ export function leftBehind(open: OpenDevice, ahead: readonly string[]): Protocol
 
 export function pendingMembership(open: OpenDevice): readonly PendingWork[] {
   const error = errorOf(open)?.message;
-  if (error === undefined) return [];
+  if (error === undefined) return pendingKey(open);
   return [{ kind: "membership", subject: "roster", waitingFor: [open.device.id], error }];
+}
+
+/** A later move of the relay is announced under the key that this device lacks. */
+function pendingKey(open: OpenDevice): readonly PendingWork[] {
+  const room = open.relay?.room;
+  if (room?.board.awaitsKey(room.kept) !== true) return [];
+  const waitingFor = voterIds(open).filter((id) => id !== open.device.id);
+  const error = "If the account has moved, pass the new URL as `relay` to Home.open";
+  return [{ kind: "channel-key", subject: "relay", waitingFor, error }];
 }
 
 /** The user of a restored device may have adopted the change once already, and does not expect to be asked again. */

@@ -112,6 +112,11 @@ export class Board {
     return this.#notices.some(({ left }) => left > gone);
   }
 
+  /** Whether this device has asked for the current channel key, and still lacks it. */
+  awaitsKey(room: RoomSecret): boolean {
+    return this.#requested !== undefined && this.hasMovedFrom(room);
+  }
+
   /** Asks the other devices for the current channel key, if this is not it. */
   async requestKey(room: RoomSecret): Promise<void> {
     const { ledger, device } = this.#reader;

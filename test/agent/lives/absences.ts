@@ -36,6 +36,7 @@ export async function adoptWhereAdvised(life: Life): Promise<void> {
   const { world, model } = life;
   for (const id of life.healthy) {
     const { pending } = await life.home(id).status();
+    if (pending.some(({ kind }) => kind === "channel-key")) await followMove(life, id);
     if (pending.every(({ kind }) => kind !== "membership")) continue;
     // A restored member lacks the channel keys under which the proofs of later losses and recoveries are.
     const { overrides, wasRestored, hasLostProof } = life.machine(id);
@@ -49,6 +50,17 @@ export async function adoptWhereAdvised(life: Life): Promise<void> {
     await world.run(life.home(id).adopt(life.home(source).account.agent.ledger.state.roster));
     await world.pass(40);
   }
+}
+
+/** A restored member cannot read the announcement of a move that followed a rotation of the channel key. */
+async function followMove(life: Life, id: string): Promise<void> {
+  const { world } = life;
+  const host = life.movedTo.findLast((one) => world.relay.hasClients(one));
+  if (host === undefined || life.machine(id).wasRestored !== true) return;
+  life.note(`${id}: open with the relay ${host}, as advised`);
+  await world.close(id);
+  await world.run(life.start(id, { relay: `ws://${host}` }));
+  await world.pass(60);
 }
 
 export async function passTime(life: Life, epochs: number): Promise<void> {

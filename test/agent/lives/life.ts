@@ -78,6 +78,8 @@ export class Life {
   /** Passed to the current call. */
   cancel = new AbortController();
   relayHost = "relay.invalid";
+  /** The targets of all moves, since a cancelled one may take effect too. */
+  readonly movedTo: string[] = [];
   /** The application's setting, which each device gets at its next start. */
   retention: number | undefined;
   readonly #isScripted: boolean;
@@ -185,7 +187,10 @@ export class Life {
   }
 
   /** Starts the application, which registers its handlers once. Pass the result to `world.run`. */
-  async start(id: string, options: Pick<OpenHomeOptions, "restored"> = {}): Promise<void> {
+  async start(
+    id: string,
+    options: Pick<OpenHomeOptions, "restored" | "relay"> = {},
+  ): Promise<void> {
     const device = this.world.device(id);
     const machine = this.machines.get(id) ?? { overrides: this.model.overrides };
     const [{ passphrase }, { retention }] = [machine, this];

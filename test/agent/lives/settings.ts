@@ -19,6 +19,7 @@ async function setPassphrase(life: Life, id: string): Promise<void> {
 /** The earlier relays keep running. */
 async function moveRelay(life: Life, on: string): Promise<void> {
   const host = `${life.newName("relay")}.invalid`;
+  life.movedTo.push(host);
   const moved = await call(life, {
     on,
     what: `moveRelay ${host}`,

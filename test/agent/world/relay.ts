@@ -83,6 +83,10 @@ export class MemoryRelay {
       if (connection.host === host) connection.wasOnline = false;
   }
 
+  hasClients(host: string): boolean {
+    return [...this.#connections].some((one) => one.host === host && one.isOnline());
+  }
+
   /** The messages in a host's database. */
   stored(host = DEFAULT_HOST): readonly Uint8Array[] {
     return this.#keysOf(host).flatMap((key) => this.#log(key).map(({ message }) => message));
