@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import type { Home, PendingWork } from "../../../agent/index.ts";
 import type { ProtocolError } from "../../../dsl/index.ts";
 import { DAY, HOUR } from "../world/world.ts";
-import { summon } from "./absences.ts";
+import { adoptWhereAdvised, summon } from "./absences.ts";
 import { outlastFaults } from "./faults.ts";
 import type { Life } from "./life.ts";
 import { Prediction } from "./prediction.ts";
@@ -61,6 +61,7 @@ export async function insist<Result>(life: Life, request: Call<Result>): Promise
     if ("value" in outcome) return outcome.value;
     await outlastFaults(life);
     await summon(life, outcome.error?.missing ?? []);
+    await adoptWhereAdvised(life);
   }
   return assert.fail(`${request.what} fails although the owner follows the advice`);
 }
