@@ -147,9 +147,14 @@ export class DeviceInvitations {
     const next = changedByHand(ledger, { add: [member] }).constitution;
     const proposal = { from: device.id, next, added: [member], removed: [], keys: [] };
     const wanted = { ledger, signal, isLate: (): boolean => signal.aborted };
+    const hide = partsOf(this.#open.account).reconciler.show(() => ({
+      kind: "join",
+      subject: member.id,
+      waitingFor: [device.id],
+    }));
     const isApproved = await askWhileWanted(wanted, (asking) =>
       options.policy.change(proposal, asking),
-    );
+    ).finally(hide);
     if (signal.aborted)
       throw this.#open.error(
         "Aborted",

@@ -14,3 +14,7 @@ it("names the device whose crash has left a change unfinished, when that blocks 
     expect.stringMatching(/waits for an unfinished change.*when m-device2 can answer/),
   );
 });
+
+it("shows an invitation that waits for the inviting user", async () => {
+  expect(await randomLife(360_131, 12)).toContainEqual(expect.stringMatching(/waits: .*"join"/));
+});
