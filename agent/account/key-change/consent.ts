@@ -283,7 +283,9 @@ export class Consent {
     const isChoice = ({ params }: Plan): boolean =>
       params.operation === "entrust" &&
       !params.automatic &&
-      params.keys.some(({ before }) => before && equalBytes(before.groupKey, current.groupKey));
+      params.keys.some(
+        ({ before }) => before !== undefined && equalBytes(before.groupKey, current.groupKey),
+      );
     return (
       key.threshold === current.threshold &&
       withoutFormer(ledger, current).members.every((id) => key.members.includes(id)) &&
