@@ -1,0 +1,46 @@
+/** Waiting for a condition, with an optional deadline and abort signal. */
+import type { Awaitable } from "../../dsl/action.ts";
+import type { TimeSource } from "./time-source.ts";
+
+export interface WaitOptions {
+  /** Subscribes to everything that can change the condition. Returns how to unsubscribe. */
+  readonly watch: (wake: () => void) => () => void;
+  /** The wait ends in this epoch, after the epoch's other callbacks. `Infinity` sets no timer. */
+  readonly deadline?: { readonly time: TimeSource; readonly epoch: number } | undefined;
+  readonly signal?: AbortSignal | undefined;
+}
+
+/**
+ * Checks the condition at once, after each `wake`, and a last time at the deadline or the abort. A check never runs
+ * inside `wake` or beside another check, so a burst of changes costs one check and sees only the final state.
+ *
+ * @returns whether the condition held
+ * @throws the error of a condition that throws
+ */
+export async function waitUntil(
+  condition: () => Awaitable<boolean>,
+  { watch, deadline, signal }: WaitOptions,
+): Promise<boolean> {
+  let resume: (() => void) | undefined;
+  let cancelTimer: (() => void) | undefined;
+  const wake = (): void => resume?.();
+  const unwatch = watch(wake);
+  signal?.addEventListener("abort", wake);
+  try {
+    for (;;) {
+      const woken = new Promise<void>((resolve) => (resume = resolve));
+      const wasAborted = signal?.aborted === true;
+      if (await condition()) return true;
+      if (wasAborted) return false;
+      if (deadline !== undefined && deadline.epoch !== Infinity) {
+        if (deadline.time.epoch() >= deadline.epoch) return false;
+        cancelTimer ??= deadline.time.at(deadline.epoch, wake, "deadline");
+      }
+      await woken;
+    }
+  } finally {
+    unwatch();
+    cancelTimer?.();
+    signal?.removeEventListener("abort", wake);
+  }
+}
