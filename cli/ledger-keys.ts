@@ -6,7 +6,7 @@ import { readAccount } from "../agent/home/folder.ts";
 import type { AccountRoster } from "../runtime/account/authority.ts";
 import { existsSync } from "node:fs";
 import { systemEntropy } from "../runtime/crypto/system-entropy.ts";
-import type { LedgerAccess } from "../runtime/store/inspect.ts";
+import type { LedgerAccess } from "../runtime/inspect.ts";
 import { nodeFiles } from "../runtime/store/node-files.ts";
 
 /** Reads the key store beside a device's ledger, if there is one. A protected store needs AURA_PASSPHRASE. */

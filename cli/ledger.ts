@@ -3,8 +3,8 @@ import { resolve } from "node:path";
 import type { AddCommand } from "../codegen/command.ts";
 import { counted, printable } from "../runtime/event/show.ts";
 import type { LedgerInspection, SessionInspection } from "../runtime/node.ts";
-import { FORMAT_SESSION } from "../runtime/format/version.ts";
-import { inspectWith } from "../runtime/store/inspect.ts";
+import { FORMAT_SESSION } from "../runtime/format.ts";
+import { inspectWith } from "../runtime/inspect.ts";
 import { nodeFiles } from "../runtime/store/node-files.ts";
 import { accessToLedger } from "./ledger-keys.ts";
 

@@ -8,7 +8,7 @@ import { callerOf } from "../runtime/event/session.ts";
 import { counted, printable } from "../runtime/event/show.ts";
 import { checkReceipt, makeReceipt } from "../runtime/index.ts";
 import type { Ledger, Receipt } from "../runtime/index.ts";
-import { readWith } from "../runtime/store/inspect.ts";
+import { readWith } from "../runtime/inspect.ts";
 import { nodeFiles } from "../runtime/store/node-files.ts";
 import { forceFlag, writeOutput } from "./output.ts";
 import { pageOf } from "./page.ts";

@@ -11,7 +11,7 @@ import { requireText } from "../codegen/text-file.ts";
 import { ProtocolError, rejected } from "../dsl/index.ts";
 import { printable } from "../runtime/event/show.ts";
 import type { SessionRun } from "../runtime/index.ts";
-import { requireParams } from "../runtime/session/beginning.ts";
+import { requireParams } from "../runtime/session/open/arguments.ts";
 import { expectCurrent } from "./current.ts";
 import { between, deviceCount } from "./flags.ts";
 import { untilInterrupted } from "./interrupt.ts";

@@ -5,7 +5,7 @@
 import { accepted, rejected } from "../dsl/index.ts";
 import type { Verdict } from "../dsl/index.ts";
 import { labelled, toHex } from "../runtime/crypto/hash.ts";
-import { encode } from "../runtime/event/cbor.ts";
+import { encode } from "../runtime/value/cbor.ts";
 import { loadValues } from "../runtime/event/erasable.ts";
 import type { ErasableSecrets } from "../runtime/event/erasable.ts";
 import { oneByOne } from "../runtime/event/one-by-one.ts";

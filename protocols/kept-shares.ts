@@ -5,7 +5,7 @@
 import { equalBytes, toHex } from "../runtime/crypto/hash.ts";
 import { ProtocolError } from "../dsl/index.ts";
 import type { Constitution, GroupKey } from "../runtime/account/constitution.ts";
-import { encode } from "../runtime/event/cbor.ts";
+import { encode } from "../runtime/value/cbor.ts";
 import { MAX_KEPT_BYTES, loadValues } from "../runtime/event/erasable.ts";
 import type { ErasableSecrets } from "../runtime/event/erasable.ts";
 import { oneByOne } from "../runtime/event/one-by-one.ts";

@@ -1,17 +1,17 @@
 /** The runtime: interpreter, sessions, ledger, time and cryptography. Runs in Node and browsers. */
-export { DeviceAgent } from "./session/agent.ts";
+export { DeviceAgent } from "./session/open/agent.ts";
 export type {
   AgentOptions,
   Joining,
   OutcomesByRole,
   SessionRun,
   Starting,
-} from "./session/agent.ts";
-export { localAgents } from "./session/local.ts";
-export { withVersions } from "./session/versions.ts";
-export type { Invitation, Invitations } from "./session/invitations.ts";
-export { ProtocolContext } from "./session/context.ts";
-export type { ContextOptions } from "./session/context.ts";
+} from "./session/open/agent.ts";
+export { localAgents } from "./session/open/local.ts";
+export { withVersions } from "./session/open/versions.ts";
+export type { Invitation, Invitations } from "./session/open/invitations.ts";
+export { ProtocolContext } from "./session/run/context.ts";
+export type { ContextOptions } from "./session/run/context.ts";
 export { deviceOf, drawDeviceSecrets, publicSide } from "./event/device.ts";
 export type { Device, DeviceSecrets } from "./event/device.ts";
 export type { ErasableSecrets } from "./event/erasable.ts";
@@ -27,18 +27,18 @@ export type { MonitorOptions } from "./monitor/monitor.ts";
 export type { Conformance, Rule, Violation } from "./monitor/rules.ts";
 export { verifyEvidence } from "./monitor/verify.ts";
 export type { EvidenceRefusal, EvidenceVerdict, Judging } from "./monitor/verify.ts";
-export type { Notice, NoticePlace, Observer } from "./session/notices.ts";
-export { loggingTo } from "./session/log.ts";
-export type { Logger } from "./session/log.ts";
-export { spansTo } from "./session/spans.ts";
-export type { SpanLike, TracerLike, TracingApi } from "./session/spans.ts";
-export type { FactsOf, Outcome, ResultOf } from "./session/outcome-type.ts";
+export type { Notice, NoticePlace, Observer } from "./session/observe/notices.ts";
+export { loggingTo } from "./session/observe/log.ts";
+export type { Logger } from "./session/observe/log.ts";
+export { spansTo } from "./session/observe/spans.ts";
+export type { SpanLike, TracerLike, TracingApi } from "./session/observe/spans.ts";
+export type { FactsOf, Outcome, ResultOf } from "./session/run/outcome-type.ts";
 export { SessionCompleted, StartCooldown } from "./event/record.ts";
-export { groupKeyFor } from "./session/group.ts";
-export type { Group } from "./session/group.ts";
+export { groupKeyFor } from "./session/send/group.ts";
+export type { Group } from "./session/send/group.ts";
 export type { GroupEvent, GroupSigned } from "./event/group-signed.ts";
-export { sealingKeysFor } from "./session/offers.ts";
-export { runScript } from "./session/run.ts";
+export { sealingKeysFor } from "./session/sealing/offers.ts";
+export { runScript } from "./session/run/driver.ts";
 
 export { childSession, openSession } from "./deprecated/open-session.ts";
 export type { Participants } from "../dsl/role.ts";
@@ -49,7 +49,7 @@ export type { SessionOutcome } from "./account/outcome.ts";
 export { systemEntropy } from "./crypto/system-entropy.ts";
 export { isReserved } from "./account/counters.ts";
 export { isHeld } from "./account/locks.ts";
-export { factEvent, voteEvent } from "./ledger/propose.ts";
+export { factEvent, voteEvent } from "./membership/propose.ts";
 export type { Counter } from "./account/counters.ts";
 export type { AccountPayload } from "./account/events.ts";
 export type { OperationLock } from "./account/locks.ts";

@@ -1,17 +1,17 @@
 /** What the runtime has for Node alone: files. */
-export { inspectLedger, readLedger } from "./store/inspect.ts";
+export { inspectLedger, readLedger } from "./inspect.ts";
 export type { FileProblem } from "./store/contents.ts";
 export type {
   Equivocation,
   EventInspection,
   LedgerInspection,
   SessionInspection,
-} from "./store/inspect.ts";
+} from "./inspect.ts";
 export { openLedger } from "./store/node-files.ts";
 export { socketChannel } from "./sync/socket.ts";
 export type { ByteSocket } from "./sync/socket.ts";
 export type { OpenLedger, OpenLedgerOptions, OpenReport } from "./store/open.ts";
-export { readFormat0Ledger } from "./store/format0-ledger.ts";
-export type { Format0Event, Format0Ledger } from "./store/format0-ledger.ts";
+export { readFormat0Ledger } from "./compat/format0/ledger.ts";
+export type { Format0Event, Format0Ledger } from "./compat/format0/ledger.ts";
 
 export * from "./deprecated/node.ts";

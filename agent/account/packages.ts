@@ -15,7 +15,7 @@ import {
 import type { PackageCertificate } from "../../protocols/resharing/certificate.ts";
 import { resharingParams } from "../../protocols/resharing/context.ts";
 import { equalBytes, labelled, toHex } from "../../runtime/crypto/hash.ts";
-import { getOrMake } from "../../runtime/event/get-or-make.ts";
+import { getOrMake } from "../../runtime/get-or-make.ts";
 import { membersOf, rolesPlayedBy } from "../../runtime/event/session.ts";
 import { show } from "../../runtime/event/show.ts";
 import { noteType } from "../../runtime/ledger/notes.ts";

@@ -6,7 +6,7 @@ import type { Awaitable } from "../../dsl/action.ts";
 import { ProtocolError } from "../../dsl/index.ts";
 import { present } from "../../dsl/present.ts";
 import { openedStep, recordStep } from "../../runtime/event/record.ts";
-import { FORMAT_SESSION } from "../../runtime/format/support.ts";
+import { FORMAT_SESSION } from "../../runtime/ledger/format-support.ts";
 import type { Ledger, TimeSource } from "../../runtime/index.ts";
 
 /** Follow-up work that is not done yet, or a call that is waiting. */

@@ -1,5 +1,5 @@
 /** Choosing the voters for a lock, counter or revocation, and finding those that did not vote. */
-import { formatOf, requireFormat } from "../../runtime/format/support.ts";
+import { formatOf, requireFormat } from "../../runtime/ledger/format-support.ts";
 import type { Call } from "./calls.ts";
 import { onlineMembers } from "./context.ts";
 import type { AccountContext } from "./context.ts";

@@ -6,7 +6,7 @@ import { deviceOf, drawDeviceSecrets } from "../../runtime/event/device.ts";
 import type { Device, DeviceSecrets } from "../../runtime/event/device.ts";
 import { bytes, fits, optional, record, text } from "../../runtime/schema.ts";
 import type { KeyStore } from "./key-store.ts";
-import { refuseNewer } from "../../runtime/format/version.ts";
+import { refuseNewer } from "../../runtime/format.ts";
 
 interface StoredDevice extends DeviceSecrets {
   readonly id: string;

@@ -1,6 +1,6 @@
 /** Refuses a key store that a newer release has written to, before any of its records is replaced or erased. */
 import { refuseNewerSealed } from "../../runtime/crypto/vault.ts";
-import { refuseNewerMessage } from "../../runtime/format/encoded.ts";
+import { refuseNewerMessage } from "../../runtime/value/newer-message.ts";
 import type { Files } from "../../runtime/store/files.ts";
 import { refuseNewerFolder } from "../../runtime/store/folder-format.ts";
 import { SEALED } from "./vault-key.ts";

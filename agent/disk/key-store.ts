@@ -6,8 +6,8 @@
 import { ProtocolError } from "../../dsl/errors.ts";
 import { toHex } from "../../runtime/crypto/hash.ts";
 import { openAtRest, sealAtRest } from "../../runtime/crypto/vault.ts";
-import { decode, encode } from "../../runtime/event/cbor.ts";
-import type { CborValue } from "../../runtime/event/cbor.ts";
+import { decode, encode } from "../../runtime/value/cbor.ts";
+import type { CborValue } from "../../runtime/value/cbor.ts";
 import type { ErasableSecrets } from "../../runtime/event/erasable.ts";
 import { TEMPORARY, createWhole, writeWhole } from "../../runtime/store/files.ts";
 import type { Files } from "../../runtime/store/files.ts";

@@ -1,7 +1,7 @@
 /** The keys of an encrypted ledger, kept in the device's key store. */
 import type { RandomBytes } from "../../dsl/action.ts";
 import { ProtocolError } from "../../dsl/errors.ts";
-import { FORMAT, refuseNewer } from "../../runtime/format/version.ts";
+import { FORMAT, refuseNewer } from "../../runtime/format.ts";
 import { bytes, fits, integer, list, record } from "../../runtime/schema.ts";
 import type { LedgerKeys } from "../../runtime/store/codec.ts";
 import type { KeyStore } from "./key-store.ts";

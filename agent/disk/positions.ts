@@ -1,9 +1,9 @@
 /** Stores how far a device has read a log at the relay. It is only a cache: without it, the device reads from the start. */
 import { ProtocolError } from "../../dsl/errors.ts";
 import { equalBytes } from "../../runtime/crypto/hash.ts";
-import { encode } from "../../runtime/event/cbor.ts";
-import type { CborValue } from "../../runtime/event/cbor.ts";
-import { FORMAT } from "../../runtime/format/version.ts";
+import { encode } from "../../runtime/value/cbor.ts";
+import type { CborValue } from "../../runtime/value/cbor.ts";
+import { FORMAT } from "../../runtime/format.ts";
 import { fits, oneOf, record } from "../../runtime/schema.ts";
 import type { Schema } from "../../runtime/schema.ts";
 import type { PositionStore } from "../network/room/mailbox-position.ts";

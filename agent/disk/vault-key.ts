@@ -7,7 +7,7 @@ import { ProtocolError } from "../../dsl/errors.ts";
 import type { RandomBytes } from "../../dsl/action.ts";
 import { toHex } from "../../runtime/crypto/hash.ts";
 import { openAtRest, passphraseKey, sealAtRest } from "../../runtime/crypto/vault.ts";
-import { encode, readCbor } from "../../runtime/event/cbor.ts";
+import { encode, readCbor } from "../../runtime/value/cbor.ts";
 import { TEMPORARY, createWhole, writeWhole } from "../../runtime/store/files.ts";
 import type { Files } from "../../runtime/store/files.ts";
 import { format0Key } from "./format0-key.ts";

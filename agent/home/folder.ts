@@ -11,7 +11,7 @@ import { roomFields } from "../network/place.ts";
 import type { AccountPlace } from "../network/relay.ts";
 import { platformOf } from "./platform.ts";
 import type { PlatformOptions } from "./platform.ts";
-import { FORMAT, refuseNewer, versionOf } from "../../runtime/format/version.ts";
+import { FORMAT, refuseNewer, versionOf } from "../../runtime/format.ts";
 
 export interface HomeFolder extends PlatformOptions {
   /** Of this device alone. In a browser, a name: the tab keeps the device under it, and must have come over https. */

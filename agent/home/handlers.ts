@@ -4,7 +4,7 @@ import type { Protocol } from "../../dsl/protocol.ts";
 import type { Participants } from "../../dsl/role.ts";
 import type { Asking } from "../../protocols/index.ts";
 import type { DeviceAgent, Invitation, Joining, SessionRun } from "../../runtime/index.ts";
-import { requireProtocol } from "../../runtime/session/beginning.ts";
+import { requireProtocol } from "../../runtime/session/open/arguments.ts";
 import { askWhileWanted } from "../account/asking.ts";
 import type { OpenDevice } from "./lifecycle.ts";
 import type { FromContact } from "../parties/contacts/card.ts";

@@ -2,8 +2,8 @@
 import { ProtocolError } from "../../dsl/errors.ts";
 import type { AccountRoster, SignedEvent, TimeSource } from "../../runtime/index.ts";
 import { VotingMemory } from "../../runtime/membership/voting-memory.ts";
-import { offerNext } from "../../runtime/session/one-time-keys.ts";
-import { drive } from "../../runtime/session/task.ts";
+import { offerNext } from "../../runtime/session/sealing/one-time-keys.ts";
+import { drive } from "../../runtime/task.ts";
 import { isOwnCopy } from "../../runtime/sync/secure-channel.ts";
 import { voterIds } from "../account/calls.ts";
 import { AccountDevice } from "../account/device.ts";

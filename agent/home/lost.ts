@@ -1,7 +1,7 @@
 /** A device's part in removing a lost one. `runtime/membership/loss.ts` has the rules. */
 import { amended } from "../../runtime/account/constitution.ts";
 import type { Constitution } from "../../runtime/account/constitution.ts";
-import { FORMAT_SESSION } from "../../runtime/format/support.ts";
+import { FORMAT_SESSION } from "../../runtime/ledger/format-support.ts";
 import {
   lossCancellations,
   lossNotices,

@@ -1,6 +1,6 @@
 /** Moves an account to another relay. */
 import { equalBytes } from "../../runtime/crypto/hash.ts";
-import { requireFormat } from "../../runtime/format/support.ts";
+import { requireFormat } from "../../runtime/ledger/format-support.ts";
 import { partsOf } from "../account/device.ts";
 import type { RelayConnection } from "../network/account-relay.ts";
 import { connectClient } from "../network/connect.ts";

@@ -1,5 +1,5 @@
 /** `Home.lost`: reports a loss and waits for the removal. `lost.ts` answers and follows reports. */
-import { requireFormat, supportsFormat } from "../../runtime/format/support.ts";
+import { requireFormat, supportsFormat } from "../../runtime/ledger/format-support.ts";
 import { lossCancellations, lossReports, lossesIn } from "../../runtime/membership/loss.ts";
 import type { Loss } from "../../runtime/membership/loss.ts";
 import { PEER_WAIT } from "../account/calls.ts";

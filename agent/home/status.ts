@@ -1,8 +1,8 @@
 /** The state of a device for a user interface, and notifications when it changes. */
 import { present } from "../../dsl/present.ts";
 import { equalBytes } from "../../runtime/crypto/hash.ts";
-import { encode } from "../../runtime/event/cbor.ts";
-import { formatOf } from "../../runtime/format/support.ts";
+import { encode } from "../../runtime/value/cbor.ts";
+import { formatOf } from "../../runtime/ledger/format-support.ts";
 import type { GroupKey, Member } from "../../runtime/index.ts";
 import type { AccountStatus } from "../account/status.ts";
 import type { RestoreNeed } from "./catch-up.ts";

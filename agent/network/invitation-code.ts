@@ -1,7 +1,7 @@
 /** Invitation codes, as shown and as users paste them. */
 import { ProtocolError } from "../../dsl/errors.ts";
-import { encode, readCbor } from "../../runtime/event/cbor.ts";
-import { refuseNewerMessage } from "../../runtime/format/encoded.ts";
+import { encode, readCbor } from "../../runtime/value/cbor.ts";
+import { refuseNewerMessage } from "../../runtime/value/newer-message.ts";
 import { fits } from "../../runtime/schema.ts";
 import { WRAPPING } from "./pasted.ts";
 import { relayPlace } from "./place.ts";

@@ -9,7 +9,7 @@ import type { Asking } from "../../protocols/index.ts";
 import { equalBytes, labelled } from "../../runtime/crypto/hash.ts";
 import { SEALING_KEY_BYTES, open, seal, sealingKeyOf } from "../../runtime/crypto/hpke.ts";
 import { signatures } from "../../runtime/crypto/signature.ts";
-import { encode, readCbor } from "../../runtime/event/cbor.ts";
+import { encode, readCbor } from "../../runtime/value/cbor.ts";
 import { DEVICE_ID } from "../../runtime/event/envelope.ts";
 import { encodeRoster, readRoster } from "../../runtime/membership/by-hand.ts";
 import { memberAgain } from "../../runtime/membership/voting-memory.ts";
@@ -24,7 +24,7 @@ import { ROOM_KEY_BYTES, roomFields } from "./place.ts";
 import type { RelayAccess, RoomSecret } from "./place.ts";
 import type { AccountPlace, RelayConnection } from "./relay.ts";
 import { Room } from "./room/room.ts";
-import { refuseNewerMessage } from "../../runtime/format/encoded.ts";
+import { refuseNewerMessage } from "../../runtime/value/newer-message.ts";
 
 /** What whoever has the code is told. */
 interface Welcome {

@@ -1,6 +1,6 @@
 /** A client whose transport can be replaced, because the kind of server is known only once it has answered. */
 import { sha256, toHex } from "../../runtime/crypto/hash.ts";
-import { getOrMake } from "../../runtime/event/get-or-make.ts";
+import { getOrMake } from "../../runtime/get-or-make.ts";
 import type { RelayClient, RelayLog, RelayTopic, TopicListener } from "./relay-client.ts";
 
 export class SwitchingClient implements RelayClient {

@@ -1,7 +1,7 @@
 /** Reads versioned CBOR that another party wrote. */
 import * as v from "valibot";
-import { readCbor } from "../../runtime/event/cbor.ts";
-import { refuseNewer } from "../../runtime/format/version.ts";
+import { readCbor } from "../../runtime/value/cbor.ts";
+import { refuseNewer } from "../../runtime/format.ts";
 
 /** Of cards, messages and stored sessions. */
 export const VERSION = 2;

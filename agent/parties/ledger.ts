@@ -3,7 +3,7 @@ import { EVENT_LIMITS, readEvent } from "../../runtime/event/envelope.ts";
 import type { SignedEvent } from "../../runtime/event/envelope.ts";
 import { openedStep, readRecord } from "../../runtime/event/record.ts";
 import type { Session } from "../../runtime/event/session.ts";
-import { assumeCurrentFormat } from "../../runtime/format/support.ts";
+import { assumeCurrentFormat } from "../../runtime/ledger/format-support.ts";
 import { MemoryLedger } from "../../runtime/ledger/memory.ts";
 import type { WriteEvents } from "../../runtime/ledger/memory.ts";
 import { fixSealingKeys } from "../../runtime/parties/sealing.ts";

@@ -3,7 +3,7 @@ import { STATUS_CODES } from "node:http";
 import type { IncomingMessage } from "node:http";
 import { WebSocketServer } from "ws";
 import type { WebSocket } from "ws";
-import { getOrMake } from "../../runtime/event/get-or-make.ts";
+import { getOrMake } from "../../runtime/get-or-make.ts";
 import { CLOSE, MAX_WIRE_BYTES, readClientFrame } from "../network/log/frames.ts";
 import { Channels } from "./channels.ts";
 import type { Services } from "./channels.ts";

@@ -1,5 +1,5 @@
 /** Subscribers by account and channel. A channel without subscribers takes no memory. */
-import { getOrMake } from "../../runtime/event/get-or-make.ts";
+import { getOrMake } from "../../runtime/get-or-make.ts";
 
 export class Subscribers<T> {
   readonly #sets = new Map<string, Set<T>>();

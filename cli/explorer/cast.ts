@@ -1,7 +1,7 @@
 /** Who plays what in a run, also inside the choreographies that run inside. */
 import { allNodes } from "../../dsl/projection/script.ts";
 import type { Script } from "../../dsl/projection/script.ts";
-import type { Notice } from "../../runtime/session/notices.ts";
+import type { Notice } from "../../runtime/session/observe/notices.ts";
 import type { ScriptsByRole } from "../../runtime/monitor/local-types.ts";
 import type { Moment } from "./model.ts";
 

@@ -5,7 +5,7 @@ import { requireText } from "../../codegen/text-file.ts";
 import { ProtocolError } from "../../dsl/index.ts";
 import { checkReceipt, makeReceipt } from "../../runtime/index.ts";
 import type { Receipt } from "../../runtime/index.ts";
-import { readWith } from "../../runtime/store/inspect.ts";
+import { readWith } from "../../runtime/inspect.ts";
 import { nodeFiles } from "../../runtime/store/node-files.ts";
 import type { Explored, ShownRun } from "./model.ts";
 import { runOfReceipt } from "./signed-run.ts";

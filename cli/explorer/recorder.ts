@@ -1,6 +1,6 @@
 /** Writes down a run while it goes on. It runs on a device's command line, and in the page itself. */
 import type { SignedEvent } from "../../runtime/event/envelope.ts";
-import type { Notice } from "../../runtime/session/notices.ts";
+import type { Notice } from "../../runtime/session/observe/notices.ts";
 import { eventInWords } from "../../runtime/receipt/words.ts";
 import type { Onlooker } from "../../runtime/simulator/index.ts";
 import type { Cast, PlayedRole } from "./cast.ts";

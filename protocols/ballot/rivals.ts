@@ -1,6 +1,6 @@
 /** Whom a device votes for, of several who want the same. */
 import { labelled, toHex } from "../../runtime/crypto/hash.ts";
-import { getOrMake } from "../../runtime/event/get-or-make.ts";
+import { getOrMake } from "../../runtime/get-or-make.ts";
 import type { AccountKeeper } from "../../runtime/membership/keeper.ts";
 import type { Row } from "./places.ts";
 

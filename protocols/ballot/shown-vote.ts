@@ -4,7 +4,7 @@ import { accepted, rejected, uncounted } from "../../dsl/index.ts";
 import type { Verdict } from "../../dsl/index.ts";
 import type { Constitution } from "../../runtime/account/constitution.ts";
 import type { SignedEvent } from "../../runtime/event/envelope.ts";
-import { getOrMake } from "../../runtime/event/get-or-make.ts";
+import { getOrMake } from "../../runtime/get-or-make.ts";
 import { show } from "../../runtime/event/show.ts";
 import type { Ledger } from "../../runtime/ledger/ledger.ts";
 import type { AccountKeeper } from "../../runtime/membership/keeper.ts";

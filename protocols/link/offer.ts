@@ -6,12 +6,12 @@ import { ProtocolError } from "../../dsl/index.ts";
 import type { RandomBytes } from "../../dsl/index.ts";
 import { concatBytes } from "../../runtime/crypto/hash.ts";
 import { baseElement, scalarFrom, scalars, times } from "../../runtime/crypto/ristretto.ts";
-import { encode, readCbor } from "../../runtime/event/cbor.ts";
+import { encode, readCbor } from "../../runtime/value/cbor.ts";
 import { bytes, fits, integer, record, text } from "../../runtime/schema.ts";
 import type { Schema } from "../../runtime/schema.ts";
 import type { PublicPackage } from "../shared-key.ts";
 import type { Statement } from "../signing/statement.ts";
-import { refuseNewerMessage } from "../../runtime/format/encoded.ts";
+import { refuseNewerMessage } from "../../runtime/value/newer-message.ts";
 
 /** The keys that an account brings to a link. */
 export interface LinkSide {

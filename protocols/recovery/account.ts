@@ -12,7 +12,7 @@ import { fits } from "../../runtime/schema.ts";
 import type { AccountRecovery } from "./context.ts";
 import { GuardianApproval, approval } from "./events.ts";
 import { recentSessions } from "../../runtime/ledger/live.ts";
-import { supportsFormat } from "../../runtime/format/support.ts";
+import { supportsFormat } from "../../runtime/ledger/format-support.ts";
 import type { Session } from "../../runtime/event/session.ts";
 
 /**

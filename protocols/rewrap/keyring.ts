@@ -3,7 +3,7 @@ import { ProtocolError } from "../../dsl/index.ts";
 import type { RandomBytes } from "../../dsl/index.ts";
 import { concatBytes, equalBytes, toHex, utf8ToBytes } from "../../runtime/crypto/hash.ts";
 import { openAtRest, sealAtRest } from "../../runtime/crypto/vault.ts";
-import { encode } from "../../runtime/event/cbor.ts";
+import { encode } from "../../runtime/value/cbor.ts";
 import { loadValues } from "../../runtime/event/erasable.ts";
 import type { ErasableSecrets } from "../../runtime/event/erasable.ts";
 import { oneByOne } from "../../runtime/event/one-by-one.ts";

@@ -2,7 +2,7 @@
 import { ProtocolError } from "../../dsl/index.ts";
 import type { RandomBytes } from "../../dsl/index.ts";
 import { signAlone } from "../../runtime/crypto/frost.ts";
-import type { DeviceAgent } from "../../runtime/session/agent.ts";
+import type { DeviceAgent } from "../../runtime/session/open/agent.ts";
 import type { AccountRoster } from "../../runtime/account/authority.ts";
 import { openSession } from "../../runtime/event/session.ts";
 import type { Session } from "../../runtime/event/session.ts";

@@ -3,7 +3,7 @@
  * for. The order of the votes matters only in a fork, where a replica stays with the successor that it adopted first.
  */
 import { toHex } from "../crypto/hash.ts";
-import { getOrMake } from "../event/get-or-make.ts";
+import { getOrMake } from "../get-or-make.ts";
 import { firstConstitution } from "./constitution.ts";
 import type { Constitution, FormerMember, Member } from "./constitution.ts";
 

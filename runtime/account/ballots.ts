@@ -1,8 +1,8 @@
 /** What the devices decide on together: it is so once a quorum of those who had a vote then said the same. */
 import { labelled, toHex } from "../crypto/hash.ts";
-import { encode } from "../event/cbor.ts";
+import { encode } from "../value/cbor.ts";
 import type { SignedEvent } from "../event/envelope.ts";
-import { getOrMake } from "../event/get-or-make.ts";
+import { getOrMake } from "../get-or-make.ts";
 import type { Authority } from "./authority.ts";
 import type { AccountFact } from "./events.ts";
 

@@ -6,7 +6,7 @@ import { ProtocolError } from "../../dsl/errors.ts";
 import { labelled, toHex } from "../crypto/hash.ts";
 import { checkPublicKey } from "../crypto/signature.ts";
 import type { VotingKey } from "../crypto/voting-key.ts";
-import { encode } from "../event/cbor.ts";
+import { encode } from "../value/cbor.ts";
 import { detached } from "../event/detached.ts";
 import { show } from "../event/show.ts";
 import { MAX_ENDS, MAX_FORMER, misshapen } from "./constitution-schema.ts";

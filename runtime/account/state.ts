@@ -3,8 +3,8 @@
  * order of arrival. An event changes the part that it is about, and nothing else is looked at.
  */
 import { equalBytes, labelled, toHex } from "../crypto/hash.ts";
-import { getOrMake } from "../event/get-or-make.ts";
-import { encode } from "../event/cbor.ts";
+import { getOrMake } from "../get-or-make.ts";
+import { encode } from "../value/cbor.ts";
 import type { SignedEvent } from "../event/envelope.ts";
 import { Authority } from "./authority.ts";
 import type { AccountRoster } from "./authority.ts";

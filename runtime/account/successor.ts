@@ -1,5 +1,5 @@
 /** How proposals and votes carry a constitution. One that is too large for an event lists only its new former members. */
-import { encode } from "../event/cbor.ts";
+import { encode } from "../value/cbor.ts";
 import { constitutionOf, plainConstitution } from "./constitution.ts";
 import type { Constitution, ConstitutionDocument } from "./constitution.ts";
 

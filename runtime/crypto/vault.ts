@@ -7,7 +7,7 @@ import type { RandomBytes } from "../../dsl/action.ts";
 import { ProtocolError } from "../../dsl/errors.ts";
 import { concatBytes, equalBytes, lengthPrefixed, utf8ToBytes } from "./hash.ts";
 import { nodeModule } from "../node-module.ts";
-import { newerFormat } from "../format/version.ts";
+import { newerFormat } from "../format.ts";
 
 const KEY_BYTES = 32;
 const NONCE_BYTES = 24;

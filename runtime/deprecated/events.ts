@@ -3,13 +3,13 @@ import { ProtocolError } from "../../dsl/errors.ts";
 import { isAccountEvent } from "../account/events.ts";
 import type { AccountEventName, AccountPayload } from "../account/events.ts";
 import { labelled } from "../crypto/hash.ts";
-import { encode } from "../event/cbor.ts";
+import { encode } from "../value/cbor.ts";
 import type { Device } from "../event/device.ts";
 import { EVENT_LIMITS, readEvent } from "../event/envelope.ts";
 import type { EventBody, SignedEvent } from "../event/envelope.ts";
 import type { Admission } from "../ledger/admission.ts";
 import type { Ledger } from "../ledger/ledger.ts";
-import { factEvent } from "../ledger/propose.ts";
+import { factEvent } from "../membership/propose.ts";
 
 /**
  * The 32 bytes that an event's author signs.

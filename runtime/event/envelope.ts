@@ -3,8 +3,8 @@ import { ProtocolError } from "../../dsl/errors.ts";
 import { concatBytes, equalBytes, labelled, sha256Hex } from "../crypto/hash.ts";
 import { boundedCache, signatures } from "../crypto/signature.ts";
 import type { SignatureKeyPair } from "../crypto/signature.ts";
-import { type CborFault, type CborLimits, encode, readCbor } from "./cbor.ts";
-import type { CborValue } from "./cbor.ts";
+import { type CborFault, type CborLimits, encode, readCbor } from "../value/cbor.ts";
+import type { CborValue } from "../value/cbor.ts";
 import { MAX_PATH } from "../crypto/voting-key.ts";
 import type { HeightKey } from "../crypto/voting-key.ts";
 

@@ -3,8 +3,8 @@ import type { Awaitable } from "../../dsl/action.ts";
 import { ProtocolError } from "../../dsl/errors.ts";
 import { fits } from "../schema.ts";
 import type { Schema } from "../schema.ts";
-import { readCbor } from "./cbor.ts";
-import { refuseNewer } from "../format/version.ts";
+import { readCbor } from "../value/cbor.ts";
+import { refuseNewer } from "../format.ts";
 
 /** Where they are kept. What was saved outlasts a crash; what was erased is gone for good. */
 export interface ErasableSecrets {

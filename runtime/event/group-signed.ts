@@ -7,7 +7,7 @@ import type { AnyEvent } from "../../dsl/event.ts";
 import { lengthPrefixed } from "../crypto/hash.ts";
 import { signatures } from "../crypto/signature.ts";
 import { isRefused } from "../value/parse.ts";
-import { encode } from "./cbor.ts";
+import { encode } from "../value/cbor.ts";
 import type { SignedEvent } from "./envelope.ts";
 import { validatePayload } from "./record.ts";
 import type { Validation } from "./record.ts";

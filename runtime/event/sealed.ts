@@ -9,7 +9,7 @@ import type { SecretStreams } from "../crypto/entropy.ts";
 import { labelled } from "../crypto/hash.ts";
 import { open, seal } from "../crypto/hpke.ts";
 import type { Device } from "./device.ts";
-import { encode, readCbor } from "./cbor.ts";
+import { encode, readCbor } from "../value/cbor.ts";
 import { validatePayload } from "./record.ts";
 import type { Validation } from "./record.ts";
 import type { Session } from "./session.ts";

@@ -5,12 +5,12 @@ import { present } from "../../dsl/present.ts";
 import type { Participants } from "../../dsl/role.ts";
 import { labelled, toHex } from "../crypto/hash.ts";
 import { byName } from "./by-name.ts";
-import { encode, readCbor } from "./cbor.ts";
+import { encode, readCbor } from "../value/cbor.ts";
 import { detached } from "./detached.ts";
 import type { AccountRoster } from "../account/authority.ts";
 import { fromWire } from "../value/wire.ts";
-import { paramsToWire, parsedParams } from "./params.ts";
-import type { ScriptHead } from "./params.ts";
+import { paramsToWire, parsedParams } from "../origin/params.ts";
+import type { ScriptHead } from "../origin/params.ts";
 
 /** The devices that play `role`. */
 export function membersOf(participants: Participants, role: string): readonly string[] {

@@ -8,7 +8,7 @@
  */
 import { present } from "../../dsl/present.ts";
 import type { Script, ScriptNode } from "../../dsl/projection/script.ts";
-import { fromFormat0, latestAfterAgain } from "../format/format0-script.ts";
+import { fromFormat0, latestAfterAgain } from "../compat/format0/script.ts";
 import { detached } from "../event/detached.ts";
 import { membersOf } from "../event/session.ts";
 import { iterationOf, performance } from "./counts.ts";

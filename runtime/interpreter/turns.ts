@@ -1,7 +1,7 @@
 /** In which turn of which recursion a role is: told by its steps, as the choreography is written. */
 import type { Recursion, Script, ScriptNode } from "../../dsl/projection/script.ts";
 import { isStep } from "../../dsl/projection/turns.ts";
-import { isFormat0Loop } from "../format/format0-script.ts";
+import { isFormat0Loop } from "../compat/format0/script.ts";
 import { amountsOf } from "./amount.ts";
 import type { AmountFault } from "./amount.ts";
 import { iterationOf } from "./counts.ts";

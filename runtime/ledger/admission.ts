@@ -10,7 +10,7 @@ import { authorizationOf, isAccountEvent, readFact, slotOf } from "../account/ev
 import type { AccountFact } from "../account/events.ts";
 import { isHeightKey } from "../crypto/voting-key.ts";
 import { type SignedEvent, isSignedBy } from "../event/envelope.ts";
-import { getOrMake } from "../event/get-or-make.ts";
+import { getOrMake } from "../get-or-make.ts";
 import type { QuarantineReason } from "./quarantine.ts";
 import { successorIn } from "../account/successor.ts";
 

@@ -2,7 +2,7 @@
 import type { AccountView } from "../account/state.ts";
 import { equalBytes } from "../crypto/hash.ts";
 import type { SignedEvent } from "../event/envelope.ts";
-import { getOrMake } from "../event/get-or-make.ts";
+import { getOrMake } from "../get-or-make.ts";
 import type { SessionIndex } from "./session-index.ts";
 import { type ClosedSession, eventOfLeaf, keptOf, leafOf, rootOf } from "./snapshot.ts";
 import { unknown } from "./trails.ts";

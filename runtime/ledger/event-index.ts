@@ -4,7 +4,7 @@ import type { AccountFact } from "../account/events.ts";
 import type { AccountRoster } from "../account/authority.ts";
 import { type AccountChange, AccountState } from "../account/state.ts";
 import { EVENT_LIMITS, type SignedEvent, eventHash, readEvent } from "../event/envelope.ts";
-import { getOrMake } from "../event/get-or-make.ts";
+import { getOrMake } from "../get-or-make.ts";
 import {
   type Admission,
   type Candidate,
@@ -22,7 +22,7 @@ import { SharedSet } from "./shared-set.ts";
 import { type ClosedSession, eventOfLeaf, keptOf, leafOf } from "./snapshot.ts";
 import type { Change } from "./topics.ts";
 import { type Before, Trails, unknown } from "./trails.ts";
-import { FORMAT_SESSION } from "../format/version.ts";
+import { FORMAT_SESSION } from "../format.ts";
 import { History, type Link } from "./archive/history.ts";
 import { grouped } from "./archive/finished.ts";
 import type { Checkpoint } from "./archive/checkpoint.ts";

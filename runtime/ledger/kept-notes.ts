@@ -5,7 +5,7 @@
 import type { FormerMember, Member } from "../account/constitution.ts";
 import { EVENT_LIMITS, isSignedBy, readEvent } from "../event/envelope.ts";
 import type { SignedEvent } from "../event/envelope.ts";
-import { getOrMake } from "../event/get-or-make.ts";
+import { getOrMake } from "../get-or-make.ts";
 import { bytes, list, record, text } from "../schema.ts";
 import type { Ledger } from "./ledger.ts";
 import { noteType } from "./notes.ts";

@@ -8,7 +8,7 @@ import { toHex, utf8ToBytes } from "../crypto/hash.ts";
 import type { Device } from "../event/device.ts";
 import { signEvent } from "../event/envelope.ts";
 import type { EventBody, SignedEvent } from "../event/envelope.ts";
-import { getOrMake } from "../event/get-or-make.ts";
+import { getOrMake } from "../get-or-make.ts";
 import { fits } from "../schema.ts";
 import type { Schema } from "../schema.ts";
 import type { TimeSource } from "../time/time-source.ts";

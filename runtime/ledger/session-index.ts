@@ -1,10 +1,10 @@
 /** The admitted events of one session, by every key that a reader asks with. */
-import { getOrMake } from "../event/get-or-make.ts";
+import { getOrMake } from "../get-or-make.ts";
 import { CausalGraph } from "./causal-graph.ts";
 import type { SignedEvent } from "../event/envelope.ts";
 import type { EventFilter } from "./filter.ts";
 import { equalBytes } from "../crypto/hash.ts";
-import { encode } from "../event/cbor.ts";
+import { encode } from "../value/cbor.ts";
 import { standsApart } from "./trails.ts";
 
 type Events = readonly SignedEvent[];

@@ -1,7 +1,7 @@
 /** Delivery of new events to those who asked for them, and to nobody else. */
 
 import type { SignedEvent } from "../event/envelope.ts";
-import { getOrMake } from "../event/get-or-make.ts";
+import { getOrMake } from "../get-or-make.ts";
 
 export type EventListener = (event: SignedEvent) => void;
 

@@ -3,7 +3,7 @@
  * account: its last event, with all that came before. Whatever its keys sign later does not follow from there.
  */
 import type { FormerMember } from "../account/constitution.ts";
-import { getOrMake } from "../event/get-or-make.ts";
+import { getOrMake } from "../get-or-make.ts";
 import type { SignedEvent } from "../event/envelope.ts";
 
 /** What came before an event: nothing, or its hash; `unknown` where the event is not here. */

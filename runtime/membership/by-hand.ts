@@ -9,9 +9,9 @@ import { amended, constitutionOf, plainConstitution, faultOf } from "../account/
 import { constitutionDocument } from "../account/constitution-schema.ts";
 import type { ConstitutionChange, Member } from "../account/constitution.ts";
 import { labelled, toHex } from "../crypto/hash.ts";
-import { encode, readCbor } from "../event/cbor.ts";
+import { encode, readCbor } from "../value/cbor.ts";
 import type { Ledger } from "../ledger/ledger.ts";
-import { refuseNewerMessage } from "../format/encoded.ts";
+import { refuseNewerMessage } from "../value/newer-message.ts";
 
 /**
  * The account after a change on which its holder decides alone. Open the ledger of each remaining device with it.

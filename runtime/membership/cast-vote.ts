@@ -3,11 +3,11 @@ import { ProtocolError } from "../../dsl/errors.ts";
 import type { AccountFact } from "../account/events.ts";
 import type { VotingSecret } from "../crypto/voting-key.ts";
 import { equalBytes } from "../crypto/hash.ts";
-import { encode } from "../event/cbor.ts";
+import { encode } from "../value/cbor.ts";
 import type { SignedEvent } from "../event/envelope.ts";
 import type { Ledger } from "../ledger/ledger.ts";
-import { voteEvent } from "../ledger/propose.ts";
-import { FORMAT_SESSION } from "../format/version.ts";
+import { voteEvent } from "./propose.ts";
+import { FORMAT_SESSION } from "../format.ts";
 
 /** What a quorum decides on without a question to people. */
 export type Motion = Extract<

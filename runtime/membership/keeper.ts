@@ -8,7 +8,7 @@ import type { Device } from "../event/device.ts";
 import type { VotingSecret } from "../crypto/voting-key.ts";
 import { oneByOne } from "../event/one-by-one.ts";
 import type { Ledger } from "../ledger/ledger.ts";
-import { factEvent, voteEvent } from "../ledger/propose.ts";
+import { factEvent, voteEvent } from "./propose.ts";
 import type { TimeSource } from "../time/time-source.ts";
 import type { SignedEvent } from "../event/envelope.ts";
 import {
@@ -28,7 +28,7 @@ import type { Motion } from "./cast-vote.ts";
 import { awaitsReporter, lossReports, lossesIn } from "./loss.ts";
 import { VotingMemory } from "./voting-memory.ts";
 import { successorPayload } from "../account/successor.ts";
-import { requireSuccessorSupport } from "../format/format1-limits.ts";
+import { requireSuccessorSupport } from "../compat/format1/limits.ts";
 
 export interface KeeperOptions {
   /** With a voting key; see `makeMember`. */

@@ -2,10 +2,10 @@
  * Refusal, withdrawal and expiry of proposals. Each refers to one `ProposeConstitution` event, so the same change can be
  * proposed again. They only make a device abstain, which is always safe, so devices that ignore them cause no split.
  */
-import { formatOf } from "../format/support.ts";
+import { formatOf } from "../ledger/format-support.ts";
 import type { Ledger } from "../ledger/ledger.ts";
 import { noteType } from "../ledger/notes.ts";
-import { factsIn } from "../ledger/propose.ts";
+import { factsIn } from "./propose.ts";
 import { boolean, integer, optional, record, text } from "../schema.ts";
 import type { ProposalEvent } from "./proceedings.ts";
 

@@ -9,7 +9,7 @@ import type { DeviceMember } from "../account/constitution.ts";
 import { forgetBelow, makeVotingSecret, votingKeyOf } from "../crypto/voting-key.ts";
 import type { VotingKey, VotingSecret } from "../crypto/voting-key.ts";
 import { fromHex, toHex } from "../crypto/hash.ts";
-import { encode } from "../event/cbor.ts";
+import { encode } from "../value/cbor.ts";
 import { publicSide } from "../event/device.ts";
 import type { Device } from "../event/device.ts";
 import { loadValues } from "../event/erasable.ts";

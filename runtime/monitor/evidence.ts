@@ -4,8 +4,8 @@
  * order of steps the scripts of the protocol, can check it without trust in whoever brings it.
  */
 import * as v from "valibot";
-import { encode, readCbor } from "../event/cbor.ts";
-import type { CborFault } from "../event/cbor.ts";
+import { encode, readCbor } from "../value/cbor.ts";
+import type { CborFault } from "../value/cbor.ts";
 import { EVENT_LIMITS } from "../event/envelope.ts";
 import type { SignedEvent } from "../event/envelope.ts";
 import type { Ledger } from "../ledger/ledger.ts";
@@ -15,7 +15,7 @@ import { SessionMonitor } from "./monitor.ts";
 import { rules } from "./rules.ts";
 import type { Rule } from "./rules.ts";
 import { slotKey } from "./seen.ts";
-import { newerMessage } from "../format/encoded.ts";
+import { newerMessage } from "../value/newer-message.ts";
 
 const LONG_PAST = 4096;
 const limits = Object.freeze({ maxBytes: 256 * 1024 * 1024, maxDepth: 4 });

@@ -1,6 +1,6 @@
 /** Whether evidence proves what it is brought for. */
 import { equalBytes } from "../crypto/hash.ts";
-import type { CborFault } from "../event/cbor.ts";
+import type { CborFault } from "../value/cbor.ts";
 import { type SignedEvent, unsignedBytes } from "../event/envelope.ts";
 import { MemoryLedger } from "../ledger/memory.ts";
 import type { AccountRoster } from "../account/authority.ts";

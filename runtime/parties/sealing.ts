@@ -2,7 +2,7 @@
 import type { Device } from "../event/device.ts";
 import { secretOfKey } from "../event/sealed.ts";
 import type { Ledger } from "../ledger/ledger.ts";
-import { fixedKeys } from "../session/offers.ts";
+import { fixedKeys } from "../session/sealing/offers.ts";
 import { PARTY_KEY } from "./roster.ts";
 import type { Party } from "./roster.ts";
 

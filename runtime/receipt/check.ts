@@ -7,7 +7,7 @@ import type { SignedEvent } from "../event/envelope.ts";
 import { readRoster } from "../membership/by-hand.ts";
 import { doesNotHold, receiptOf } from "./receipt.ts";
 import type { Receipt } from "./receipt.ts";
-import { refuseNewer } from "../format/version.ts";
+import { refuseNewer } from "../format.ts";
 import { inFormat1Wording } from "./format1-wording.ts";
 
 const hex = v.string();

@@ -5,7 +5,7 @@
 import { successionFault } from "../account/constitution.ts";
 import type { Constitution } from "../account/constitution.ts";
 import type { AccountRoster } from "../account/authority.ts";
-import { endorsements, endorsingQuorum } from "../account/endorsement.ts";
+import { endorsements, endorsingQuorum } from "../membership/endorsement.ts";
 import { toHex } from "../crypto/hash.ts";
 import type { SignedEvent } from "../event/envelope.ts";
 import { objectionTo, voteFault } from "../ledger/admission.ts";

@@ -12,7 +12,7 @@ import { toHex } from "../crypto/hash.ts";
 import { isSignedBy } from "../event/envelope.ts";
 import type { SignedEvent } from "../event/envelope.ts";
 import { isConfirmation, openedStep, readRecord, recordStep } from "../event/record.ts";
-import { getOrMake } from "../event/get-or-make.ts";
+import { getOrMake } from "../get-or-make.ts";
 import { callerOf, membersOf } from "../event/session.ts";
 import { counted, printable } from "../event/show.ts";
 import { SessionIndex } from "../ledger/session-index.ts";

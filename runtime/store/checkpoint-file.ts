@@ -1,8 +1,8 @@
 /** The checkpoint file: a header record, then the tables in pieces. All of it can be rebuilt from the other files. */
 import * as v from "valibot";
 import { joinBytes } from "../crypto/hash.ts";
-import { encode, readCbor } from "../event/cbor.ts";
-import { FORMAT, refuseNewer } from "../format/version.ts";
+import { encode, readCbor } from "../value/cbor.ts";
+import { FORMAT, refuseNewer } from "../format.ts";
 import type { Checkpoint } from "../ledger/archive/checkpoint.ts";
 import type { RecordCodec } from "./codec.ts";
 

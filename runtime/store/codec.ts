@@ -3,7 +3,7 @@ import type { RandomBytes } from "../../dsl/action.ts";
 import { ProtocolError } from "../../dsl/errors.ts";
 import { concatBytes, fromHex, labelled, toHex } from "../crypto/hash.ts";
 import { openAtRest, sealAtRest } from "../crypto/vault.ts";
-import { newerFormat } from "../format/version.ts";
+import { newerFormat } from "../format.ts";
 import {
   RECORD_KINDS,
   type RecordReading,

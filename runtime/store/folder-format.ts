@@ -1,6 +1,6 @@
 /** The version of a folder's layout: a number in its file `format`, or 1 if there is no such file. */
 import { ProtocolError } from "../../dsl/errors.ts";
-import { newerFormat } from "../format/version.ts";
+import { newerFormat } from "../format.ts";
 import type { Files } from "./files.ts";
 
 export const FORMAT_FILE = "format";

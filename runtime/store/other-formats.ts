@@ -4,12 +4,12 @@
  */
 import { ProtocolError } from "../../dsl/errors.ts";
 import { EVENT_LIMITS, readEvent } from "../event/envelope.ts";
-import { newerMessage } from "../format/encoded.ts";
-import { formatOf } from "../format/support.ts";
-import { FORMAT, newerFormat } from "../format/version.ts";
+import { newerMessage } from "../value/newer-message.ts";
+import { formatOf } from "../ledger/format-support.ts";
+import { FORMAT, newerFormat } from "../format.ts";
 import { objectionTo } from "../ledger/admission.ts";
 import type { Ledger } from "../ledger/ledger.ts";
-import { readFormat0Origin } from "./format0-schema.ts";
+import { readFormat0Origin } from "../compat/format0/schema.ts";
 
 /** The error for a record whose checksum is right and whose fields are unknown: another release wrote it that way. */
 export function unknownRecord(path: string, payload: Uint8Array): ProtocolError {

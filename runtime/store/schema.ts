@@ -2,7 +2,7 @@
 
 import * as v from "valibot";
 
-import { type CborLimits, encode, readCbor } from "../event/cbor.ts";
+import { type CborLimits, encode, readCbor } from "../value/cbor.ts";
 import type { ClosedSession } from "../ledger/snapshot.ts";
 import { DEVICE_ID, SESSION_ID } from "../event/envelope.ts";
 import { QUARANTINE_REASONS, type Quarantined } from "../ledger/quarantine.ts";

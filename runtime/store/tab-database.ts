@@ -1,7 +1,7 @@
 /** What a browser keeps for a device: parts of files, in a database that one tab has open at a time. */
 import { ProtocolError } from "../../dsl/errors.ts";
 import { bytes, fits, integer, list, record, text } from "../schema.ts";
-import { newerFormat } from "../format/version.ts";
+import { newerFormat } from "../format.ts";
 
 /** What is appended to a file is a part of its own: nothing is written twice. */
 export interface FilePart {

@@ -3,7 +3,7 @@
 import * as v from "valibot";
 
 import { fromHex, joinBytes, toHex } from "../crypto/hash.ts";
-import { type CborLimits, encode, readCbor } from "../event/cbor.ts";
+import { type CborLimits, encode, readCbor } from "../value/cbor.ts";
 import { DEVICE_ID, EVENT_LIMITS, SESSION_ID } from "../event/envelope.ts";
 
 /** Most parts of the set that one frame compares. */

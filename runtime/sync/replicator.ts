@@ -27,8 +27,8 @@ import {
   unpackHashes,
   unpackLeaves,
 } from "./frames.ts";
-import { newerMessage } from "../format/encoded.ts";
-import { getOrMake } from "../event/get-or-make.ts";
+import { newerMessage } from "../value/newer-message.ts";
+import { getOrMake } from "../get-or-make.ts";
 import { batches } from "./batches.ts";
 
 export interface ReplicatorOptions {

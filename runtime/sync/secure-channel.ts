@@ -12,13 +12,13 @@ import { ProtocolError } from "../../dsl/errors.ts";
 import { concatBytes, equalBytes, hkdf, labelled, lengthPrefixed } from "../crypto/hash.ts";
 import { SEALING_KEY_BYTES, open, seal, sealingKeyOf } from "../crypto/hpke.ts";
 import { signatures } from "../crypto/signature.ts";
-import { encode, readCbor } from "../event/cbor.ts";
+import { encode, readCbor } from "../value/cbor.ts";
 import type { Device } from "../event/device.ts";
 import type { Ledger } from "../ledger/ledger.ts";
 import { bytes, fits, record, text } from "../schema.ts";
 import type { Channel } from "./channel.ts";
 import { Inbox } from "./inbox.ts";
-import { newerMessage } from "../format/encoded.ts";
+import { newerMessage } from "../value/newer-message.ts";
 
 /** A connection to a device that has proved to be it. */
 export interface Link {

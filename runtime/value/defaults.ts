@@ -1,7 +1,7 @@
 /** Standard Schema does not expose defaults, so they are found by parsing variants of the input. */
 import type { PayloadSchema } from "../../dsl/event.ts";
-import { getOrMake } from "../event/get-or-make.ts";
-import type { Task } from "../session/task.ts";
+import { getOrMake } from "../get-or-make.ts";
+import type { Task } from "../task.ts";
 import { sameValue } from "./canonical.ts";
 import { parseTask } from "./parse.ts";
 import { MAX_DEPTH, isContainer, isPlainObject, mutableCopy, partOf, setField } from "./plain.ts";

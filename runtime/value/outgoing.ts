@@ -3,9 +3,9 @@
  * the sender checks beforehand that this gives the schema's output. So no receiver blames an honest sender.
  */
 import type { PayloadSchema } from "../../dsl/event.ts";
-import { decode, encode } from "../event/cbor.ts";
-import type { CborLimits, CborValue } from "../event/cbor.ts";
-import type { Task } from "../session/task.ts";
+import { decode, encode } from "./cbor.ts";
+import type { CborLimits, CborValue } from "./cbor.ts";
+import type { Task } from "../task.ts";
 import { sameValue } from "./canonical.ts";
 import { addDefaults } from "./defaults.ts";
 import { NOT_SYNCHRONOUS, parseTask } from "./parse.ts";

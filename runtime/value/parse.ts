@@ -1,8 +1,8 @@
 /** Runs a Standard Schema validator, which is application code and may misbehave. */
 import type { Awaitable } from "../../dsl/action.ts";
 import type { PayloadSchema, SchemaIssue, SchemaResult } from "../../dsl/event.ts";
-import { andThen, isPromise, settled } from "../session/task.ts";
-import type { Task } from "../session/task.ts";
+import { andThen, isPromise, settled } from "../task.ts";
+import type { Task } from "../task.ts";
 import { fieldName, mutableCopy } from "./plain.ts";
 import { byWireOrder } from "./wire.ts";
 

@@ -6,8 +6,8 @@
  * the validator never read it, and stays if the validator checks its type.
  */
 import type { PayloadSchema } from "../../dsl/event.ts";
-import { getOrMake } from "../event/get-or-make.ts";
-import type { Task } from "../session/task.ts";
+import { getOrMake } from "../get-or-make.ts";
+import type { Task } from "../task.ts";
 import { canonicalText, hasHiddenState, sameValue } from "./canonical.ts";
 import { fieldReads } from "./field-reads.ts";
 import type { FieldReads } from "./field-reads.ts";

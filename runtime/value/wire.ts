@@ -4,8 +4,8 @@
  * A value outside that model becomes a map with one reserved key. Real CBOR tags would make format 1 replicas quarantine
  * the event, even on devices that take no part in its session.
  */
-import { encode } from "../event/cbor.ts";
-import type { CborValue } from "../event/cbor.ts";
+import { encode } from "./cbor.ts";
+import type { CborValue } from "./cbor.ts";
 import { Unencodable, isPlainObject, kindOf, setField } from "./plain.ts";
 import type { Path } from "./plain.ts";
 

@@ -9,10 +9,10 @@ import { Room } from "../../agent/network/room/room.ts";
 import { startRelay } from "../../agent/relay/server.ts";
 import { accepted } from "../../dsl/index.ts";
 import { KeptShares, readOffer } from "../../protocols/index.ts";
-import { encode } from "../../runtime/event/cbor.ts";
+import { encode } from "../../runtime/value/cbor.ts";
 import { signEvent } from "../../runtime/event/envelope.ts";
 import type { EventBody } from "../../runtime/event/envelope.ts";
-import { FORMAT, FORMAT_SESSION } from "../../runtime/format/version.ts";
+import { FORMAT, FORMAT_SESSION } from "../../runtime/format.ts";
 import {
   checkReceipt,
   deviceOf,

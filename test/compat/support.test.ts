@@ -5,8 +5,8 @@ import {
   formatOf,
   requireFormat,
   supportsFormat,
-} from "../../runtime/format/support.ts";
-import { FORMAT } from "../../runtime/format/version.ts";
+} from "../../runtime/ledger/format-support.ts";
+import { FORMAT } from "../../runtime/format.ts";
 import {
   DeviceAgent,
   MemoryLedger,

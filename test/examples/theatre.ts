@@ -2,7 +2,7 @@
 import { expect } from "vitest";
 import type { ProtocolError } from "../../dsl/index.ts";
 import type { Script } from "../../dsl/projection/script.ts";
-import { isSealed } from "../../runtime/session/offers.ts";
+import { isSealed } from "../../runtime/session/sealing/offers.ts";
 import { openSession } from "../../runtime/index.ts";
 import type { Outcome, Session, Participants } from "../../runtime/index.ts";
 import {

@@ -2,7 +2,7 @@
 import { amended, plainConstitution } from "../../runtime/account/constitution.ts";
 import type { ConstitutionChange } from "../../runtime/account/constitution.ts";
 import type { MemoryLedger } from "../../runtime/index.ts";
-import { voteEvent } from "../../runtime/ledger/propose.ts";
+import { voteEvent } from "../../runtime/membership/propose.ts";
 import { votesOfAlice } from "../runtime/stage.ts";
 
 export function changeMembers(ledger: MemoryLedger, change: ConstitutionChange): void {

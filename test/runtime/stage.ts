@@ -9,9 +9,9 @@ import { makeVotingSecret, votingKeyOf } from "../../runtime/crypto/voting-key.t
 import { memorySecrets } from "../../runtime/event/erasable.ts";
 import { sealingKeyOf } from "../../runtime/crypto/hpke.ts";
 import { secretOfKey } from "../../runtime/event/sealed.ts";
-import { factEvent } from "../../runtime/ledger/propose.ts";
+import { factEvent } from "../../runtime/membership/propose.ts";
 import { keepSecret } from "../../runtime/membership/voting-memory.ts";
-import { nameOfKey } from "../../runtime/session/offers.ts";
+import { nameOfKey } from "../../runtime/session/sealing/offers.ts";
 import {
   AccountKeeper,
   MemoryLedger,

@@ -18,8 +18,8 @@ import type { Ledger } from "../../../runtime/index.ts";
 import type { KeepPolicy } from "../../../runtime/ledger/archive/finished.ts";
 import { recentSessions } from "../../../runtime/ledger/live.ts";
 import { fits } from "../../../runtime/schema.ts";
-import { nameOfKey } from "../../../runtime/session/offers.ts";
-import { roleSecretName } from "../../../runtime/session/secret.ts";
+import { nameOfKey } from "../../../runtime/session/sealing/offers.ts";
+import { roleSecretName } from "../../../runtime/session/journal/secret.ts";
 import { keyChangeProtocol } from "../../../protocols/key-change/index.ts";
 
 /** Packages, guardians' shares and recoveries are read from these sessions for the life of the account. */

@@ -4,7 +4,7 @@ import { present } from "../../../dsl/present.ts";
 import { toHex } from "../../../runtime/crypto/hash.ts";
 import { signEvent } from "../../../runtime/event/envelope.ts";
 import type { EventBody, SignedEvent } from "../../../runtime/event/envelope.ts";
-import { formatOf } from "../../../runtime/format/support.ts";
+import { formatOf } from "../../../runtime/ledger/format-support.ts";
 import { MemoryLedger } from "../../../runtime/ledger/memory.ts";
 import {
   MANIFEST,

@@ -5,7 +5,7 @@ import { protectedParams } from "../../../protocols/resharing/context.ts";
 import { keyPlan } from "../../../protocols/key-change/context.ts";
 import type { KeyPlan } from "../../../protocols/key-change/context.ts";
 import { keyChangeProtocol } from "../../../protocols/key-change/index.ts";
-import { formatOf } from "../../../runtime/format/support.ts";
+import { formatOf } from "../../../runtime/ledger/format-support.ts";
 import type { AccountContext } from "../context.ts";
 import type { Locks } from "../operations/lock.ts";
 import { Packages } from "../packages.ts";

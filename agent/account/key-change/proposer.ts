@@ -4,7 +4,7 @@ import { present } from "../../../dsl/present.ts";
 import type { KeyChangeDevice, KeyPlan } from "../../../protocols/key-change/context.ts";
 import { keyChangeProtocol } from "../../../protocols/key-change/index.ts";
 import { isHeld } from "../../../runtime/account/locks.ts";
-import { requirePace } from "../../../runtime/session/beginning.ts";
+import { requirePace } from "../../../runtime/session/open/arguments.ts";
 import { declineIfImpersonated, onlineMembers, respondTo } from "../context.ts";
 import type { KeyChangeOptions } from "../options.ts";
 import type { DueWork } from "../reconcile.ts";

@@ -11,7 +11,7 @@ import { openedStep, readRecord, recordStep } from "../../../runtime/event/recor
 import { callerOf, rolesPlayedBy } from "../../../runtime/event/session.ts";
 import type { AccountKeeper } from "../../../runtime/index.ts";
 import { fits } from "../../../runtime/schema.ts";
-import { hasEnded } from "../../../runtime/session/secret.ts";
+import { hasEnded } from "../../../runtime/session/journal/secret.ts";
 import { recentSessions } from "../../../runtime/ledger/live.ts";
 
 export class AbandonedLocks {

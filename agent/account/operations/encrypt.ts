@@ -10,7 +10,7 @@ import {
   utf8ToBytes,
 } from "../../../runtime/crypto/hash.ts";
 import { openAtRest, sealAtRest } from "../../../runtime/crypto/vault.ts";
-import { refuseNewer } from "../../../runtime/format/version.ts";
+import { refuseNewer } from "../../../runtime/format.ts";
 import { Call } from "../calls.ts";
 import type { CallOptions } from "../calls.ts";
 import { readOnly } from "../context.ts";

@@ -13,7 +13,7 @@ import {
 import type { Link, LinkDevice, LinkSide } from "../../../protocols/index.ts";
 import { offerFault } from "../../../protocols/link/checks.ts";
 import { equalBytes, toHex } from "../../../runtime/crypto/hash.ts";
-import { encode, readCbor } from "../../../runtime/event/cbor.ts";
+import { encode, readCbor } from "../../../runtime/value/cbor.ts";
 import { EVENT_LIMITS } from "../../../runtime/event/envelope.ts";
 import { wallClock } from "../../../runtime/index.ts";
 import type { Note } from "../../../runtime/ledger/notes.ts";
@@ -25,7 +25,7 @@ import type { KeyContext } from "../key-change/context.ts";
 import { secretNotes, writeRecord } from "../secrets/records.ts";
 import type { SecretRecords } from "../secrets/records.ts";
 import { helpersFor, ownShare } from "../share-holders.ts";
-import { formatOf, requireFormat } from "../../../runtime/format/support.ts";
+import { formatOf, requireFormat } from "../../../runtime/ledger/format-support.ts";
 import type { Encryption } from "./encrypt.ts";
 import type { Signing } from "./sign.ts";
 

@@ -13,10 +13,10 @@ import type { KeyShare, NonceVault, SigningDevice } from "../../../protocols/ind
 import { maskSignature } from "../../../protocols/signing/sealed-statement.ts";
 import type { UnsealedStatement } from "../../../protocols/signing/sealed-statement.ts";
 import { EVENT_LIMITS } from "../../../runtime/event/envelope.ts";
-import { encode, readCbor } from "../../../runtime/event/cbor.ts";
+import { encode, readCbor } from "../../../runtime/value/cbor.ts";
 import type { SessionRun } from "../../../runtime/index.ts";
 import { bytes, fits, integer, record, text } from "../../../runtime/schema.ts";
-import { requireParams } from "../../../runtime/session/beginning.ts";
+import { requireParams } from "../../../runtime/session/open/arguments.ts";
 import { Call, isDeviceList } from "../calls.ts";
 import type { ApprovalOptions } from "../calls.ts";
 import { declineIfImpersonated, onlineMembers, respondTo } from "../context.ts";

@@ -1,7 +1,7 @@
 /** Presence tickets: short-lived bearer tokens that any member can check against its ledger. */
 import { concatBytes, equalBytes, labelled } from "../../../runtime/crypto/hash.ts";
 import type { PresenceTicket } from "../../../runtime/index.ts";
-import { factEvent, factsIn } from "../../../runtime/ledger/propose.ts";
+import { factEvent, factsIn } from "../../../runtime/membership/propose.ts";
 import { requireAdmitted } from "../../../runtime/membership/cast-vote.ts";
 import { Call, PEER_WAIT, voterIds } from "../calls.ts";
 import type { CallOptions } from "../calls.ts";

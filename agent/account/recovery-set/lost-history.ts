@@ -19,7 +19,7 @@ import type { VotesNeeded } from "../../../protocols/ballot/shown-vote.ts";
 import type { Constitution, Ledger, SignedEvent } from "../../../runtime/index.ts";
 import { recentEvents } from "../../../runtime/ledger/live.ts";
 import { noteType } from "../../../runtime/ledger/notes.ts";
-import { factsIn } from "../../../runtime/ledger/propose.ts";
+import { factsIn } from "../../../runtime/membership/propose.ts";
 import { integer, record } from "../../../runtime/schema.ts";
 import { batches } from "../../../runtime/sync/batches.ts";
 import { voterIds } from "../calls.ts";

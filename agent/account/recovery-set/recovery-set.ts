@@ -5,9 +5,9 @@
  */
 import { markNotes, skipNotes } from "../../../protocols/ballot/high-marks.ts";
 import { equalBytes, labelled, toHex } from "../../../runtime/crypto/hash.ts";
-import { encode } from "../../../runtime/event/cbor.ts";
+import { encode } from "../../../runtime/value/cbor.ts";
 import { EVENT_HASH } from "../../../runtime/event/envelope.ts";
-import { getOrMake } from "../../../runtime/event/get-or-make.ts";
+import { getOrMake } from "../../../runtime/get-or-make.ts";
 import type { SignedEvent } from "../../../runtime/index.ts";
 import { copies, devicesEver, keptNotes } from "../../../runtime/ledger/kept-notes.ts";
 import type { KeptNote } from "../../../runtime/ledger/kept-notes.ts";

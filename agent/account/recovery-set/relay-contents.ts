@@ -1,6 +1,6 @@
 /** The events of the recovery set that the relay keeps without expiry, for members that return after its retention. */
 import { skipNotes } from "../../../protocols/ballot/high-marks.ts";
-import { FORMAT_SESSION } from "../../../runtime/format/support.ts";
+import { FORMAT_SESSION } from "../../../runtime/ledger/format-support.ts";
 import type { Ledger, SignedEvent } from "../../../runtime/index.ts";
 import { grouped } from "../../../runtime/ledger/archive/finished.ts";
 import { copies } from "../../../runtime/ledger/kept-notes.ts";

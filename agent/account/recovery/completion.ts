@@ -3,7 +3,7 @@ import { ProtocolError } from "../../../dsl/index.ts";
 import { aboutKey, resharingProtocol } from "../../../protocols/index.ts";
 import { publicPackageOf } from "../../../protocols/shared-key.ts";
 import { equalBytes } from "../../../runtime/crypto/hash.ts";
-import { requireFormat } from "../../../runtime/format/support.ts";
+import { requireFormat } from "../../../runtime/ledger/format-support.ts";
 import { ROUND_TRIP, WEEK, isUpgraded } from "../key-change/context.ts";
 import type { KeyContext } from "../key-change/context.ts";
 import { isStranded } from "../key-change/targets.ts";

@@ -1,7 +1,7 @@
 /** Follows a recovery's outcome: adopts its constitution, rolls back after a failure, or tells the owner. */
 import { ProtocolError } from "../../../dsl/index.ts";
 import { memberNumber } from "../../../protocols/shared-key.ts";
-import { endorse, endorsements } from "../../../runtime/account/endorsement.ts";
+import { endorse, endorsements } from "../../../runtime/membership/endorsement.ts";
 import { equalBytes } from "../../../runtime/crypto/hash.ts";
 import { membersOf, rolesPlayedBy } from "../../../runtime/event/session.ts";
 import { changedBack } from "../../../runtime/index.ts";

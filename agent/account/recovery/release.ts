@@ -1,7 +1,7 @@
 /** The user's answer to a recovery, and what a guardian hands over because of it. */
 import type { Asking, RecoveryRequest, Resharing } from "../../../protocols/index.ts";
 import { hasApproved } from "../../../protocols/recovery/account.ts";
-import { getOrMake } from "../../../runtime/event/get-or-make.ts";
+import { getOrMake } from "../../../runtime/get-or-make.ts";
 import type { KeyContext } from "../key-change/context.ts";
 import { idsOf, isSameSharing } from "../sharing.ts";
 

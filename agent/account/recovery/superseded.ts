@@ -2,7 +2,7 @@
 import { amended } from "../../../runtime/account/constitution.ts";
 import { successorIn } from "../../../runtime/account/successor.ts";
 import { isPayloadOf } from "../../../runtime/account/events.ts";
-import { getOrMake } from "../../../runtime/event/get-or-make.ts";
+import { getOrMake } from "../../../runtime/get-or-make.ts";
 import type { Constitution, Ledger } from "../../../runtime/index.ts";
 import { lossProof, lossReports, lossSignatures } from "../../../runtime/membership/loss.ts";
 import { idsOf } from "../sharing.ts";

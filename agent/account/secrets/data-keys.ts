@@ -1,6 +1,6 @@
 /** The data keys that this device has. They are also stored locally, because removing a device can retract its records. */
 import { labelled, toHex } from "../../../runtime/crypto/hash.ts";
-import { encode } from "../../../runtime/event/cbor.ts";
+import { encode } from "../../../runtime/value/cbor.ts";
 import { loadValues } from "../../../runtime/event/erasable.ts";
 import { bytes, list, oneOf, record } from "../../../runtime/schema.ts";
 import type { AccountContext } from "../context.ts";

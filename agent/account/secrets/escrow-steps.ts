@@ -5,7 +5,7 @@ import type { KeyShare } from "../../../protocols/index.ts";
 import { memberNumber } from "../../../protocols/shared-key.ts";
 import { equalBytes, labelled, toHex } from "../../../runtime/crypto/hash.ts";
 import { isElement } from "../../../runtime/crypto/ristretto.ts";
-import { getOrMake } from "../../../runtime/event/get-or-make.ts";
+import { getOrMake } from "../../../runtime/get-or-make.ts";
 import { membersOf } from "../../../runtime/event/session.ts";
 import type { GroupKey } from "../../../runtime/index.ts";
 import { keptNotes } from "../../../runtime/ledger/kept-notes.ts";

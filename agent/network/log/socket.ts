@@ -2,7 +2,7 @@
 import WebSocket from "isomorphic-ws";
 import type { RandomBytes } from "../../../dsl/action.ts";
 import { toHex } from "../../../runtime/crypto/hash.ts";
-import { newerFormat } from "../../../runtime/format/version.ts";
+import { newerFormat } from "../../../runtime/format.ts";
 import type { TimeSource } from "../../../runtime/time/time-source.ts";
 import { relayUnreachable } from "../relay-errors.ts";
 import { CLOSE, LOG_VERSION, MAX_WIRE_BYTES, encodeFrame, readServerFrame } from "./frames.ts";

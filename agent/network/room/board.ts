@@ -7,9 +7,9 @@ import { sealingKeyOf } from "../../../runtime/crypto/hpke.ts";
 import type { Device } from "../../../runtime/event/device.ts";
 import { eventHash } from "../../../runtime/event/envelope.ts";
 import type { SignedEvent } from "../../../runtime/event/envelope.ts";
-import { getOrMake } from "../../../runtime/event/get-or-make.ts";
+import { getOrMake } from "../../../runtime/get-or-make.ts";
 import type { MemoryLedger } from "../../../runtime/ledger/memory.ts";
-import { nameOfKey, offeredBy } from "../../../runtime/session/offers.ts";
+import { nameOfKey, offeredBy } from "../../../runtime/session/sealing/offers.ts";
 import type { RelayClient, RelayLog } from "../relay-client.ts";
 import { makeKeyRequest, readKeyRequest, requesters } from "./key-request.ts";
 import type { KeyRequest } from "./key-request.ts";
@@ -20,7 +20,7 @@ import type { RoomSecret } from "../place.ts";
 import { Room } from "./room.ts";
 import { recentEvents } from "../../../runtime/ledger/live.ts";
 import type { PositionStore } from "./mailbox-position.ts";
-import { encode } from "../../../runtime/event/cbor.ts";
+import { encode } from "../../../runtime/value/cbor.ts";
 
 export interface BoardOptions {
   readonly relay: RelayClient;

@@ -1,5 +1,5 @@
 /** The content of one mailbox message: a list of events. */
-import { readCbor } from "../../../runtime/event/cbor.ts";
+import { readCbor } from "../../../runtime/value/cbor.ts";
 import { EVENT_LIMITS } from "../../../runtime/event/envelope.ts";
 import { bytes, fits, list } from "../../../runtime/schema.ts";
 

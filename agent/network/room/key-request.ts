@@ -5,9 +5,9 @@
 import { labelled } from "../../../runtime/crypto/hash.ts";
 import { SEALING_KEY_BYTES } from "../../../runtime/crypto/hpke.ts";
 import { signatures } from "../../../runtime/crypto/signature.ts";
-import { encode, readCbor } from "../../../runtime/event/cbor.ts";
+import { encode, readCbor } from "../../../runtime/value/cbor.ts";
 import { bytes, deviceId, fits, integer, oneOf, record } from "../../../runtime/schema.ts";
-import { nameOfKey } from "../../../runtime/session/offers.ts";
+import { nameOfKey } from "../../../runtime/session/sealing/offers.ts";
 import type { NoticeReader, Recipient } from "./notice.ts";
 
 export interface KeyRequest {

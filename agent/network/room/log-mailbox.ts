@@ -9,7 +9,7 @@
 import { ProtocolError } from "../../../dsl/errors.ts";
 import { equalBytes, utf8ToBytes } from "../../../runtime/crypto/hash.ts";
 import { eventHash } from "../../../runtime/event/envelope.ts";
-import { newerReporter } from "../../../runtime/format/encoded.ts";
+import { newerReporter } from "../../../runtime/value/newer-message.ts";
 import type { MemoryLedger } from "../../../runtime/ledger/memory.ts";
 import type { TimeSource } from "../../../runtime/time/time-source.ts";
 import type { LogClient, LogPage } from "../log/log-client.ts";

@@ -5,7 +5,7 @@
  * decides nothing.
  */
 import { ProtocolError } from "../../../dsl/errors.ts";
-import { encode } from "../../../runtime/event/cbor.ts";
+import { encode } from "../../../runtime/value/cbor.ts";
 import { eventHash } from "../../../runtime/event/envelope.ts";
 import type { SignedEvent } from "../../../runtime/event/envelope.ts";
 import type { MemoryLedger } from "../../../runtime/ledger/memory.ts";
@@ -13,7 +13,7 @@ import { MAX_BATCH_BYTES, MAX_BATCH_EVENTS, readBatch } from "./event-batch.ts";
 import type { TimeSource } from "../../../runtime/time/time-source.ts";
 import type { RelayClient, RelayLog } from "../relay-client.ts";
 import type { Room } from "./room.ts";
-import { newerReporter } from "../../../runtime/format/encoded.ts";
+import { newerReporter } from "../../../runtime/value/newer-message.ts";
 
 export interface MailboxOptions {
   readonly relay: RelayClient;

@@ -4,7 +4,7 @@
  */
 import type { RandomBytes } from "../../../dsl/action.ts";
 import { toHex } from "../../../runtime/crypto/hash.ts";
-import { encode, readCbor } from "../../../runtime/event/cbor.ts";
+import { encode, readCbor } from "../../../runtime/value/cbor.ts";
 import { boolean, bytes, fits, optional, record } from "../../../runtime/schema.ts";
 import type { Channel } from "../../../runtime/sync/channel.ts";
 import { MAX_FRAME_BYTES } from "../../../runtime/sync/frames.ts";
@@ -12,7 +12,7 @@ import { Inbox } from "../../../runtime/sync/inbox.ts";
 import type { TimeSource } from "../../../runtime/time/time-source.ts";
 import type { RelayClient, RelayTopic } from "../relay-client.ts";
 import type { Room } from "./room.ts";
-import { newerReporter } from "../../../runtime/format/encoded.ts";
+import { newerReporter } from "../../../runtime/value/newer-message.ts";
 
 export interface MeetingOptions {
   readonly relay: RelayClient;

@@ -4,9 +4,9 @@
  */
 import { labelled, toHex } from "../../../runtime/crypto/hash.ts";
 import { signatures } from "../../../runtime/crypto/signature.ts";
-import { encode, readCbor } from "../../../runtime/event/cbor.ts";
+import { encode, readCbor } from "../../../runtime/value/cbor.ts";
 import type { Device } from "../../../runtime/event/device.ts";
-import { getOrMake } from "../../../runtime/event/get-or-make.ts";
+import { getOrMake } from "../../../runtime/get-or-make.ts";
 import type { Ledger } from "../../../runtime/ledger/ledger.ts";
 import { bytes, fits, integer, oneOf, record, text } from "../../../runtime/schema.ts";
 import type { RelayClient } from "../relay-client.ts";

@@ -7,12 +7,12 @@ import { ProtocolError } from "../../../dsl/errors.ts";
 import { hkdf, labelled, lengthPrefixed, toHex } from "../../../runtime/crypto/hash.ts";
 import { open, seal, sealingKeyOf } from "../../../runtime/crypto/hpke.ts";
 import { signatures } from "../../../runtime/crypto/signature.ts";
-import { encode, readCbor } from "../../../runtime/event/cbor.ts";
+import { encode, readCbor } from "../../../runtime/value/cbor.ts";
 import type { Device } from "../../../runtime/event/device.ts";
 import { secretOfKey } from "../../../runtime/event/sealed.ts";
 import type { Ledger } from "../../../runtime/ledger/ledger.ts";
 import { bytes, fits, integer, list, record, text } from "../../../runtime/schema.ts";
-import { offeredBy } from "../../../runtime/session/offers.ts";
+import { offeredBy } from "../../../runtime/session/sealing/offers.ts";
 import { ROOM_KEY_BYTES } from "../place.ts";
 
 interface Box {

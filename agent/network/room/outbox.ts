@@ -1,6 +1,6 @@
 /** The events that a mailbox lacks, until the relay has acknowledged them. */
 import { ProtocolError } from "../../../dsl/errors.ts";
-import { encode } from "../../../runtime/event/cbor.ts";
+import { encode } from "../../../runtime/value/cbor.ts";
 import type { SignedEvent } from "../../../runtime/event/envelope.ts";
 import type { MemoryLedger } from "../../../runtime/ledger/memory.ts";
 import type { TimeSource } from "../../../runtime/time/time-source.ts";

@@ -4,10 +4,10 @@
  * and truncates what came before.
  */
 import { ProtocolError } from "../../../dsl/errors.ts";
-import { encode } from "../../../runtime/event/cbor.ts";
+import { encode } from "../../../runtime/value/cbor.ts";
 import { eventHash } from "../../../runtime/event/envelope.ts";
 import type { SignedEvent } from "../../../runtime/event/envelope.ts";
-import { newerReporter } from "../../../runtime/format/encoded.ts";
+import { newerReporter } from "../../../runtime/value/newer-message.ts";
 import type { MemoryLedger } from "../../../runtime/ledger/memory.ts";
 import { list, record, text } from "../../../runtime/schema.ts";
 import type { Schema } from "../../../runtime/schema.ts";

@@ -4,7 +4,7 @@ import { ProtocolError } from "../../../dsl/errors.ts";
 import { labelled, toHex } from "../../../runtime/crypto/hash.ts";
 import { SEALING_KEY_BYTES } from "../../../runtime/crypto/hpke.ts";
 import { signatures } from "../../../runtime/crypto/signature.ts";
-import { encode } from "../../../runtime/event/cbor.ts";
+import { encode } from "../../../runtime/value/cbor.ts";
 import { DEVICE_ID } from "../../../runtime/event/envelope.ts";
 import { VERSION, binary, readAs } from "../encoding.ts";
 

@@ -5,8 +5,8 @@ import type { Protocol } from "../../../dsl/protocol.ts";
 import type { Participants } from "../../../dsl/role.ts";
 import { toHex } from "../../../runtime/crypto/hash.ts";
 import { sealingKeyOf } from "../../../runtime/crypto/hpke.ts";
-import { getOrMake } from "../../../runtime/event/get-or-make.ts";
-import { refuseNewer } from "../../../runtime/format/version.ts";
+import { getOrMake } from "../../../runtime/get-or-make.ts";
+import { refuseNewer } from "../../../runtime/format.ts";
 import type {
   DeviceAgent,
   Invitation,
@@ -14,7 +14,7 @@ import type {
   Ledger,
   SessionRun,
 } from "../../../runtime/index.ts";
-import { requireRoles } from "../../../runtime/session/beginning.ts";
+import { requireRoles } from "../../../runtime/session/open/arguments.ts";
 import type { OpenDevice } from "../../home/lifecycle.ts";
 import { relayAccess } from "../../home/platform.ts";
 import { inboxChannel, inboxUrl } from "../../network/log/inbox-address.ts";

@@ -8,7 +8,7 @@ import { labelled, toHex, utf8ToBytes } from "../../../runtime/crypto/hash.ts";
 import { open, seal } from "../../../runtime/crypto/hpke.ts";
 import { signatures } from "../../../runtime/crypto/signature.ts";
 import { openAtRest, sealAtRest } from "../../../runtime/crypto/vault.ts";
-import { encode } from "../../../runtime/event/cbor.ts";
+import { encode } from "../../../runtime/value/cbor.ts";
 import type { Device } from "../../../runtime/event/device.ts";
 import type { SignedEvent } from "../../../runtime/event/envelope.ts";
 import { VERSION, binary, readAs } from "../encoding.ts";

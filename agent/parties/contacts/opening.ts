@@ -5,14 +5,14 @@ import type { Participants } from "../../../dsl/role.ts";
 import type { Device } from "../../../runtime/event/device.ts";
 import { openSession } from "../../../runtime/event/session.ts";
 import type { Session } from "../../../runtime/event/session.ts";
-import type { SessionRun } from "../../../runtime/session/agent.ts";
+import type { SessionRun } from "../../../runtime/session/open/agent.ts";
 import {
   openingParams,
   requireBeginning,
   requirePace,
   requireRoles,
-} from "../../../runtime/session/beginning.ts";
-import { isSealed } from "../../../runtime/session/offers.ts";
+} from "../../../runtime/session/open/arguments.ts";
+import { isSealed } from "../../../runtime/session/sealing/offers.ts";
 import type { TimeSource } from "../../../runtime/time/time-source.ts";
 import { PARTY_KEY, rosterOf } from "../../../runtime/parties/roster.ts";
 import { requireAccountless } from "../../../runtime/parties/requirements.ts";

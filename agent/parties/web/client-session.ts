@@ -7,9 +7,9 @@ import { systemEntropy as random } from "../../../runtime/crypto/system-entropy.
 import { memorySecrets } from "../../../runtime/event/erasable.ts";
 import { printable } from "../../../runtime/event/show.ts";
 import type { Receipt } from "../../../runtime/receipt/receipt.ts";
-import { DeviceAgent } from "../../../runtime/session/agent.ts";
-import type { Observer } from "../../../runtime/session/notices.ts";
-import { isSealed } from "../../../runtime/session/offers.ts";
+import { DeviceAgent } from "../../../runtime/session/open/agent.ts";
+import type { Observer } from "../../../runtime/session/observe/notices.ts";
+import { isSealed } from "../../../runtime/session/sealing/offers.ts";
 import type { TimeSource } from "../../../runtime/time/time-source.ts";
 import { wallClock } from "../../../runtime/time/wall-clock.ts";
 import { withSealingSecret } from "../../../runtime/parties/sealing.ts";

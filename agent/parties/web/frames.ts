@@ -1,7 +1,7 @@
 /** The messages between a client and a server: one CBOR map per WebSocket message. */
 import * as v from "valibot";
 import { SEALING_KEY_BYTES } from "../../../runtime/crypto/hpke.ts";
-import { encode } from "../../../runtime/event/cbor.ts";
+import { encode } from "../../../runtime/value/cbor.ts";
 import { VERSION, binary, readAs } from "../encoding.ts";
 
 export const MAX_FRAME_BYTES: number = 160 * 1024;

@@ -2,7 +2,7 @@
 import type { IncomingMessage, Server } from "node:http";
 import type { Awaitable } from "../../../dsl/action.ts";
 import type { Receipt } from "../../../runtime/receipt/receipt.ts";
-import type { Observer } from "../../../runtime/session/notices.ts";
+import type { Observer } from "../../../runtime/session/observe/notices.ts";
 import type { TimeSource } from "../../../runtime/time/time-source.ts";
 import type { RolesOf } from "./roles.ts";
 

@@ -5,7 +5,7 @@ import type { Participants } from "../../../dsl/role.ts";
 import { toHex } from "../../../runtime/crypto/hash.ts";
 import type { Device } from "../../../runtime/event/device.ts";
 import { makeReceipt } from "../../../runtime/receipt/make.ts";
-import { DeviceAgent } from "../../../runtime/session/agent.ts";
+import { DeviceAgent } from "../../../runtime/session/open/agent.ts";
 import type { TimeSource } from "../../../runtime/time/time-source.ts";
 import { sameValue } from "../../../runtime/value/canonical.ts";
 import type { AnyProtocol } from "../../../runtime/parties/requirements.ts";

@@ -2,7 +2,7 @@
 import type { IncomingMessage, Server } from "node:http";
 import type { Duplex } from "node:stream";
 import { ProtocolError } from "../../../dsl/errors.ts";
-import { getOrMake } from "../../../runtime/event/get-or-make.ts";
+import { getOrMake } from "../../../runtime/get-or-make.ts";
 
 type Upgrade = (request: IncomingMessage, stream: Duplex, head: Buffer) => void;
 

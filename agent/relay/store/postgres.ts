@@ -1,7 +1,7 @@
 /** PostgreSQL, shared by any number of relay processes. */
 import { Pool } from "pg";
-import { getOrMake } from "../../../runtime/event/get-or-make.ts";
-import { refuseNewer } from "../../../runtime/format/version.ts";
+import { getOrMake } from "../../../runtime/get-or-make.ts";
+import { refuseNewer } from "../../../runtime/format.ts";
 import type { TimeSource } from "../../../runtime/time/time-source.ts";
 import {
   RESERVE_BYTES,

@@ -2,8 +2,8 @@
 import { closeSync, openSync } from "node:fs";
 import Sqlite from "libsql";
 import * as v from "valibot";
-import { getOrMake } from "../../../runtime/event/get-or-make.ts";
-import { refuseNewer } from "../../../runtime/format/version.ts";
+import { getOrMake } from "../../../runtime/get-or-make.ts";
+import { refuseNewer } from "../../../runtime/format.ts";
 import {
   RESERVE_BYTES,
   ROW_BYTES,

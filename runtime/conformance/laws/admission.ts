@@ -1,5 +1,5 @@
 /** What is refused, and for which reason. Hostile input is an outcome: the ledger never throws at it. */
-import { encode } from "../../event/cbor.ts";
+import { encode } from "../../value/cbor.ts";
 import type { SignedEvent } from "../../event/envelope.ts";
 import {
   OPERATION,

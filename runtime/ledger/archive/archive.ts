@@ -2,7 +2,7 @@
 import { fromHex } from "../../crypto/hash.ts";
 import { boundedCache } from "../../crypto/signature.ts";
 import { EVENT_LIMITS, type SignedEvent, readEvent } from "../../event/envelope.ts";
-import { getOrMake } from "../../event/get-or-make.ts";
+import { getOrMake } from "../../get-or-make.ts";
 import type { EventFilter } from "../filter.ts";
 import { SessionIndex } from "../session-index.ts";
 import type { Unit } from "./finished.ts";

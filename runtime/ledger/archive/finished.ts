@@ -7,7 +7,7 @@ import { isPayloadOf } from "../../account/events.ts";
 import { type SessionState, isOver } from "../../account/sessions.ts";
 import type { AccountState } from "../../account/state.ts";
 import { EVENT_HASH, MAX_COUNT, type SignedEvent } from "../../event/envelope.ts";
-import { getOrMake } from "../../event/get-or-make.ts";
+import { getOrMake } from "../../get-or-make.ts";
 import { openedStep, readRecord } from "../../event/record.ts";
 import { callerOf } from "../../event/session.ts";
 import { manifestVotedFor } from "./expiry.ts";

@@ -12,10 +12,10 @@ import type { SignedEvent } from "../../event/envelope.ts";
 import { SessionConfirmed, isConfirmation, confirmedStep } from "../../event/record.ts";
 import type { Commitment } from "../../event/record.ts";
 import { openPayload, sealPayload } from "../../event/sealed.ts";
-import type { Acting } from "../action-context.ts";
-import { offeredBy } from "../offers.ts";
-import { settled } from "../task.ts";
-import type { Task } from "../task.ts";
+import type { Acting } from "../actions/action-context.ts";
+import { offeredBy } from "../sealing/offers.ts";
+import { settled } from "../../task.ts";
+import type { Task } from "../../task.ts";
 
 /** The fields that the record gains. */
 export type { Commitment };

@@ -5,9 +5,9 @@
 import * as v from "valibot";
 import { ProtocolError } from "../../../dsl/errors.ts";
 import type { ErasableSecrets } from "../../event/erasable.ts";
-import { FORMAT, refuseNewer } from "../../format/version.ts";
-import { isPromise, settled } from "../task.ts";
-import type { Task } from "../task.ts";
+import { FORMAT, refuseNewer } from "../../format.ts";
+import { isPromise, settled } from "../../task.ts";
+import type { Task } from "../../task.ts";
 
 /** A page with this many characters is full. */
 const PAGE_LENGTH = 4 * 1024;

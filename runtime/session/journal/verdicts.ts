@@ -1,7 +1,7 @@
 /** Journals the events that `accept` accepted, so that a check that reads a clock or a database cannot blame their authors on replay. */
 import { accepted } from "../../../dsl/action.ts";
 import type { Awaitable, Verdict } from "../../../dsl/action.ts";
-import { andThen } from "../task.ts";
+import { andThen } from "../../task.ts";
 import type { Journal } from "./journal.ts";
 
 /** The verdict on the event with this hash. It is durable after the journal's next flush. */

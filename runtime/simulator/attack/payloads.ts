@@ -4,7 +4,7 @@ import type { EventWrite, Script } from "../../../dsl/projection/script.ts";
 import { addressedStep } from "../../event/addressed.ts";
 import type { SignedEvent } from "../../event/envelope.ts";
 import { SEALED_LIMITS, sealPayload } from "../../event/sealed.ts";
-import { offeredBy } from "../../session/offers.ts";
+import { offeredBy } from "../../session/sealing/offers.ts";
 import { aside, pause, replaced, saying, unchecked } from "../edit.ts";
 import { secondHalf } from "./liar.ts";
 import type { Liar } from "./liar.ts";

@@ -1,5 +1,5 @@
 /** Runs a scenario to its end, and judges it. */
-import type { Notice } from "../../session/notices.ts";
+import type { Notice } from "../../session/observe/notices.ts";
 import type { SignedEvent } from "../../event/envelope.ts";
 import { faultyWorld } from "./faults.ts";
 import { properties } from "./properties.ts";

@@ -1,6 +1,6 @@
 /** What the devices of a run did, step by step: to compare two runs, and to show one. */
 import { labelled, toHex } from "../../crypto/hash.ts";
-import type { Notice } from "../../session/notices.ts";
+import type { Notice } from "../../session/observe/notices.ts";
 
 export interface TraceStep {
   readonly epoch: number;

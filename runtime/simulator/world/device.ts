@@ -10,7 +10,7 @@ import { fixSealingKeys } from "../../parties/sealing.ts";
 import type { PrivateRoster } from "./parties.ts";
 import type { SimulatedRole } from "./role.ts";
 import type { SimulatedTimeSource } from "./scheduler.ts";
-import { assumeCurrentFormat } from "../../format/support.ts";
+import { assumeCurrentFormat } from "../../ledger/format-support.ts";
 
 const ACCOUNT_LEDGER = "ledger";
 

@@ -7,13 +7,13 @@ import type { Verdict } from "../../../dsl/action.ts";
 import { ProtocolError } from "../../../dsl/errors.ts";
 import { labelled } from "../../crypto/hash.ts";
 import { signatures } from "../../crypto/signature.ts";
-import { getOrMake } from "../../event/get-or-make.ts";
+import { getOrMake } from "../../get-or-make.ts";
 import { groupEventBytes } from "../../event/group-signed.ts";
 import type { GroupEvent, GroupSigned } from "../../event/group-signed.ts";
-import { DRAFT_PATIENCE, Drafts } from "../../session/drafts.ts";
-import type { ApprovalRequest, PollingGroup } from "../../session/group.ts";
-import type { Task } from "../../session/task.ts";
-import { lookUntil, lookingForAbort, startAgain } from "../../session/wait.ts";
+import { DRAFT_PATIENCE, Drafts } from "../../session/send/drafts.ts";
+import type { ApprovalRequest, PollingGroup } from "../../session/send/group.ts";
+import type { Task } from "../../task.ts";
+import { lookUntil, lookingForAbort, startAgain } from "../../session/receive/quorum.ts";
 
 const { publicKey, secretKey } = signatures.keyPair(labelled("aura/simulator/group/v1"));
 

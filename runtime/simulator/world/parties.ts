@@ -6,7 +6,7 @@ import type { Device } from "../../event/device.ts";
 import type { ScriptsByRole } from "../../monitor/local-types.ts";
 import { rosterOf } from "../../parties/roster.ts";
 import type { Party } from "../../parties/roster.ts";
-import { isSealed } from "../../session/offers.ts";
+import { isSealed } from "../../session/sealing/offers.ts";
 
 export interface PrivateRoster {
   readonly roster: AccountRoster;

@@ -1,8 +1,8 @@
 /** One role of a session on a simulated device: a task that the scheduler drives. */
 import { ProtocolError } from "../../../dsl/errors.ts";
 import type { ErrorPlace } from "../../../dsl/errors.ts";
-import type { Task, WakeCondition } from "../../session/task.ts";
-import type { Outcome } from "../../session/outcome-type.ts";
+import type { Task, WakeCondition } from "../../task.ts";
+import type { Outcome } from "../../session/run/outcome-type.ts";
 import type { End } from "../trial.ts";
 
 export interface RolePlace {

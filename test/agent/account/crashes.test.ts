@@ -1,7 +1,7 @@
 /** A device loses power at a disk write in the middle of an operation. The operation finishes without being called again. */
 import { describe, expect, it } from "vitest";
 import { ProtocolError } from "../../../dsl/index.ts";
-import { getOrMake } from "../../../runtime/event/get-or-make.ts";
+import { getOrMake } from "../../../runtime/get-or-make.ts";
 import { sized } from "../../seed.ts";
 import { DAY } from "../world/world.ts";
 import { MAIL, Scene, of } from "./scene.ts";

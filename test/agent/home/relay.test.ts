@@ -1,8 +1,8 @@
 /** The mailbox cursor, retention and moving, through `Home`. */
 import { expect, it } from "vitest";
 import { createAccount } from "../../../agent/index.ts";
-import { offerNext } from "../../../runtime/session/one-time-keys.ts";
-import { drive } from "../../../runtime/session/task.ts";
+import { offerNext } from "../../../runtime/session/sealing/one-time-keys.ts";
+import { drive } from "../../../runtime/task.ts";
 import { DAY, World } from "../world/world.ts";
 
 const [OLD, NEW] = ["ws://relay.invalid", "ws://new.invalid"];

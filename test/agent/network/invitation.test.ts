@@ -18,7 +18,7 @@ import { accepted } from "../../../dsl/index.ts";
 import { seededEntropy } from "../../../runtime/crypto/entropy.ts";
 import { toHex, utf8ToBytes } from "../../../runtime/crypto/hash.ts";
 import { sealingKeyOf } from "../../../runtime/crypto/hpke.ts";
-import { decode, encode } from "../../../runtime/event/cbor.ts";
+import { decode, encode } from "../../../runtime/value/cbor.ts";
 import { keyFingerprint, wallClock } from "../../../runtime/index.ts";
 import { bytes, fits, integer, record, text } from "../../../runtime/schema.ts";
 import type { Channel } from "../../../runtime/sync/channel.ts";

@@ -14,7 +14,7 @@ import { auction } from "../../../examples/28-auction/generated/auction.protocol
 import { escrow } from "../../../examples/33-escrow/generated/escrow.protocol.ts";
 import { payment } from "../../../examples/38-payment/generated/payment.protocol.ts";
 import { checkout } from "../../../examples/42-checkout/generated/checkout.protocol.ts";
-import { encode } from "../../../runtime/event/cbor.ts";
+import { encode } from "../../../runtime/value/cbor.ts";
 import { Chance } from "../../../runtime/simulator/world/chance.ts";
 import { sized } from "../../seed.ts";
 import { DAY, World } from "../world/world.ts";

@@ -1,6 +1,6 @@
 /** The disk of one simulated device: a `SimulatedDisk` for each folder. */
 import { posix } from "node:path";
-import { getOrMake } from "../../../runtime/event/get-or-make.ts";
+import { getOrMake } from "../../../runtime/get-or-make.ts";
 import { PowerLoss, SimulatedDisk } from "../../../runtime/simulator/world/disk.ts";
 import type { Files } from "../../../runtime/store/files.ts";
 

@@ -8,7 +8,7 @@ import type {
 } from "../../../agent/network/log/log-client.ts";
 import type { TopicListener } from "../../../agent/network/relay-client.ts";
 import { SwitchingClient } from "../../../agent/network/switching-client.ts";
-import { getOrMake } from "../../../runtime/event/get-or-make.ts";
+import { getOrMake } from "../../../runtime/get-or-make.ts";
 import { virtualClock } from "../../../runtime/index.ts";
 
 /** The default of `agent/relay/server.ts`, in epochs. */

@@ -5,7 +5,7 @@
 import { setImmediate as drainMicrotasks } from "node:timers/promises";
 import { Home, createAccount, joinAccount } from "../../../agent/index.ts";
 import type { DeviceRecovery, OpenHomeOptions } from "../../../agent/index.ts";
-import { getOrMake } from "../../../runtime/event/get-or-make.ts";
+import { getOrMake } from "../../../runtime/get-or-make.ts";
 import type { Member } from "../../../runtime/index.ts";
 import { WorldClock } from "./clock.ts";
 import { SimulatedDevice } from "./device.ts";

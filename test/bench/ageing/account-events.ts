@@ -6,7 +6,7 @@ import { KeyStore, createAccount, keptDevice } from "../../../agent/index.ts";
 import { systemEntropy, wallClock } from "../../../runtime/index.ts";
 import type { TimeSource } from "../../../runtime/index.ts";
 import { cpuMs, openHome } from "./devices.ts";
-import { factEvent } from "../../../runtime/ledger/propose.ts";
+import { factEvent } from "../../../runtime/membership/propose.ts";
 
 export async function benchAccountEvents(
   print: (line: string) => void,

@@ -9,7 +9,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { pathToFileURL } from "node:url";
 import { accessToLedger } from "../../../cli/ledger-keys.ts";
 import { accepted } from "../../../dsl/index.ts";
-import { FORMAT } from "../../../runtime/format/version.ts";
+import { FORMAT } from "../../../runtime/format.ts";
 import { pack } from "./archive.ts";
 import type { Expected } from "./archive.ts";
 

@@ -6,7 +6,7 @@ import { changedBody } from "../../../dsl/projection/script.ts";
 import type { Script, ScriptNode } from "../../../dsl/projection/script.ts";
 import type { Protocol } from "../../../dsl/protocol.ts";
 import type { Participants } from "../../../dsl/role.ts";
-import { getOrMake } from "../../../runtime/event/get-or-make.ts";
+import { getOrMake } from "../../../runtime/get-or-make.ts";
 import type { Notice } from "../../../runtime/index.ts";
 import { Chance } from "../../../runtime/simulator/world/chance.ts";
 import { Said } from "../../runtime/scripts.ts";

@@ -9,7 +9,7 @@ import {
 } from "../../../protocols/index.ts";
 import type { AccountRecovery, KeyShare } from "../../../protocols/index.ts";
 import { plainConstitution } from "../../../runtime/account/constitution.ts";
-import { factEvent, voteEvent } from "../../../runtime/ledger/propose.ts";
+import { factEvent, voteEvent } from "../../../runtime/membership/propose.ts";
 import {
   AccountKeeper,
   DeviceAgent,

@@ -17,7 +17,7 @@ import type { VotingSecret } from "../../../runtime/crypto/voting-key.ts";
 import type { SignedEvent } from "../../../runtime/event/envelope.ts";
 import { MemoryLedger, openSession, publicSide } from "../../../runtime/index.ts";
 import type { Session } from "../../../runtime/index.ts";
-import { announce } from "../../../runtime/session/write.ts";
+import { announce } from "../../../runtime/session/send/write.ts";
 import { deviceNames, found, makeDevice, stageOf } from "../../runtime/stage.ts";
 import type { Ending, Stage } from "../../runtime/stage.ts";
 

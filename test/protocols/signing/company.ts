@@ -12,7 +12,7 @@ import {
   voteEvent,
 } from "../../../runtime/index.ts";
 import type { AccountRoster, Ledger } from "../../../runtime/index.ts";
-import type { Group } from "../../../runtime/session/group.ts";
+import type { Group } from "../../../runtime/session/send/group.ts";
 import { found, stageOf, votesOfAlice } from "../../runtime/stage.ts";
 import { vault } from "./scene.ts";
 

@@ -17,7 +17,7 @@ import {
   voteEvent,
 } from "../../../runtime/index.ts";
 import type { Session } from "../../../runtime/index.ts";
-import type { Group } from "../../../runtime/session/group.ts";
+import type { Group } from "../../../runtime/session/send/group.ts";
 import { write } from "../../runtime/forge.ts";
 import { found, votesOfAlice } from "../../runtime/stage.ts";
 import { lying } from "../lying.ts";

@@ -14,9 +14,9 @@ import {
   votingKeyOf,
 } from "../../../runtime/crypto/voting-key.ts";
 import { publicSide } from "../../../runtime/event/device.ts";
-import { advertiseFormat } from "../../../runtime/format/support.ts";
+import { advertiseFormat } from "../../../runtime/ledger/format-support.ts";
 import { MemoryLedger } from "../../../runtime/ledger/memory.ts";
-import { factEvent } from "../../../runtime/ledger/propose.ts";
+import { factEvent } from "../../../runtime/membership/propose.ts";
 import { encodeRoster, readRoster } from "../../../runtime/membership/by-hand.ts";
 import { AccountKeeper } from "../../../runtime/membership/keeper.ts";
 import { keepSecret } from "../../../runtime/membership/voting-memory.ts";

@@ -7,7 +7,7 @@ import type { ScriptNode } from "../../../dsl/projection/script.ts";
 import { MAX_KEPT_BYTES } from "../../../runtime/event/erasable.ts";
 import type { ErasableSecrets } from "../../../runtime/event/erasable.ts";
 import { Journal } from "../../../runtime/session/journal/journal.ts";
-import { drive } from "../../../runtime/session/task.ts";
+import { drive } from "../../../runtime/task.ts";
 import { restore, snapshotOf } from "../../../runtime/value/snapshot.ts";
 import {
   Said,

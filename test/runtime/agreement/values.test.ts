@@ -7,7 +7,7 @@ import { z } from "zod";
 import { event } from "../../../dsl/event.ts";
 import type { PayloadSchema } from "../../../dsl/event.ts";
 import { toHex } from "../../../runtime/crypto/hash.ts";
-import { decode, encode } from "../../../runtime/event/cbor.ts";
+import { decode, encode } from "../../../runtime/value/cbor.ts";
 import { checkReceipt, localAgents, makeReceipt } from "../../../runtime/index.ts";
 import { anything, number, optional, record, table, text } from "../../../runtime/schema.ts";
 import { canonicalText } from "../../../runtime/value/canonical.ts";

@@ -3,7 +3,7 @@ import fc from "fast-check";
 import { describe, expect, test } from "vitest";
 
 import { toHex, fromHex } from "../../../runtime/crypto/hash.ts";
-import { type CborLimits, decode, encode, readCbor } from "../../../runtime/event/cbor.ts";
+import { type CborLimits, decode, encode, readCbor } from "../../../runtime/value/cbor.ts";
 import { failure } from "../ledger/fixtures.ts";
 
 const LIMITS: CborLimits = { maxBytes: 1024, maxDepth: 4 };

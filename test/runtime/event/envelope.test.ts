@@ -1,7 +1,7 @@
 import { describe, expect, test } from "vitest";
 
 import { sha256, toHex } from "../../../runtime/crypto/hash.ts";
-import { encode } from "../../../runtime/event/cbor.ts";
+import { encode } from "../../../runtime/value/cbor.ts";
 import {
   EVENT_LIMITS,
   isSignedBy,

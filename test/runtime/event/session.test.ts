@@ -1,8 +1,8 @@
 /** Sessions: one id for one run, and no other. */
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { decode, encode } from "../../../runtime/event/cbor.ts";
-import type { CborValue } from "../../../runtime/event/cbor.ts";
+import { decode, encode } from "../../../runtime/value/cbor.ts";
+import type { CborValue } from "../../../runtime/value/cbor.ts";
 import { readOrigin } from "../../../runtime/event/session.ts";
 import { accountRoster, childSession, openSession, publicSide } from "../../../runtime/index.ts";
 import type { Calling, Session, SessionSpec } from "../../../runtime/index.ts";

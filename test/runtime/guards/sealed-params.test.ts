@@ -4,7 +4,7 @@ import { choreography, everyone, type } from "../../../dsl/index.ts";
 import { readRecord } from "../../../runtime/event/record.ts";
 import { childSession, openSession } from "../../../runtime/index.ts";
 import { SessionMonitor } from "../../../runtime/monitor/monitor.ts";
-import { announce } from "../../../runtime/session/write.ts";
+import { announce } from "../../../runtime/session/send/write.ts";
 import { found, outcomeOf, sealingKeysOf, stageOf } from "../stage.ts";
 import { ab, play, project, said } from "./play.ts";
 import type { Played } from "./play.ts";

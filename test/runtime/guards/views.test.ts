@@ -2,7 +2,7 @@
 import { expect, it } from "vitest";
 import { accepted, choreography, rejected } from "../../../dsl/index.ts";
 import type { Collected, Verdict } from "../../../dsl/index.ts";
-import { watchReads } from "../../../runtime/session/reads.ts";
+import { watchReads } from "../../../runtime/session/actions/reads.ts";
 import type { Simulation } from "../../../runtime/simulator/index.ts";
 import { av, play, said } from "./play.ts";
 

@@ -1,6 +1,6 @@
 import { describe, expect, test } from "vitest";
 
-import { encode } from "../../../runtime/event/cbor.ts";
+import { encode } from "../../../runtime/value/cbor.ts";
 import { EventIndex } from "../../../runtime/ledger/event-index.ts";
 import * as account from "../account/fixtures.ts";
 import { ROSTER, SESSION, eventOf, rosterOf } from "./fixtures.ts";

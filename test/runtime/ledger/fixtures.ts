@@ -5,7 +5,7 @@ import { signatures } from "../../../runtime/crypto/signature.ts";
 import { sha256 } from "../../../runtime/crypto/hash.ts";
 import { OTHER_SESSION, SESSION, bodyOf as plainStep } from "../../../runtime/conformance/cast.ts";
 import { MemoryLedger } from "../../../runtime/ledger/memory.ts";
-import { encode } from "../../../runtime/event/cbor.ts";
+import { encode } from "../../../runtime/value/cbor.ts";
 import { type EventBody, type SignedEvent, signEvent } from "../../../runtime/event/envelope.ts";
 import { type AccountRoster, accountRoster } from "../../../runtime/account/authority.ts";
 

@@ -5,7 +5,7 @@ import type { Constitution } from "../../../runtime/account/constitution.ts";
 import { heightKey } from "../../../runtime/crypto/voting-key.ts";
 import type { ErasableSecrets } from "../../../runtime/event/erasable.ts";
 import { signEvent } from "../../../runtime/event/envelope.ts";
-import { factEvent, voteEvent } from "../../../runtime/ledger/propose.ts";
+import { factEvent, voteEvent } from "../../../runtime/membership/propose.ts";
 import { MemoryLedger } from "../../../runtime/ledger/memory.ts";
 import { VotingMemory } from "../../../runtime/membership/voting-memory.ts";
 import { found } from "../stage.ts";

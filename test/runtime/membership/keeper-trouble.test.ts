@@ -3,7 +3,7 @@ import { expect, test } from "vitest";
 import { accountRoster } from "../../../runtime/account/authority.ts";
 import { SEALING_KEY_BYTES } from "../../../runtime/crypto/hpke.ts";
 import { publicSide } from "../../../runtime/event/device.ts";
-import { factEvent } from "../../../runtime/ledger/propose.ts";
+import { factEvent } from "../../../runtime/membership/propose.ts";
 import { MemoryLedger } from "../../../runtime/ledger/memory.ts";
 import { AccountKeeper } from "../../../runtime/membership/keeper.ts";
 import { makeVotingKey } from "../../../runtime/membership/voting-memory.ts";

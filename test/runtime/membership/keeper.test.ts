@@ -13,7 +13,7 @@ import {
   encodeRoster,
   readRoster,
 } from "../../../runtime/membership/by-hand.ts";
-import { factEvent } from "../../../runtime/ledger/propose.ts";
+import { factEvent } from "../../../runtime/membership/propose.ts";
 import { proposalsIn, votedBy } from "../../../runtime/membership/proceedings.ts";
 import { found } from "../stage.ts";
 import { Phone, accountOf, quiet } from "./phones.ts";

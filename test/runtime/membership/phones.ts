@@ -13,7 +13,7 @@ import { keepSecret } from "../../../runtime/membership/voting-memory.ts";
 import { seededEntropy } from "../../../runtime/crypto/entropy.ts";
 import { makeVotingSecret, votingKeyOf } from "../../../runtime/crypto/voting-key.ts";
 import type { VotingSecret } from "../../../runtime/crypto/voting-key.ts";
-import { getOrMake } from "../../../runtime/event/get-or-make.ts";
+import { getOrMake } from "../../../runtime/get-or-make.ts";
 import { virtualClock } from "../../../runtime/time/virtual-clock.ts";
 import { inProcessChannel } from "../../../runtime/sync/channel.ts";
 import { replicate } from "../../../runtime/sync/replicator.ts";

@@ -1,7 +1,7 @@
 /** Evidence convinces a stranger, and nobody can make any against an honest device. */
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { encode } from "../../../runtime/event/cbor.ts";
+import { encode } from "../../../runtime/value/cbor.ts";
 import {
   evidenceOn,
   pastOf,

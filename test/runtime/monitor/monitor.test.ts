@@ -3,7 +3,7 @@ import { describe, expect, it } from "vitest";
 import type { AnyEvent } from "../../../dsl/event.ts";
 import type { ScriptNode } from "../../../dsl/projection/script.ts";
 import { rules } from "../../../runtime/monitor/rules.ts";
-import { CausalPast } from "../../../runtime/session/causal-past.ts";
+import { CausalPast } from "../../../runtime/session/role/causal-past.ts";
 import { forge } from "../forge.ts";
 import { GaveUp, Said, Shouted, fork, gather, hear, say, scriptOf, sessionOf } from "../scripts.ts";
 import { makeDevice } from "../stage.ts";

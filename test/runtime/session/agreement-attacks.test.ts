@@ -3,7 +3,7 @@ import { describe, expect, it } from "vitest";
 import type { Script, ScriptNode } from "../../../dsl/projection/script.ts";
 import { childSession } from "../../../runtime/event/session.ts";
 import type { Session } from "../../../runtime/index.ts";
-import { announce } from "../../../runtime/session/write.ts";
+import { announce } from "../../../runtime/session/send/write.ts";
 import { deliver, forge, write } from "../forge.ts";
 import {
   GaveUp,

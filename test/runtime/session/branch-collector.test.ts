@@ -1,9 +1,9 @@
 /** A branch collector alone: the branches are judged until nothing is left to judge. */
 import { expect, it } from "vitest";
 import type { Contribution } from "../../../dsl/action.ts";
-import { CausalPast } from "../../../runtime/session/causal-past.ts";
-import { drive, settled } from "../../../runtime/session/task.ts";
-import { BranchCollector } from "../../../runtime/session/branch-collector.ts";
+import { CausalPast } from "../../../runtime/session/role/causal-past.ts";
+import { drive, settled } from "../../../runtime/task.ts";
+import { BranchCollector } from "../../../runtime/session/receive/branch-collector.ts";
 import { MemoryLedger } from "../../../runtime/index.ts";
 import { write } from "../forge.ts";
 import { Said, sessionOf } from "../scripts.ts";

@@ -2,14 +2,14 @@
 import { beforeEach, describe, expect, it } from "vitest";
 import { accepted, rejected } from "../../../dsl/action.ts";
 import type { Verdict } from "../../../dsl/action.ts";
-import { drive } from "../../../runtime/session/task.ts";
-import { Collector } from "../../../runtime/session/collector.ts";
+import { drive } from "../../../runtime/task.ts";
+import { Collector } from "../../../runtime/session/receive/step-collector.ts";
 import { validatePayload } from "../../../runtime/event/record.ts";
-import type { Judge } from "../../../runtime/session/collector.ts";
+import type { Judge } from "../../../runtime/session/receive/step-collector.ts";
 import { MemoryLedger } from "../../../runtime/index.ts";
 import type { Session } from "../../../runtime/index.ts";
 import { SessionMonitor } from "../../../runtime/monitor/monitor.ts";
-import { CausalPast } from "../../../runtime/session/causal-past.ts";
+import { CausalPast } from "../../../runtime/session/role/causal-past.ts";
 import { forge, write } from "../forge.ts";
 import { Said, Shouted, sessionOf } from "../scripts.ts";
 import { makeDevice, stageOf } from "../stage.ts";

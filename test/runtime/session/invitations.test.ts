@@ -5,7 +5,7 @@ import { DeviceAgent } from "../../../runtime/index.ts";
 import { integer, record, text } from "../../../runtime/schema.ts";
 import { found, stageOf } from "../stage.ts";
 import type { Stage } from "../stage.ts";
-import { FORMAT_SESSION } from "../../../runtime/format/version.ts";
+import { FORMAT_SESSION } from "../../../runtime/format.ts";
 
 let stage: Stage;
 let agents: Map<string, DeviceAgent>;

@@ -3,7 +3,7 @@ import { expect, it } from "vitest";
 import { auction } from "../../../examples/28-auction/generated/auction.protocol.ts";
 import { amended, plainConstitution } from "../../../runtime/account/constitution.ts";
 import { DeviceAgent } from "../../../runtime/index.ts";
-import { voteEvent } from "../../../runtime/ledger/propose.ts";
+import { voteEvent } from "../../../runtime/membership/propose.ts";
 import { publicSide } from "../../../runtime/event/device.ts";
 import { makeDevice, stageOf, votesOfAlice } from "../stage.ts";
 

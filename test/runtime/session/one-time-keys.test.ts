@@ -6,7 +6,7 @@ import { open } from "../../../runtime/crypto/hpke.ts";
 import { memorySecrets } from "../../../runtime/event/erasable.ts";
 import { DeviceAgent, toHex } from "../../../runtime/index.ts";
 import type { Session } from "../../../runtime/index.ts";
-import { offeredBy } from "../../../runtime/session/offers.ts";
+import { offeredBy } from "../../../runtime/session/sealing/offers.ts";
 import { Said, hear, protocolOf, say, scriptOf, sessionOf } from "../scripts.ts";
 import { errorOf, found, pass, stageOf, untilOver } from "../stage.ts";
 import type { Stage } from "../stage.ts";

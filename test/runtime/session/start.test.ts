@@ -6,7 +6,7 @@ import { DeviceAgent } from "../../../runtime/index.ts";
 import type { Notice } from "../../../runtime/index.ts";
 import { pass, stageOf } from "../stage.ts";
 import type { Stage } from "../stage.ts";
-import { FORMAT_SESSION } from "../../../runtime/format/version.ts";
+import { FORMAT_SESSION } from "../../../runtime/format.ts";
 
 let stage: Stage;
 

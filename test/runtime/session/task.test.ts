@@ -1,7 +1,7 @@
 /** Tasks side by side, and whoever drives them. */
 import { expect, it } from "vitest";
-import { sideBySide } from "../../../runtime/session/task.ts";
-import type { Task } from "../../../runtime/session/task.ts";
+import { sideBySide } from "../../../runtime/task.ts";
+import type { Task } from "../../../runtime/task.ts";
 
 it("goes on once where one event wakes several tasks", () => {
   const wakes: (() => void)[] = [];

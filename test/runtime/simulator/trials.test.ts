@@ -11,7 +11,7 @@ import { trial as rewrap } from "../../../protocols/rewrap/trial.ts";
 import { trial as signing } from "../../../protocols/signing/trial.ts";
 import { seededEntropy } from "../../../runtime/crypto/entropy.ts";
 import { membersOf } from "../../../runtime/event/session.ts";
-import { isSealed } from "../../../runtime/session/offers.ts";
+import { isSealed } from "../../../runtime/session/sealing/offers.ts";
 import { runScenario, swarm } from "../../../runtime/simulator/index.ts";
 import { beginTrial, participantsOf } from "../../../runtime/simulator/trial.ts";
 import type { End, Trial } from "../../../runtime/simulator/trial.ts";

@@ -5,7 +5,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, describe, expect, test } from "vitest";
 
-import { encode, readCbor } from "../../../runtime/event/cbor.ts";
+import { encode, readCbor } from "../../../runtime/value/cbor.ts";
 import { encodeRecord, readRecords } from "../../../runtime/store/record.ts";
 import { replicate } from "../../../runtime/sync/replicator.ts";
 import { openLedger } from "../../../runtime/store/node-files.ts";

@@ -11,7 +11,7 @@ import { completedStep } from "../../../runtime/event/record.ts";
 import { openSession } from "../../../runtime/event/session.ts";
 import type { KeepPolicy } from "../../../runtime/ledger/archive/finished.ts";
 import { MemoryLedger } from "../../../runtime/ledger/memory.ts";
-import { factEvent, voteEvent } from "../../../runtime/ledger/propose.ts";
+import { factEvent, voteEvent } from "../../../runtime/membership/propose.ts";
 import { present } from "../../../dsl/present.ts";
 
 export const random = seededEntropy(1, "workload");

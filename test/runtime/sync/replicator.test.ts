@@ -1,7 +1,7 @@
 import { describe, expect, test, vi } from "vitest";
 
 import { sha256, toHex } from "../../../runtime/crypto/hash.ts";
-import { encode } from "../../../runtime/event/cbor.ts";
+import { encode } from "../../../runtime/value/cbor.ts";
 import { MemoryLedger } from "../../../runtime/ledger/memory.ts";
 import { inProcessChannel } from "../../../runtime/sync/channel.ts";
 import { MAX_FRAME_BYTES, packHashes, readFrame } from "../../../runtime/sync/frames.ts";

@@ -3,7 +3,7 @@ import { amended, plainConstitution } from "../../../../runtime/account/constitu
 import { votingKeyOf } from "../../../../runtime/crypto/voting-key.ts";
 import { DeviceAgent, MemoryLedger, accountRoster, publicSide } from "../../../../runtime/index.ts";
 import type { Member } from "../../../../runtime/index.ts";
-import { voteEvent } from "../../../../runtime/ledger/propose.ts";
+import { voteEvent } from "../../../../runtime/membership/propose.ts";
 import { deviceNames, makeDevice, stageOf, votesOfAlice } from "../../../runtime/stage.ts";
 
 export const firstRoom = { roomKey: new Uint8Array(32).fill(5), left: 0 };

@@ -1,0 +1,29 @@
+/** Completes the inspection of a format 0 ledger with the events that today's rules do not admit. */
+import type { Format0Ledger } from "./ledger.ts";
+import type { LedgerInspection, SessionInspection } from "../../inspect.ts";
+
+export function withFormat0Events(
+  inspection: LedgerInspection,
+  { account, events, lost }: Format0Ledger,
+): LedgerInspection {
+  const ids = [...new Set(events.map(({ session }) => session))].toSorted();
+  const sessions = ids.map((session): SessionInspection => {
+    const own = events.filter((event) => event.session === session);
+    const followed = new Set(own.flatMap(({ parents }) => parents));
+    return {
+      session,
+      isAccount: session === account,
+      equivocations: [],
+      forks: [],
+      ...inspection.sessions.find((admitted) => admitted.session === session),
+      heads: own.flatMap(({ hash }) => (followed.has(hash) ? [] : [hash])).toSorted(),
+      events: own.map(({ hash, author, step, iteration, type, nonce, epoch }) => {
+        return { hash, author, step, iteration, type, nonce, epoch };
+      }),
+    };
+  });
+  const epoch = events.reduce((latest, event) => Math.max(latest, event.epoch), 0);
+  // The other refusals only say that the rules have changed.
+  const quarantine = inspection.quarantine.filter(({ reason }) => reason === "BadSignature");
+  return { ...inspection, sessions, epoch, events: events.length, lost, quarantine };
+}

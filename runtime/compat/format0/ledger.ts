@@ -1,0 +1,143 @@
+/** Reads a format 0 ledger folder. Its membership events are returned as data and never applied. */
+import { ProtocolError } from "../../../dsl/errors.ts";
+import { accountRoster } from "../../account/authority.ts";
+import { eventHash } from "../../event/envelope.ts";
+import { MemoryLedger } from "../../ledger/memory.ts";
+import type { FileProblem, FolderContents } from "../../store/contents.ts";
+import type { Files } from "../../store/files.ts";
+import {
+  readFormat0Body,
+  readFormat0Closed,
+  readFormat0Origin,
+  readFormat0State,
+} from "./schema.ts";
+import type { Format0Body, Format0Closed, Format0Origin } from "./schema.ts";
+import { kindOf } from "../../store/names.ts";
+import { nodeFiles } from "../../store/node-files.ts";
+import { readRecords } from "../../store/record.ts";
+import type { StoredRecord } from "../../store/record.ts";
+import type { Recovered } from "../../store/recover.ts";
+
+export interface Format0Event extends Format0Body {
+  readonly hash: string;
+  readonly bytes: Uint8Array;
+}
+
+export interface Format0Ledger extends Format0Origin {
+  /** Every logged event, once, in the order in which it was stored. Checksums are verified, signatures are not. */
+  readonly events: readonly Format0Event[];
+  /** Compacted sessions, with the hashes of the events that they had. */
+  readonly closed: readonly Format0Closed[];
+  /** How many events fewer there are than when the ledger was last open. */
+  readonly lost: number;
+  readonly problems: readonly FileProblem[];
+}
+
+/** Enough for the first record of a log, which lists at most 64 devices. */
+const ORIGIN_BYTES = 16 * 1024;
+
+/**
+ * Everything in a ledger folder of format 0, including its threshold-signed account events. Changes nothing.
+ *
+ * @throws ProtocolError `Storage` if the folder cannot be read or holds no such ledger
+ */
+export function readFormat0Ledger(folder: string, files: Files = nodeFiles): Format0Ledger {
+  const failure = {
+    code: "Storage",
+    todo: "Name a folder that openLedger wrote. Use readLedger for later formats",
+  } as const;
+  let ledger: Format0Ledger | undefined;
+  try {
+    ledger = format0LedgerIn(folder, files);
+  } catch (cause) {
+    throw new ProtocolError({
+      ...failure,
+      what: `${folder} cannot be read (${String(cause)})`,
+      cause,
+    });
+  }
+  if (ledger !== undefined) return ledger;
+  throw new ProtocolError({ ...failure, what: `${folder} holds no format 0 ledger` });
+}
+
+/** `undefined` if the folder is of another format. */
+export function format0LedgerIn(folder: string, files: Files): Format0Ledger | undefined {
+  // The `document-*` files are copies of the logged events.
+  const names = files
+    .list(folder)
+    .filter((file) => kindOf(file) === "events" || kindOf(file) === "state")
+    .toSorted((a, b) => a.localeCompare(b, "en", { numeric: true }));
+  const origin = names.flatMap((file) => originOf(files, `${folder}/${file}`) ?? []).at(-1);
+  if (origin === undefined) return undefined;
+  const problems: FileProblem[] = [];
+  const records = names.flatMap((file) => {
+    const reading = readRecords(files.read(`${folder}/${file}`));
+    if (reading.torn)
+      problems.push({ file, fault: "Torn", detail: "the file ends in the middle of a record" });
+    if (reading.damaged > 0)
+      problems.push({ file, fault: "Damaged", detail: `${reading.damaged} bytes` });
+    return reading.records;
+  });
+  const all = <Value>(
+    kind: StoredRecord["kind"],
+    read: (payload: Uint8Array) => Value | undefined,
+  ): Value[] =>
+    records.flatMap((record) => (record.kind === kind ? (read(record.payload) ?? []) : []));
+  const events = [...new Map(all("event", eventOf).map((event) => [event.hash, event])).values()];
+  const [state] = all("state", readFormat0State);
+  for (const { file } of state?.files ?? []) {
+    if (kindOf(file) === "events" && !names.includes(file))
+      problems.push({
+        file,
+        fault: "Missing",
+        detail: "the file was there when the ledger was open",
+      });
+  }
+  const lost = Math.max(0, (state?.events ?? 0) - events.length);
+  return { ...origin, events, closed: all("closed", readFormat0Closed), lost, problems };
+}
+
+function originOf(files: Files, path: string): Format0Origin | undefined {
+  try {
+    const [first] = readRecords(files.read(path).subarray(0, ORIGIN_BYTES)).records;
+    return first && readFormat0Origin(first.payload);
+  } catch {
+    // The reader of the folder's format reports the unreadable file.
+    return undefined;
+  }
+}
+
+function eventOf(bytes: Uint8Array): Format0Event | undefined {
+  const body = readFormat0Body(bytes);
+  return body && { ...body, hash: eventHash(bytes), bytes };
+}
+
+/** What `readLedger` returns for it: the events of the first devices are admitted, and the rest is quarantined. */
+export function replayFormat0({
+  account,
+  device,
+  devices,
+  events,
+  problems,
+  incarnation,
+}: Format0Ledger): {
+  ledger: MemoryLedger;
+  contents: FolderContents;
+  device: string;
+  found: Recovered;
+} {
+  const roster = accountRoster(
+    devices.map(({ id, signingKey }) => ({ id, kind: "device", signingKey })),
+  );
+  const ledger = new MemoryLedger({ ...roster, account });
+  for (const { bytes } of events) ledger.append(bytes);
+  const contents = { state: undefined, events: [], documents: [], problems, incarnation };
+  const found = {
+    events: ledger.size,
+    lost: 0,
+    recovered: [],
+    admitted: [],
+    refused: events.length - ledger.size,
+  };
+  return { ledger, contents, device, found };
+}

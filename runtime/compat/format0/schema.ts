@@ -1,0 +1,103 @@
+/** The records of a format 0 ledger folder. */
+import * as v from "valibot";
+import { labelled, toHex } from "../../crypto/hash.ts";
+import { encode, readCbor } from "../../value/cbor.ts";
+import type { SignedEvent } from "../../event/envelope.ts";
+
+export interface Format0Device {
+  readonly id: string;
+  readonly signingKey: Uint8Array;
+  readonly sealingKey: Uint8Array;
+}
+
+export interface Format0Origin {
+  readonly account: string;
+  readonly device: string;
+  readonly incarnation: number;
+  /** The devices that the account was created with. */
+  readonly devices: readonly Format0Device[];
+}
+
+export interface Format0Body extends Omit<
+  SignedEvent,
+  "authorization" | "hash" | "bytes" | "previous"
+> {
+  readonly authorization:
+    | { readonly kind: "device" | "guardian" }
+    | { readonly kind: "threshold"; readonly generation: number };
+  readonly signature: Uint8Array;
+}
+
+export interface Format0Closed {
+  readonly session: string;
+  readonly hashes: readonly string[];
+}
+
+interface Format0State {
+  readonly events: number;
+  readonly files: readonly { readonly file: string }[];
+}
+
+const bytes = v.custom<Uint8Array>((value) => value instanceof Uint8Array);
+
+/** A format 0 account id is the hash of its first devices. */
+export function format0AccountId(devices: readonly Format0Device[]): string {
+  const sorted = devices.toSorted((a, b) => (a.id < b.id ? -1 : 1));
+  return toHex(labelled("aura/account/genesis/v1", encode(sorted)));
+}
+
+export function readFormat0Origin(payload: Uint8Array): Format0Origin | undefined {
+  const devices = v.array(v.object({ id: v.string(), signingKey: bytes, sealingKey: bytes }));
+  const schema = v.object({
+    account: v.string(),
+    device: v.string(),
+    incarnation: v.number(),
+    devices,
+  });
+  const origin = parse(schema, payload);
+  return origin !== undefined && format0AccountId(origin.devices) === origin.account
+    ? origin
+    : undefined;
+}
+
+export function readFormat0State(payload: Uint8Array): Format0State | undefined {
+  return parse(
+    v.object({ events: v.number(), files: v.array(v.object({ file: v.string() })) }),
+    payload,
+  );
+}
+
+export function readFormat0Closed(payload: Uint8Array): Format0Closed | undefined {
+  return parse(v.object({ session: v.string(), hashes: v.array(v.string()) }), payload);
+}
+
+export function readFormat0Body(payload: Uint8Array): Format0Body | undefined {
+  const schema = v.strictObject({
+    version: v.literal(1),
+    account: v.string(),
+    session: v.string(),
+    step: v.string(),
+    iteration: v.number(),
+    author: v.string(),
+    nonce: v.number(),
+    parents: v.array(v.string()),
+    epoch: v.number(),
+    type: v.string(),
+    payload: v.unknown(),
+    authorization: v.union([
+      v.strictObject({ kind: v.picklist(["device", "guardian"]) }),
+      v.strictObject({ kind: v.literal("threshold"), generation: v.number() }),
+    ]),
+    signature: bytes,
+  });
+  return parse(schema, payload);
+}
+
+function parse<Value>(
+  schema: v.GenericSchema<unknown, Value>,
+  payload: Uint8Array,
+): Value | undefined {
+  const reading = readCbor(payload, { maxBytes: payload.length, maxDepth: 16 });
+  const parsed = v.safeParse(schema, reading.ok ? reading.value : undefined);
+  return parsed.success ? parsed.output : undefined;
+}

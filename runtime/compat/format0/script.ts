@@ -1,0 +1,62 @@
+/**
+ * Runs scripts that format 0 generated. Their calls have `cast` for `roles`, and they list no recursions: an iteration
+ * ends at its `Again`.
+ */
+import { allNodes, changedBody } from "../../../dsl/projection/script.ts";
+import type { Recursion, Script, ScriptNode } from "../../../dsl/projection/script.ts";
+import { isStep } from "../../../dsl/projection/turns.ts";
+import type { InterpreterState } from "../../interpreter/instruction.ts";
+
+/** The script in the current layout. A script of a later format is returned as it is. */
+export function fromFormat0<S extends Script>(script: S): S {
+  if (script.format !== undefined || script.recursions !== undefined) return script;
+  const nodes = allNodes(script.steps);
+  const loops = nodes.filter((node) => node.instruction === "Loop");
+  if (loops.length === 0 && !nodes.some((node) => "cast" in node)) return script;
+  const recursions = loops.map((loop): Recursion => {
+    const { label, atMost } = loop;
+    const steps = allNodes<ScriptNode>([loop]).flatMap(labelsOf);
+    return { label, atMost, steps, begins: steps, ends: [endOf(label)] };
+  });
+  // A step both inside and outside a loop: roles would count iterations differently. The interpreter refuses the loop.
+  const isUnrolled = recursions.some(
+    ({ steps }) =>
+      nodes.flatMap(labelsOf).filter((label) => steps.includes(label)).length > steps.length,
+  );
+  const steps = changedBody(script.steps, (body) => body.map(withRoles));
+  return { ...script, steps, ...(!isUnrolled && { recursions }) };
+}
+
+/** In a format 0 loop, a label keeps its value into the next iteration. Later formats have `last` for that. */
+export function isFormat0Loop({ label, ends }: Recursion): boolean {
+  return ends[0] === endOf(label);
+}
+
+/** The role's latest step once it has gone back to the start of `loop`. */
+export function latestAfterAgain(
+  { script, latest }: InterpreterState,
+  loop: string,
+): InterpreterState["latest"] {
+  return script.recursions?.some(isFormat0Loop) === true
+    ? latest && { ...latest, step: endOf(loop) }
+    : latest;
+}
+
+/** Stands for a loop's `Again`. No step has such a label. */
+function endOf(loop: string): string {
+  return `again ${loop}`;
+}
+
+function labelsOf(node: ScriptNode): readonly string[] {
+  if (node.instruction === "Loop") return [endOf(node.label)];
+  return isStep(node)
+    ? [node.label ?? "", ...Object.keys("branches" in node ? node.branches : {})]
+    : [];
+}
+
+function withRoles(
+  node: ScriptNode & { readonly cast?: Readonly<Record<string, string>> },
+): ScriptNode {
+  if (node.instruction !== "RunSubProtocol") return node;
+  return { ...node, roles: node.cast ?? node.roles, script: fromFormat0(node.script) };
+}

@@ -1,0 +1,51 @@
+/** Runs regenerated scripts in sessions that were opened under the digest of format 1. */
+import { changedBody } from "../../../dsl/projection/script.ts";
+import type { Script } from "../../../dsl/projection/script.ts";
+import { fromFormat0 } from "../format0/script.ts";
+import type { ScriptsByRole } from "../../monitor/local-types.ts";
+
+interface WithScripts {
+  readonly scripts: ScriptsByRole;
+}
+
+/** The version with this legacy digest. Several can share one: the oldest, listed last, is the best match. */
+export function carrierOf<Version extends WithScripts>(
+  versions: readonly Version[],
+  digest: string,
+): Version | undefined {
+  return versions.findLast(({ scripts }) => Object.values(scripts)[0]?.legacyDigest === digest);
+}
+
+/** That version as format 1 would have generated it. */
+export function legacyVersionOf<Version extends WithScripts>(
+  versions: readonly Version[],
+  digest: string,
+): Version | undefined {
+  const version = carrierOf(versions, digest);
+  return version && { ...version, digest, scripts: scriptsUnder(version.scripts, digest) };
+}
+
+/** The scripts for a session with this digest: unchanged unless it is their legacy digest, or they are of format 0. */
+export function scriptsUnder<Scripts extends ScriptsByRole>(
+  scripts: Scripts,
+  digest: string,
+): Scripts {
+  const changed = Object.entries(scripts)
+    .map(([role, script]) => [role, scriptUnder(script, digest)] as const)
+    .filter(([role, script]) => script !== scripts[role]);
+  return changed.length === 0 ? scripts : { ...scripts, ...Object.fromEntries(changed) };
+}
+
+export function scriptUnder<S extends Script>(script: S, digest: string): S {
+  return script.legacyDigest === digest ? legacyScript(script) : fromFormat0(script);
+}
+
+/** Called scripts change too, because the id of a nested session depends on its digest. */
+function legacyScript<S extends Script>(script: S): S {
+  const steps = changedBody(script.steps, (body) =>
+    body.map((node) =>
+      node.instruction === "RunSubProtocol" ? { ...node, script: legacyScript(node.script) } : node,
+    ),
+  );
+  return { ...script, digest: script.legacyDigest ?? script.digest, steps };
+}

@@ -1,0 +1,30 @@
+/** A format 1 author sends its schema's output, which receivers transform a second time. */
+import { ProtocolError } from "../../../dsl/errors.ts";
+import type { Contribution } from "../../../dsl/action.ts";
+import { isFormat1 } from "./script.ts";
+import { formatOf } from "../../ledger/format-support.ts";
+import type { Wanted } from "../../interpreter/instruction.ts";
+import { sameValue } from "../../value/canonical.ts";
+import { parse } from "../../value/parse.ts";
+import { mutableCopy } from "../../value/plain.ts";
+import type { Acting } from "../../session/actions/action-context.ts";
+
+/** @throws ProtocolError `Outdated`, without blame, if this device would continue with another value than the author */
+export function refuseDoubleTransform(
+  events: readonly Contribution<unknown>[],
+  { event }: Wanted,
+  { script, ledger, device }: Acting,
+): void {
+  if (!isFormat1(script)) return;
+  for (const { author, payload } of events) {
+    if (author === device.id || formatOf(ledger, author) > 1) continue;
+    const again = parse(event.schema, mutableCopy(payload));
+    if ("issue" in again || sameValue(again.value, payload)) continue;
+    throw new ProtocolError({
+      code: "Outdated",
+      what: `${author} runs a version that applies the transform of ${event.name} twice`,
+      todo: `Upgrade aura-choreography on ${author}, and start a new session`,
+      missing: [author],
+    });
+  }
+}

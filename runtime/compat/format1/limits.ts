@@ -1,0 +1,47 @@
+/** Lifetime limits of format 1. Its devices reject events beyond them, so nobody writes one until all have upgraded. */
+import { MAX_TREE_PATH } from "../../crypto/voting-key.ts";
+import type { Ledger } from "../../ledger/ledger.ts";
+import { requireFormat } from "../../ledger/format-support.ts";
+import type { SuccessorPayload } from "../../account/successor.ts";
+
+const ACCOUNT_EVENTS = 65_536;
+/** Kept for membership changes, so that a device that cannot upgrade can still be removed. */
+const RESERVED = 1024;
+const ROUTINE: ReadonlySet<string> = new Set([
+  "CachePresenceTicket",
+  "IncrementCounter",
+  "ReserveCounterRange",
+  "GrantOperationLock",
+]);
+
+/** @throws ProtocolError `Outdated` if a member would reject an account event with this nonce */
+export function requireNonceSupport(ledger: Ledger, nonce: number, type: string): void {
+  if (nonce >= ACCOUNT_EVENTS - (ROUTINE.has(type) ? RESERVED : 0))
+    requireUpgrade(ledger, "going beyond 65,536 account events per device");
+}
+
+/** @throws ProtocolError `Outdated` if a member would reject a renewed voting key */
+export function requirePathSupport(ledger: Ledger, path: readonly Uint8Array[]): void {
+  if (path.length > MAX_TREE_PATH) requireUpgrade(ledger, "voting after 1,024 account changes");
+}
+
+/** @throws ProtocolError `Outdated` if a remaining member could not read the successor */
+export function requireSuccessorSupport(
+  ledger: Ledger,
+  { constitution, inherits }: SuccessorPayload,
+): void {
+  const remaining = constitution.members
+    .map(({ id }) => id)
+    .filter((id) => ledger.state.member(id) !== undefined);
+  if (inherits === true)
+    requireFormat(ledger, remaining, 2, "an account with this many former members");
+}
+
+function requireUpgrade(ledger: Ledger, feature: string): void {
+  requireFormat(
+    ledger,
+    ledger.state.constitution.members.map(({ id }) => id),
+    2,
+    feature,
+  );
+}

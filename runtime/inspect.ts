@@ -1,0 +1,228 @@
+/** What a folder holds, for people and programs to look at. Nothing in it is changed. */
+
+import { ProtocolError } from "../dsl/errors.ts";
+import type { SessionStatus } from "./account/sessions.ts";
+import { toHex } from "./crypto/hash.ts";
+import type { UnclosedSession } from "./ledger/closing.ts";
+import type { MemoryLedger } from "./ledger/memory.ts";
+import type { Fork } from "./ledger/session-index.ts";
+import type { Quarantined } from "./ledger/quarantine.ts";
+import { constitutionOf } from "./account/constitution.ts";
+import type { AccountRoster } from "./account/authority.ts";
+import { type FileProblem, type FolderContents, readFolder } from "./store/contents.ts";
+import type { Files } from "./store/files.ts";
+import { nodeFiles } from "./store/node-files.ts";
+import { ArchiveFiles } from "./store/archive-files.ts";
+import { type LedgerKeys, RecordCodec } from "./store/codec.ts";
+import { loadLedger } from "./store/stored-ledger.ts";
+import type { Origin } from "./store/schema.ts";
+import { withFormat0Events } from "./compat/format0/inspection.ts";
+import { format0LedgerIn, replayFormat0 } from "./compat/format0/ledger.ts";
+
+/** Two events that fill one place with different content. */
+export interface Equivocation {
+  readonly author: string;
+  readonly step: string;
+  readonly iteration: number;
+  readonly hashes: readonly string[];
+}
+
+export interface SessionInspection {
+  readonly session: string;
+  /** The account's own session, or one of a protocol. */
+  readonly isAccount: boolean;
+  /** Where it stands by its records; nothing where none says what it is. */
+  readonly status?: SessionStatus;
+  readonly events: readonly EventInspection[];
+  readonly heads: readonly string[];
+  readonly equivocations: readonly Equivocation[];
+  readonly forks: readonly Fork[];
+}
+
+export interface EventInspection {
+  readonly hash: string;
+  readonly author: string;
+  readonly step: string;
+  readonly iteration: number;
+  readonly type: string;
+  readonly nonce: number;
+  readonly epoch: number;
+}
+
+export interface LedgerInspection {
+  readonly account: string;
+  readonly device: string;
+  readonly devices: readonly string[];
+  readonly incarnation: number;
+  readonly epoch: number;
+  /** Hash of the account's state: equal on two devices that hold the same events. */
+  readonly stateHash: string;
+  readonly events: number;
+  /** Events that are in documents only, because the file that they were stored in is damaged. */
+  readonly recovered: number;
+  /** Events fewer than there were when the ledger was last closed or flushed. */
+  readonly lost: number;
+  readonly sessions: readonly SessionInspection[];
+  readonly quarantine: readonly Quarantined[];
+  /** Sessions that the account has closed, and of which other events are here than it says. */
+  readonly unclosed: readonly UnclosedSession[];
+  readonly problems: readonly FileProblem[];
+}
+
+/**
+ * Reads the ledger in a folder. Signatures are checked against the roster that the folder itself
+ * names; whether that is the account's, its id tells.
+ *
+ * @throws ProtocolError `Storage` where the folder cannot be read or holds no ledger; `Outdated` for a newer format
+ */
+export function inspectLedger(
+  folder: string,
+  files: Files = nodeFiles,
+  keys?: LedgerKeys,
+): LedgerInspection {
+  return inspectWith(folder, files, { keys });
+}
+
+/** What the key store beside a device's ledger knows about it. */
+export interface LedgerAccess {
+  readonly keys?: LedgerKeys | undefined;
+  /** The roster that the device will open it with. Earlier releases did not record an adopted roster in the ledger. */
+  readonly roster?: AccountRoster | undefined;
+}
+
+/** As {@link inspectLedger}. */
+export function inspectWith(folder: string, files: Files, access: LedgerAccess): LedgerInspection {
+  const old = readable(folder, () => format0LedgerIn(folder, files));
+  if (old !== undefined) return withFormat0Events(inspectionOf(replayFormat0(old)), old);
+  return inspectionOf(replay(folder, files, access));
+}
+
+function inspectionOf({
+  ledger,
+  contents,
+  device,
+  found,
+}: ReturnType<typeof replay>): LedgerInspection {
+  const { problems, incarnation } = contents;
+  const closed = new Set(contents.events.flatMap((file) => file.closed.map((one) => one.session)));
+  return {
+    account: ledger.account,
+    device,
+    devices: ledger.state.constitution.devices.map(({ id }) => id),
+    incarnation,
+    epoch: ledger.epoch,
+    stateHash: toHex(ledger.state.hash()),
+    events: found.events - ledger.history.expired.size,
+    recovered: found.recovered.length,
+    lost: found.lost,
+    sessions: ledger
+      .sessions()
+      .toSorted()
+      .map((session) => inspectSession(ledger, session)),
+    unclosed: ledger.unclosed().filter(({ session }) => !closed.has(session)),
+    quarantine: ledger.quarantined(),
+    problems,
+  };
+}
+
+/**
+ * The ledger in a folder, as it stands there: what is added to it is not stored.
+ *
+ * @throws ProtocolError as {@link inspectLedger}
+ */
+export function readLedger(folder: string, files: Files = nodeFiles, keys?: LedgerKeys) {
+  return readWith(folder, files, { keys });
+}
+
+/** As {@link readLedger}. */
+export function readWith(folder: string, files: Files, access: LedgerAccess) {
+  const old = readable(folder, () => format0LedgerIn(folder, files));
+  return old === undefined ? replay(folder, files, access) : replayFormat0(old);
+}
+
+function replay(folder: string, files: Files, { keys, roster: saved }: LedgerAccess) {
+  return readable(folder, () => {
+    const codec = new RecordCodec(keys);
+    const read = readFolder(files, folder, codec);
+    const { roster: recorded, device } = identity(folder, read);
+    const roster = saved?.account === recorded.account ? saved : recorded;
+    const archive = new ArchiveFiles(files, folder, codec);
+    // Read only to notice missing segments: an inspection verifies every event.
+    archive.checkpoint();
+    const loaded = loadLedger({ folder, contents: read, archive, roster });
+    const ledger: MemoryLedger = loaded.ledger;
+    const contents: FolderContents = { ...read, problems: [...read.problems, ...archive.problems] };
+    return { ledger, contents, device, found: loaded.found };
+  });
+}
+
+function inspectSession(ledger: MemoryLedger, session: string): SessionInspection {
+  const events = ledger.events({ session });
+  const equivocations = new Map<string, Equivocation>();
+  for (const event of events) {
+    const { author, step, iteration } = event;
+    const hashes = ledger.equivocation(event);
+    if (hashes.length === 0) continue;
+    equivocations.set(`${author} ${step} ${iteration}`, { author, step, iteration, hashes });
+  }
+  const status = ledger.state.session(session)?.status;
+  return {
+    session,
+    isAccount: session === ledger.account,
+    ...(status === undefined ? {} : { status }),
+    events: events.map(({ hash, author, step, iteration, type, nonce, epoch }) => {
+      return { hash, author, step, iteration, type, nonce, epoch };
+    }),
+    heads: ledger.heads(session),
+    equivocations: [...equivocations.values()],
+    forks: ledger.forks(session),
+  };
+}
+
+function readable<Value>(folder: string, read: () => Value): Value {
+  try {
+    return read();
+  } catch (error) {
+    if (error instanceof ProtocolError) throw error;
+    throw new ProtocolError({
+      code: "Storage",
+      what: `${folder} cannot be read (${error instanceof Error ? error.message : "unknown"})`,
+      todo: "name the folder that a ledger was opened in",
+      cause: error,
+    });
+  }
+}
+
+/** The state says whose folder it is; without it, the first file of events does. Its newest file has the roster. */
+function identity(folder: string, { state, events }: FolderContents) {
+  const origins = events.flatMap(({ origin }) => origin ?? []);
+  const own = origins.filter(({ account }) => account === (state?.account ?? account));
+  const valid = own.flatMap((origin) => {
+    const roster = rosterOf(origin);
+    return roster === undefined ? [] : [{ ...origin, roster }];
+  });
+  const [first] = valid;
+  if (first !== undefined) {
+    const device = state?.device ?? first.device;
+    const [newest = first] = valid
+      .filter((origin) => origin.account === first.account && origin.device === device)
+      .toSorted((a, b) => b.incarnation - a.incarnation || b.part - a.part);
+    return { roster: newest.roster, device };
+  }
+  throw new ProtocolError({
+    code: "Storage",
+    what: `${folder} holds no ledger, or its account record is missing`,
+    todo: "name the folder that a ledger was opened in",
+  });
+}
+
+/** An id is the hash of the first constitution, so a damaged or forged one does not pass. */
+function rosterOf({ account, constitution, earlier }: Origin): AccountRoster | undefined {
+  const start = {
+    account,
+    constitution: constitutionOf(constitution),
+    earlier: earlier.map(constitutionOf),
+  };
+  const all = [...start.earlier, start.constitution];
+  return all.some(({ hash, height }) => hash === account && height === 0) ? start : undefined;
+}

@@ -1,0 +1,112 @@
+/**
+ * Which format each device of an account supports.
+ *
+ * A device advertises its format with one signed event in a reserved session. To a format 1 device that is a step of a
+ * session that nobody opened: it stores and forwards the event, computes the same state hash, and never compacts it.
+ *
+ * Advertisements reach replicas at different times. Use them to decide what to write, never to judge a peer's event.
+ */
+import { ProtocolError } from "../../dsl/errors.ts";
+import type { ErrorPlace } from "../../dsl/errors.ts";
+import type { Device } from "../event/device.ts";
+import { signEvent } from "../event/envelope.ts";
+import type { EventBody } from "../event/envelope.ts";
+import type { Ledger } from "./ledger.ts";
+import { FORMAT, FORMAT_SESSION } from "../format.ts";
+
+export { FORMAT_SESSION };
+
+const TYPE = "SupportFormat";
+
+const uniform = new WeakSet<Ledger>();
+
+/** Declares that every device of the ledger's account runs in this process, so that none needs to advertise. */
+export function assumeCurrentFormat<Replica extends Ledger>(ledger: Replica): Replica {
+  uniform.add(ledger);
+  return ledger;
+}
+
+/** The newest format that the device has advertised to this replica; 1 if it has advertised none. */
+export function formatOf(ledger: Ledger, device: string): number {
+  if (uniform.has(ledger)) return FORMAT;
+  return ledger
+    .events({ session: FORMAT_SESSION, type: TYPE, authors: [device] })
+    .reduce((newest, { iteration }) => Math.max(newest, iteration), 1);
+}
+
+/** Whether all these devices have advertised `format` or a later one. */
+export function supportsFormat(
+  ledger: Ledger,
+  devices: readonly string[],
+  format: number,
+): boolean {
+  return devices.every((device) => formatOf(ledger, device) >= format);
+}
+
+/**
+ * Requires that all these devices support `format`.
+ *
+ * @param feature the subject of the message, for example "removing a lost device"
+ * @throws ProtocolError `Outdated`, with the devices to upgrade in `missing`. Nobody is blamed
+ */
+export function requireFormat(
+  ledger: Ledger,
+  devices: readonly string[],
+  format: number,
+  feature: string,
+  where: ErrorPlace = {},
+): void {
+  const missing = [...new Set(devices)].filter((device) => formatOf(ledger, device) < format);
+  if (missing.length === 0) return;
+  const names = missing.join(", ");
+  const [has, it] = missing.length === 1 ? ["has", "it"] : ["have", "them"];
+  throw new ProtocolError({
+    code: "Outdated",
+    what: `${feature} needs format ${format}, which ${names} ${has} not advertised`,
+    todo: `Upgrade aura-choreography on ${names}, bring ${it} online once, and try again`,
+    where,
+    missing,
+  });
+}
+
+/**
+ * Advertises this release's format. If the device is not a member yet, or its disk is full, it tries again whenever the
+ * ledger admits an event.
+ *
+ * @param off stops the retries
+ */
+export function advertiseFormat(device: Device, ledger: Ledger, off?: AbortSignal): void {
+  const isDone = (): boolean => off?.aborted === true || tryToAdvertise(device, ledger);
+  if (isDone()) return;
+  const stop = ledger.subscribe(() => isDone() && stop());
+}
+
+function tryToAdvertise({ id, signing }: Device, ledger: Ledger): boolean {
+  const member = ledger.state.member(id);
+  if (member === undefined) return false;
+  if (formatOf(ledger, id) >= FORMAT) return true;
+  const [previous] = ledger.ends(id);
+  const body: EventBody = {
+    version: 1,
+    account: ledger.account,
+    session: FORMAT_SESSION,
+    step: TYPE,
+    iteration: FORMAT,
+    author: id,
+    nonce: ledger.nextNonce(id, FORMAT_SESSION),
+    ...(previous === undefined ? {} : { previous }),
+    parents: [],
+    // No clock reading: a device that starts twice from the same state signs the same bytes.
+    epoch: 0,
+    type: TYPE,
+    payload: {},
+    authorization: { kind: member.kind },
+  };
+  try {
+    ledger.append(signEvent(body, signing.secretKey, signing).bytes);
+    return true;
+  } catch (error) {
+    if (error instanceof ProtocolError && error.code === "Storage") return false;
+    throw error;
+  }
+}

@@ -1,0 +1,100 @@
+/**
+ * A recovery changes the account without its devices' votes. Guardians endorse the result instead, and prove that they
+ * hold a share of one of the account's keys, so that a stranger can check both who they are and how many it takes.
+ */
+import type { RandomBytes } from "../../dsl/action.ts";
+import { proveFactor, provesFactor } from "../crypto/factor-proof.ts";
+import type { FactorStatement } from "../crypto/factor-proof.ts";
+import { equalBytes, labelled } from "../crypto/hash.ts";
+import { baseElement, isElement, scalars } from "../crypto/ristretto.ts";
+import { verifyingShareAt } from "../crypto/secret-sharing.ts";
+import { isSignedBy } from "../event/envelope.ts";
+import type { SignedEvent } from "../event/envelope.ts";
+import { getOrMake } from "../get-or-make.ts";
+import { show } from "../event/show.ts";
+import { noteType } from "../ledger/notes.ts";
+import { bytes, fits, integer, list, record, text } from "../schema.ts";
+import type { Constitution } from "../account/constitution.ts";
+
+interface Endorsement {
+  /** The recovery's session. */
+  readonly session: string;
+  /** Hashes of the constitutions before and after the recovery. */
+  readonly base: string;
+  readonly recovered: string;
+  /** The guardians' package, and the number of the author's share in it. */
+  readonly commitments: readonly Uint8Array[];
+  readonly number: number;
+  readonly proof: Uint8Array;
+}
+
+type Claim = Omit<Endorsement, "proof">;
+
+const endorsement = record<Endorsement>({
+  session: text({ max: 64 }),
+  base: text({ max: 64 }),
+  recovered: text({ max: 64 }),
+  commitments: list(bytes(32), { max: 64 }),
+  number: integer({ min: 1, max: 64 }),
+  proof: bytes(64),
+});
+
+export const endorsements = noteType("recovery", "EndorseRecovery", endorsement);
+
+export function endorse(
+  claim: Claim,
+  share: Uint8Array,
+  { id, random }: { readonly id: string; readonly random: RandomBytes },
+): Endorsement {
+  return { ...claim, proof: proveFactor(scalars.fromBytes(share), statementOf(claim, id), random) };
+}
+
+/** Valid endorsements of `recovered` by a threshold of the guardians of `base`; none if there are too few. */
+export function endorsingQuorum(
+  events: readonly SignedEvent[],
+  base: Constitution,
+  recovered: Constitution,
+): readonly SignedEvent[] {
+  const byPackage = new Map<string, Map<number, SignedEvent>>();
+  for (const event of events) {
+    const { payload, author, session } = event;
+    if (session !== endorsements.session || !fits(endorsement, payload)) continue;
+    if (payload.recovered !== recovered.hash || !isValid(event, payload, base)) continue;
+    const quorum = getOrMake(
+      byPackage,
+      show(payload.commitments),
+      () => new Map<number, SignedEvent>(),
+    );
+    if ([...quorum.values()].every((other) => other.author !== author))
+      quorum.set(payload.number, event);
+    if (quorum.size === payload.commitments.length) return [...quorum.values()];
+  }
+  return [];
+}
+
+function isValid(event: SignedEvent, claim: Endorsement, base: Constitution): boolean {
+  const author = base.members.find(({ id }) => id === event.author);
+  const [groupKey = new Uint8Array()] = claim.commitments;
+  return (
+    claim.base === base.hash &&
+    author?.kind === "guardian" &&
+    isSignedBy(event, author.signingKey) &&
+    base.keys.some((key) => equalBytes(key.groupKey, groupKey)) &&
+    claim.commitments.every(isElement) &&
+    provesFactor(statementOf(claim, author.id), claim.proof)
+  );
+}
+
+function statementOf(
+  { base, recovered, commitments, number }: Claim,
+  author: string,
+): FactorStatement {
+  const occasion = labelled(
+    "aura/recovery/endorsement/v1",
+    base,
+    recovered,
+    author,
+    ...commitments,
+  );
+  return { base: baseElement, product: verifyingShareAt(commitments, number), occasion };
+}

@@ -1,0 +1,100 @@
+/** Saying something about the account, and reading what was said. */
+import { ProtocolError } from "../../dsl/errors.ts";
+import { authorizationOf, isPayloadOf, readFact, slotOf } from "../account/events.ts";
+import type { AccountEventName, AccountPayload } from "../account/events.ts";
+import { heightKey } from "../crypto/voting-key.ts";
+import type { VotingSecret } from "../crypto/voting-key.ts";
+import type { Device } from "../event/device.ts";
+import { MAX_PARENTS, signEvent } from "../event/envelope.ts";
+import type { EventBody, SignedEvent } from "../event/envelope.ts";
+import type { Ledger } from "../ledger/ledger.ts";
+import { recentEvents } from "../ledger/live.ts";
+import { requireNonceSupport, requirePathSupport } from "../compat/format1/limits.ts";
+
+/** The account's recent events of a type, in causal order: of all authors, or of one. */
+export function factsIn<Name extends AccountEventName>(ledger: Ledger, type: Name, by?: string) {
+  const authors = by === undefined ? {} : { authors: [by] };
+  return recentEvents(ledger, { session: ledger.account, type, ...authors }).flatMap(
+    ({ author, payload }) => (isPayloadOf(type, payload) ? [{ author, payload }] : []),
+  );
+}
+
+/**
+ * An account event that a device signs alone.
+ *
+ * @param epoch the epoch that it is written at
+ * @throws ProtocolError `InvalidInput` for a payload that is not of the type, or a type that is voted on
+ */
+export function factEvent<Name extends AccountEventName>(
+  ledger: Ledger,
+  device: Pick<Device, "id" | "signing">,
+  type: Name,
+  payload: AccountPayload<Name>,
+  epoch: number,
+): SignedEvent {
+  const body: EventBody = {
+    ...bodyOf(ledger, "device", type, payload),
+    ...authorOf(ledger, device.id, type),
+    parents: ledger.heads(ledger.account).slice(0, MAX_PARENTS),
+    epoch,
+    authorization: { kind: ledger.state.member(device.id)?.kind ?? "device" },
+  };
+  return signEvent(body, device.signing.secretKey);
+}
+
+/**
+ * A device's vote for something that a quorum decides, under the constitution that holds.
+ *
+ * @param epoch the epoch that it is written at
+ * @throws ProtocolError `InvalidInput` for a payload that is not of the type, or a type that nobody votes on;
+ *   `InvalidState` where this device has no vote any more at the height of the constitution
+ */
+export function voteEvent<Name extends AccountEventName>(
+  ledger: Ledger,
+  voter: { readonly id: string; readonly voting: VotingSecret },
+  type: Name,
+  payload: AccountPayload<Name>,
+  epoch: number,
+): SignedEvent {
+  const { hash, height } = ledger.state.constitution;
+  const { key, path, secretKey } = heightKey(voter.voting, height);
+  requirePathSupport(ledger, path);
+  const body: EventBody = {
+    ...bodyOf(ledger, "vote", type, payload),
+    ...authorOf(ledger, voter.id, type),
+    parents: [],
+    epoch,
+    authorization: { kind: "vote", constitution: hash, key, path },
+  };
+  return signEvent(body, secretKey);
+}
+
+function authorOf(ledger: Ledger, author: string, type: AccountEventName) {
+  const [previous] = ledger.ends(author);
+  const nonce = ledger.nextNonce(author, ledger.account);
+  requireNonceSupport(ledger, nonce, type);
+  return { author, nonce, ...(previous === undefined ? {} : { previous }) };
+}
+
+function bodyOf(
+  { account }: Ledger,
+  kind: "device" | "vote",
+  type: AccountEventName,
+  payload: unknown,
+) {
+  const fact = readFact(type, payload);
+  if (typeof fact === "string") throw unfit(type, `its payload is not one of ${type} (${fact})`);
+  if (authorizationOf(type) !== kind)
+    throw unfit(type, `${type} is for a ${authorizationOf(type)}`);
+  const [step, iteration] = slotOf(fact);
+  return { version: 1, account, session: account, step, iteration, type, payload } as const;
+}
+
+function unfit(step: string, what: string): ProtocolError {
+  return new ProtocolError({
+    code: "InvalidInput",
+    what,
+    todo: "see the table of account events for its fields and its signer",
+    where: { step },
+  });
+}

@@ -1,0 +1,43 @@
+/** Observes which facts a user function reads from its context, through any helper. */
+import type { Facts } from "../../interpreter/instruction.ts";
+
+/** A copy of `context` that calls `onRead` when one of `labels` is read, directly or from `last`. */
+export function watchReads(
+  context: Facts,
+  labels: ReadonlySet<string>,
+  onRead: (label: string) => void,
+): Facts {
+  if (labels.size === 0) return context;
+  // Copying descriptors leaves lazy getters such as `signal` unread.
+  const fields: PropertyDescriptorMap = Object.getOwnPropertyDescriptors(context);
+  for (const label of labels) {
+    if (!Object.hasOwn(context, label)) continue;
+    const get = (): unknown => {
+      onRead(label);
+      return context[label];
+    };
+    fields[label] = { enumerable: true, get };
+  }
+  const { last } = context;
+  if (typeof last === "object") {
+    fields["last"] = { enumerable: true, value: watchLast({ ...last }, labels, onRead) };
+  }
+  return Object.freeze(Object.defineProperties({}, fields));
+}
+
+/** `last` omits absent values, and finding a value absent is a read too. */
+function watchLast(
+  last: Facts,
+  labels: ReadonlySet<string>,
+  onRead: (label: string) => void,
+): Facts {
+  const watched = { ...last };
+  for (const label of labels) {
+    const get = (): unknown => {
+      onRead(label);
+      return last[label];
+    };
+    Object.defineProperty(watched, label, { enumerable: Object.hasOwn(last, label), get });
+  }
+  return Object.freeze(watched);
+}

@@ -1,0 +1,73 @@
+/**
+ * Tracks the facts that depend on message timing, and those computed from them. Honest devices can
+ * hold different values of these, so a rejection based on one proves nothing about the event's author.
+ */
+import type { AnyAccept, Awaitable, Uncounted, Verdict } from "../../../dsl/action.ts";
+import { membersOf } from "../../event/session.ts";
+import { nodeOf } from "../../interpreter/frames.ts";
+import { callAuthor } from "../../interpreter/instruction.ts";
+import type { Action, Facts, Step } from "../../interpreter/instruction.ts";
+import { isPromise } from "../../task.ts";
+import { watchReads } from "./reads.ts";
+
+/** A verdict that blames nobody, with an explanation for the error. */
+export interface Explained extends Uncounted {
+  readonly explanation: string;
+}
+
+export class Views {
+  readonly #labels = new Set<string>();
+
+  /** Call after each instruction. */
+  record(step: Step): void {
+    const label = nodeOf(step.state.frames)?.label;
+    if (label !== undefined && dependsOnTiming(step)) this.#labels.add(label);
+  }
+
+  /** Wraps a role's local action, so that its result counts as a View if it reads one. */
+  track(label: string, action: Action): Action {
+    const labels = this.#labels;
+    if (labels.size === 0 || labels.has(label)) return action;
+    // An action that is replayed from the journal is not called, and may have read anything.
+    labels.add(label);
+    return (context: Facts) => {
+      labels.delete(label);
+      const watched = watchReads(context, labels, () => labels.add(label));
+      return callAuthor(action, watched);
+    };
+  }
+
+  /** Runs `accept`. If it reads a View and rejects, the event does not count and nobody is blamed. */
+  judge(accept: AnyAccept, payload: unknown, context: Facts): Awaitable<Verdict> {
+    let view: string | undefined;
+    const watched = watchReads(context, this.#labels, (label) => (view ??= label));
+    const withoutBlame = (verdict: Verdict): Verdict | Explained => {
+      if (view === undefined || verdict.accepted || verdict.reason === undefined) return verdict;
+      const explanation = `accept rejected it as ${verdict.reason} after reading '${view}', which can differ between honest devices; compare with a pin or a broadcast instead`;
+      return { accepted: false, explanation };
+    };
+    const verdict = callAuthor(accept, payload, watched);
+    return isPromise(verdict) ? verdict.then(withoutBlame) : withoutBlame(verdict);
+  }
+}
+
+function dependsOnTiming({ instruction, state }: Step): boolean {
+  switch (instruction.kind) {
+    case "AwaitEvent":
+      return instruction.onTimeout !== undefined;
+    case "AwaitThreshold": {
+      const { length } = membersOf(state.session.participants, instruction.wanted.from);
+      return instruction.onTimeout !== undefined || instruction.count < length;
+    }
+    case "Compute":
+    case "WriteToLedger": {
+      // The author of an optional event knows it, but its receivers may have timed out.
+      const node = nodeOf(state.frames);
+      return node?.instruction === "WriteToLedger" && node.onTimeout !== undefined;
+    }
+    case "RunSubProtocol":
+      return instruction.onAbort !== undefined;
+    default:
+      return instruction.kind === "CheckForEvent";
+  }
+}

@@ -1,0 +1,61 @@
+/**
+ * Keeps sealed values out of `SessionOpened`. Every player computes a call's params itself, so params
+ * derived from a sealed value are left off the ledger. Even a hash would let a reader test guesses.
+ */
+import { allNodes } from "../../../dsl/projection/script.ts";
+import type { Script, ScriptNode } from "../../../dsl/projection/script.ts";
+import { callAuthor } from "../../interpreter/instruction.ts";
+import type { Action, Facts } from "../../interpreter/instruction.ts";
+import { watchReads } from "../actions/reads.ts";
+
+export class SealedParams {
+  readonly #script: Script;
+  readonly #hasSealedParams: boolean;
+  #labels: ReadonlySet<string> | undefined;
+  readonly #calls = new Set<string>();
+
+  /** @param hasSealedParams whether this session's own params derive from a sealed value */
+  constructor(script: Script, hasSealedParams: boolean) {
+    this.#script = script;
+    this.#hasSealedParams = hasSealedParams;
+  }
+
+  /** Wraps a call's `params` function. It is deterministic, so all players see the same reads. */
+  track(call: string, params: Action): Action {
+    const labels = (this.#labels ??= sealedLabels(this.#script, this.#hasSealedParams));
+    this.#calls.delete(call);
+    if (labels.size === 0) return params;
+    return (context: Facts) => {
+      const watched = watchReads(context, labels, () => this.#calls.add(call));
+      return callAuthor(params, watched);
+    };
+  }
+
+  /** Whether the call's latest params were computed from a sealed value. */
+  has(call: string): boolean {
+    return this.#calls.has(call);
+  }
+}
+
+/** The context fields that hold a sealed value, or the result of a step that had access to one. */
+function sealedLabels(script: Script, hasSealedParams: boolean): ReadonlySet<string> {
+  const labels = new Set(hasSealedParams ? ["params"] : []);
+  const hasAccess = (label: string, given: readonly string[] = [...labels]): boolean => {
+    const loops = script.recursions?.filter(({ steps }) => steps.includes(label)) ?? [];
+    const last = loops.flatMap(({ agreed = [] }) => agreed);
+    return ["params", ...given, ...last].some((each) => labels.has(each));
+  };
+  const isSealed = (node: ScriptNode): boolean => {
+    if (node.instruction === "Compute") return hasAccess(node.label, node.given);
+    if (node.instruction !== "RunSubProtocol") return "sealed" in node || "sealedTo" in node;
+    const inner = sealedLabels(node.script, hasAccess(node.label, node.given));
+    return allNodes(node.script.steps).some(
+      ({ instruction, label = "" }) => instruction === "Return" && inner.has(label),
+    );
+  };
+  for (let size = -1; size < labels.size;) {
+    size = labels.size;
+    for (const node of allNodes(script.steps)) if (isSealed(node)) labels.add(node.label ?? "");
+  }
+  return labels;
+}

@@ -1,0 +1,78 @@
+/** Checks that a `giveLock` call releases a lock that the session took with `takeLock`. */
+import { ProtocolError } from "../../../dsl/errors.ts";
+import { openedStep } from "../../event/record.ts";
+import type { Session } from "../../event/session.ts";
+import type { ContextOptions } from "../run/context.ts";
+
+/** Names of the protocols that take and release the account's operation locks. */
+export const TAKE_LOCK = "take-lock";
+export const GIVE_LOCK = "give-lock";
+
+interface Lock {
+  readonly operation: unknown;
+  readonly holder: unknown;
+  readonly token: unknown;
+}
+
+const fields = ["operation", "holder", "token"] as const;
+
+/** The locks of one role, shared with its nested sessions. */
+export class HeldLocks {
+  #held: readonly Lock[] = [];
+
+  /** Call when a nested session has returned. */
+  record(callee: Session, result: unknown): void {
+    if (callee.protocol === TAKE_LOCK) this.#held = [...this.#held, lockOf(callee, result)];
+    if (callee.protocol !== GIVE_LOCK) return;
+    const released = lockOf(callee, callee.params);
+    this.#held = this.#held.filter((held) => differences(held, released).length > 0);
+  }
+
+  /** @throws ProtocolError `InvalidInput` on the releasing device if `callee` would release nothing */
+  requireMatch(callee: Session, step: string, caller: ContextOptions): void {
+    if (callee.protocol !== GIVE_LOCK) return;
+    const { device, script, ledger } = caller;
+    const released = lockOf(callee, callee.params);
+    if (released.holder !== device.id) return;
+    // A role that took no part in the acquire can still look its token up.
+    const granted = ledger.state.lock(String(released.operation));
+    const isGranted = granted !== undefined && granted.token === released.token;
+    const known = this.#held.length === 0 && isGranted ? [{ ...released, ...granted }] : this.#held;
+    const [closest = []] = known
+      .map((held) => differences(held, released))
+      .sort((a, b) => a.length - b.length);
+    if (closest.length === 0 || isFromEarlierSession(released, callee, caller)) return;
+    throw new ProtocolError({
+      code: "InvalidInput",
+      what: `the release names a different ${closest.join(" and ")} than the acquire, so it would release nothing`,
+      todo: "Pass the acquire's operation and holder, and the token that it returned",
+      where: { protocol: script.protocol, role: script.role, device: device.id, step },
+    });
+  }
+}
+
+/** Hand-over-hand locking: the device holds the lock already, or released it before a restart. */
+function isFromEarlierSession(lock: Lock, callee: Session, caller: ContextOptions): boolean {
+  const { ledger, device } = caller;
+  const granted = ledger.state.lock(String(lock.operation));
+  const isOwn = granted?.holder === device.id && granted.token === lock.token;
+  const written = ledger.events({ session: callee.id, authors: [device.id] });
+  return (isOwn && !granted.isReleased) || written.some(({ step }) => step !== openedStep);
+}
+
+function lockOf({ params, participants }: Session, withToken: unknown): Lock {
+  const operation = fieldOf(params, "operation");
+  return { operation, holder: participants["holder"], token: fieldOf(withToken, "token") };
+}
+
+/** A user's protocol of the same name may lack a field, or give it another type. */
+function differences(held: Lock, released: Lock): readonly string[] {
+  const isComparable = (value: unknown): boolean => ["string", "number"].includes(typeof value);
+  return fields.filter(
+    (name) => [held[name], released[name]].every(isComparable) && held[name] !== released[name],
+  );
+}
+
+function fieldOf(value: unknown, name: string): unknown {
+  return typeof value === "object" && value !== null ? Reflect.get(value, name) : undefined;
+}

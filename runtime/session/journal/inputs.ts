@@ -1,0 +1,55 @@
+/**
+ * A device's private inputs across restarts. Their plain data is stored as it was when the role began, so that a replay
+ * starts from the same state; functions, class instances, Maps and Sets come from the application again.
+ */
+import { isPlainObject } from "../../value/plain.ts";
+import { snapshotOf } from "../../value/snapshot.ts";
+
+export interface PlainPart {
+  readonly data?: unknown;
+  /** Whether that is all that the device brought. */
+  readonly isWhole: boolean;
+}
+
+export interface StoredInputs extends Pick<PlainPart, "isWhole"> {
+  readonly snapshot?: string;
+}
+
+/** Of an object, the fields that are plain data; nothing if that is too large. */
+export function storedInputs(inputs: unknown): StoredInputs {
+  const whole = inputs === undefined ? undefined : storable(inputs);
+  if (whole !== undefined) return { snapshot: whole, isWhole: true };
+  if (!isPlainObject(inputs)) return { isWhole: false };
+  const fields = Object.entries(inputs).filter(
+    ([, value]) => value !== undefined && storable(value) !== undefined,
+  );
+  const snapshot = storable(Object.fromEntries(fields));
+  return snapshot === undefined ? { isWhole: false } : { snapshot, isWhole: false };
+}
+
+/** The stored data wins. Where the application passes equal data, its own objects are used, as before the restart. */
+export function resumedInputs(stored: unknown, given: unknown): unknown {
+  if (!isPlainObject(stored) || !isPlainObject(given))
+    return stored === undefined || isSame(stored, given) ? given : stored;
+  const changed = Object.entries(stored).filter(([key, value]) => !isSame(value, given[key]));
+  return changed.length === 0 ? given : { ...given, ...Object.fromEntries(changed) };
+}
+
+/** The given inputs win; the stored data fills in missing fields. */
+export function renewedInputs(stored: unknown, given: unknown): unknown {
+  if (!isPlainObject(stored) || !isPlainObject(given)) return given ?? stored;
+  return Object.keys(stored).every((key) => key in given) ? given : { ...stored, ...given };
+}
+
+function isSame(stored: unknown, given: unknown): boolean {
+  return snapshotOf(stored) === snapshotOf(given, false);
+}
+
+const MAX_SNAPSHOT_LENGTH = 8 * 1024 * 1024;
+
+function storable(value: unknown): string | undefined {
+  const snapshot = snapshotOf(value, false);
+  return typeof snapshot === "string" && snapshot.length < MAX_SNAPSHOT_LENGTH
+    ? snapshot
+    : undefined;
+}

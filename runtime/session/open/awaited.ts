@@ -1,0 +1,34 @@
+/** A session counts as completed once its single-device roles are done, while families may still exchange events. */
+import { isEventWait, isEventWrite } from "../../../dsl/projection/script.ts";
+import type { ScriptNode } from "../../../dsl/projection/script.ts";
+import { membersOf, rolesPlayedBy } from "../../event/session.ts";
+import type { Session } from "../../event/session.ts";
+import { isFormat1 } from "../../compat/format1/script.ts";
+import type { Ledger } from "../../ledger/ledger.ts";
+import { nodesWithin } from "../../monitor/local-types.ts";
+import type { ScriptsByRole } from "../../monitor/local-types.ts";
+import { hasEnded } from "../journal/secret.ts";
+
+/** Whether an unfinished device waits for a step of this one that no single-device role waited for. */
+export function isStillAwaited(
+  { ledger, device }: { readonly ledger: Ledger; readonly device: string },
+  { id, participants }: Session,
+  scripts: ScriptsByRole,
+): boolean {
+  const roles = Object.keys(participants);
+  const singles = roles.filter((role) => typeof participants[role] === "string");
+  if (singles.length === 0 || Object.values(scripts).some(isFormat1)) return false;
+  const labels = (of: readonly string[], kind: (node: ScriptNode) => boolean) =>
+    nodesWithin(of.flatMap((role) => scripts[role] ?? []))
+      .filter(kind)
+      .map(({ label }) => label);
+  const unfinished = roles.filter((role) =>
+    membersOf(participants, role).some(
+      (other) => other !== device && !hasEnded({ ledger, device: other }, id, role),
+    ),
+  );
+  const [settled, awaited] = [labels(singles, isEventWait), labels(unfinished, isEventWait)];
+  return labels(rolesPlayedBy(participants, device), isEventWrite).some(
+    (label) => awaited.includes(label) && !settled.includes(label),
+  );
+}

@@ -1,0 +1,198 @@
+/** Sessions that others have opened, and that this device can take part in: the ledger says what each is. */
+import { ProtocolError } from "../../../dsl/errors.ts";
+import { present } from "../../../dsl/present.ts";
+import type { Protocol } from "../../../dsl/protocol.ts";
+import type { Participants } from "../../../dsl/role.ts";
+import { isOver } from "../../account/sessions.ts";
+import type { SessionState } from "../../account/sessions.ts";
+import { openedStep, readRecord } from "../../event/record.ts";
+import { readOrigin, rolesPlayedBy, withParsedParams } from "../../event/session.ts";
+import type { Session } from "../../event/session.ts";
+import type { Ledger } from "../../ledger/ledger.ts";
+import { isStillAwaited } from "./awaited.ts";
+import { paramsFault } from "./arguments.ts";
+import type { PlainPart } from "../journal/inputs.ts";
+import { hasEnded } from "../journal/secret.ts";
+import { versionFor } from "./versions.ts";
+import { recentSessions } from "../../ledger/live.ts";
+
+/** A session that waits for this device. */
+export interface Invitation<Params, Who extends Participants, Device, Result> {
+  /** The version that the session runs, if this device serves it. */
+  readonly protocol: Protocol<Params, Who, Device, Result>;
+  /** Device id of who opened the session. */
+  readonly from: string;
+  /** The roles that this device is to play. */
+  readonly roles: readonly string[];
+  /** What it is about, and who takes part: as the one who opened it says. */
+  readonly session: Session & { readonly params: Params; readonly participants: Who };
+  /**
+   * What this device brought, where it took part before it went off, and that was plain data: it need not be asked again.
+   * Once the device has said something, this counts whatever it brings.
+   */
+  readonly brought?: Device;
+  /** This device does not serve the session's version: its params are unchecked, and it can only be declined. */
+  readonly outdated?: true;
+  /** This device took part before a restart. */
+  readonly resumed?: true;
+}
+
+export interface InvitationsOptions<Params, Who extends Participants, Device, Result> {
+  readonly ledger: Ledger;
+  /** Id of the device that is invited. */
+  readonly device: string;
+  /** If it fires with a ProtocolError, the agent is being replaced: loops end, and `next` rejects. */
+  readonly off?: AbortSignal | undefined;
+  /** Whether it takes part in the session now. */
+  readonly isPlaying: (session: string) => boolean;
+  /** Whether another listener of the agent serves this version. */
+  readonly isServedElsewhere: (digest: string) => boolean;
+  /** What it brought to a session that it was in when it went off. */
+  readonly broughtTo: (
+    session: Pick<Session, "id" | "participants">,
+  ) => Promise<PlainPart | undefined>;
+  /** Declines what is none, so that the others hear why. */
+  readonly refuse: (invitation: Invitation<Params, Who, Device, Result>, reason: string) => void;
+}
+
+export class Invitations<Params, Who extends Participants, Device, Result> {
+  readonly #protocol: Protocol<Params, Who, Device, Result>;
+  readonly #options: InvitationsOptions<Params, Who, Device, Result>;
+  /** Ids of the sessions that were given out, one after the other. */
+  readonly #told = new Set<string>();
+
+  constructor(
+    protocol: Protocol<Params, Who, Device, Result>,
+    options: InvitationsOptions<Params, Who, Device, Result>,
+  ) {
+    this.#protocol = protocol;
+    this.#options = options;
+  }
+
+  /** Those that are open now, and whose parameters are those of the protocol. */
+  now(): readonly Invitation<Params, Who, Device, Result>[] {
+    return this.#open().filter((invitation) => this.#faultOf(invitation) === undefined);
+  }
+
+  #open(): readonly Invitation<Params, Who, Device, Result>[] {
+    const { ledger, isPlaying } = this.#options;
+    return recentSessions(ledger).flatMap((session) => {
+      if (this.#isClosed(session) || isPlaying(session.id)) return [];
+      const invitation = this.#invitationTo(session);
+      return invitation === undefined || this.#isOfOther(invitation) ? [] : invitation;
+    });
+  }
+
+  /** The next that is open, or else the first that comes: each once. */
+  async next(): Promise<Invitation<Params, Who, Device, Result>> {
+    for await (const invitation of this) return invitation;
+    throw this.#options.off?.reason;
+  }
+
+  /** Those that are open now, and then each that comes: each once, whoever reads them here. */
+  [Symbol.asyncIterator](): AsyncGenerator<Invitation<Params, Who, Device, Result>, void> {
+    return this.until();
+  }
+
+  /** The same, until the signal fires: then this ends at once. */
+  async *until(
+    signal?: AbortSignal,
+  ): AsyncGenerator<Invitation<Params, Who, Device, Result>, void> {
+    let wake = (): void => undefined;
+    const end = (): void => wake();
+    const { off } = this.#options;
+    const stopped = AbortSignal.any([signal, off].filter((each) => each !== undefined));
+    for (const each of [signal, stopped]) each?.addEventListener("abort", end);
+    const stop = this.#options.ledger.subscribe(({ step }) => {
+      if (step === openedStep) wake();
+    });
+    try {
+      for (;;) {
+        if (signal?.aborted === true || off?.reason instanceof ProtocolError) return;
+        const coming = new Promise<void>((resolve) => (wake = resolve));
+        const invitation = await this.#first();
+        if (invitation === undefined) {
+          await coming;
+          continue;
+        }
+        const fault = this.#faultOf(invitation);
+        if (fault === undefined) yield invitation;
+        else this.#options.refuse(invitation, fault);
+      }
+    } finally {
+      stop();
+      for (const each of [signal, stopped]) each?.removeEventListener("abort", end);
+    }
+  }
+
+  /** One that was not told yet. Whoever was in a session can end it, too, where the others have completed it meanwhile. */
+  async #first(): Promise<Invitation<Params, Who, Device, Result> | undefined> {
+    const { ledger, isPlaying, broughtTo } = this.#options;
+    for (const session of recentSessions(ledger)) {
+      const { id, status } = session;
+      if (this.#told.has(id) || isPlaying(id)) continue;
+      if (status === "Aborted" || status === "TimedOut" || !this.#invitationTo(session)) continue;
+      this.#told.add(id);
+      const brought = await broughtTo(session);
+      if (isPlaying(id) || (brought === undefined && this.#isClosed(session))) continue;
+      const invitation = this.#invitationTo(session, brought?.isWhole === true ? brought : {});
+      if (invitation === undefined || this.#isOfOther(invitation)) continue;
+      return brought === undefined ? invitation : { ...invitation, resumed: true };
+    }
+    return undefined;
+  }
+
+  /** Whether it is too late to join. */
+  #isClosed(state: SessionState): boolean {
+    const invitation = state.status === "Completed" ? this.#invitationTo(state) : undefined;
+    if (invitation === undefined || invitation.outdated === true) return isOver(state);
+    return !isStillAwaited(this.#options, invitation.session, invitation.protocol.scripts);
+  }
+
+  /** Whether it comes by another version of the choreography, which this device has, too. */
+  #isOfOther({ session: { digest } }: { readonly session: Session }): boolean {
+    return this.#options.isServedElsewhere(digest);
+  }
+
+  /** Another device wrote the parameters. Of another version of the choreography, `join` says that it is one. */
+  #faultOf({ protocol, session }: Invitation<Params, Who, Device, Result>): string | undefined {
+    return session.digest === protocol.digest
+      ? paramsFault(protocol, readOrigin(session.origin)?.params)
+      : undefined;
+  }
+
+  #invitationTo(
+    state: SessionState,
+    before?: { readonly data?: unknown },
+  ): Invitation<Params, Who, Device, Result> | undefined;
+  // The boundary between data and types: one of the same digest was typed where it was started.
+  #invitationTo(
+    { id, protocol, participants }: SessionState,
+    { data: brought }: { readonly data?: unknown } = {},
+  ): object | undefined {
+    const { ledger, device } = this.#options;
+    const { account } = ledger;
+    if (protocol !== this.#protocol.name) return undefined;
+    const roles = rolesPlayedBy(participants, device);
+    // A member of a family can leave what goes on.
+    if (roles.every((role) => hasEnded(this.#options, id, role))) return undefined;
+    for (const event of ledger.events({ session: id, step: openedStep })) {
+      const record = readRecord(event);
+      if (record.kind !== "opened" || record.origin.kind !== "opened") continue;
+      const { session, origin } = record;
+      const from = event.author;
+      const version = versionFor(this.#protocol, session.digest);
+      const [script] = Object.values(version?.scripts ?? {});
+      const about = {
+        from,
+        roles,
+        session: withParsedParams({ ...session, account, origin }, script),
+      };
+      const outdated = version === undefined || undefined;
+      const resumed = ledger.events({ session: id, authors: [device] }).length > 0 || undefined;
+      const marks = present({ brought, outdated, resumed });
+      return { protocol: version ?? this.#protocol, ...about, ...marks };
+    }
+    return undefined;
+  }
+}

@@ -1,0 +1,33 @@
+/** Devices of a new account in this process, each with keys and a ledger of its own, connected each with each. */
+import { systemEntropy } from "../../crypto/system-entropy.ts";
+import { deviceOf, drawDeviceSecrets, publicSide } from "../../event/device.ts";
+import { accountRoster } from "../../account/authority.ts";
+import { MemoryLedger } from "../../ledger/memory.ts";
+import { inProcessChannel } from "../../sync/channel.ts";
+import { replicate } from "../../sync/replicator.ts";
+import { wallClock } from "../../time/wall-clock.ts";
+import { DeviceAgent } from "./agent.ts";
+import { assumeCurrentFormat } from "../../ledger/format-support.ts";
+
+/** To try a protocol out: real keys and real time, and nothing is kept when the process ends. */
+export function localAgents<const Names extends readonly string[]>(
+  ...names: Names
+): { readonly [At in keyof Names]: DeviceAgent };
+export function localAgents(...names: readonly string[]): readonly DeviceAgent[] {
+  const devices = names.map((name) => deviceOf(name, drawDeviceSecrets(systemEntropy)));
+  const roster = accountRoster(devices.map(publicSide));
+  const time = wallClock({ epochMs: 1000 });
+  const agents = devices.map((device) => ({
+    device,
+    ledger: assumeCurrentFormat(new MemoryLedger(roster)),
+    time,
+  }));
+  agents.forEach((one, index) => {
+    for (const other of agents.slice(index + 1)) {
+      const [near, far] = inProcessChannel();
+      replicate(one.ledger, near, other.device.id);
+      replicate(other.ledger, far, one.device.id);
+    }
+  });
+  return agents.map((options) => new DeviceAgent(options));
+}

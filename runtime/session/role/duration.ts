@@ -1,0 +1,42 @@
+/** Deadlines for waits that the runtime adds, which have no `within` of their own. */
+import { bodiesIn } from "../../../dsl/projection/script.ts";
+import type { ScriptBody, ScriptNode } from "../../../dsl/projection/script.ts";
+import { amountsOf } from "../../interpreter/amount.ts";
+import type { ScriptSession } from "../../interpreter/instruction.ts";
+import type { ContextOptions } from "../run/context.ts";
+
+/** Epochs allowed for actions and message delivery. */
+const MARGIN = 60;
+
+/** Epochs that the slowest role needs if all its waits reach their deadlines, plus a margin. */
+export function sessionDuration({ script, scripts = {}, session }: ContextOptions): number {
+  const roles = [script, ...Object.values(scripts)].map(({ steps }) => durationOf(steps, session));
+  return Math.max(...roles) + MARGIN * (session.pace ?? 1);
+}
+
+/** A callee's params are unknown here: spans that need them count as 0, and loops as one iteration. */
+function durationOf(body: ScriptBody, session: ScriptSession, turn = 0): number {
+  let total = 0;
+  for (const node of body) {
+    const timed = "atLeast" in node ? withoutQuorum(node) : node;
+    const amounts = { within: 0, epochs: 0, atMost: 1, ...amountsOf(timed, session, turn) };
+    total += amounts.within + amounts.epochs;
+    if (node.instruction === "RunSubProtocol") {
+      total += durationOf(node.script.steps, { ...session, params: undefined });
+    } else if (node.instruction === "Loop") {
+      const ends = [0, amounts.atMost - 1].map((each) => durationOf(node.steps, session, each));
+      total += amounts.atMost * Math.max(...ends);
+    } else {
+      total += Math.max(
+        ...bodiesIn<ScriptNode>(node).map((each) => durationOf(each, session, turn)),
+      );
+    }
+  }
+  return total;
+}
+
+/** A sleep as long as the node's wait. A callee's quorum cannot be resolved in the caller's session. */
+function withoutQuorum(node: ScriptNode): ScriptNode {
+  const epochs = "epochs" in node ? node.epochs : "within" in node ? node.within : 0;
+  return { instruction: "WaitEpochs", label: "", epochs };
+}

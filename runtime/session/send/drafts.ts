@@ -1,0 +1,167 @@
+/**
+ * A draft is an event that the group is asked to sign before it is written. Each role of this device
+ * judges it as it will judge the event, so the group signs nothing that the receivers would refuse.
+ */
+import { accepted } from "../../../dsl/action.ts";
+import type { Verdict } from "../../../dsl/action.ts";
+import { present } from "../../../dsl/present.ts";
+import { allNodes, isEventWait } from "../../../dsl/projection/script.ts";
+import type { Script, ScriptNode } from "../../../dsl/projection/script.ts";
+import { addressedStep } from "../../event/addressed.ts";
+import type { SignedEvent } from "../../event/envelope.ts";
+import { draftOf } from "../../event/group-signed.ts";
+import type { GroupEvent } from "../../event/group-signed.ts";
+import { membersOf } from "../../event/session.ts";
+import type { Session } from "../../event/session.ts";
+import type { Ledger } from "../../ledger/ledger.ts";
+import type { ScriptsByRole } from "../../monitor/local-types.ts";
+import { SessionMonitor } from "../../monitor/monitor.ts";
+import type { TimeSource } from "../../time/time-source.ts";
+import type { Collectors } from "../receive/collectors.ts";
+import { drive } from "../../task.ts";
+import type { Task } from "../../task.ts";
+
+/** Epochs that a signer waits for its roles to reach the draft's step. */
+export const DRAFT_PATIENCE = 20;
+
+/** How many sessions a device still signs in after its own roles have completed. */
+const MAX_COMPLETED = 64;
+
+/** With `judge`, the approval holds only if that device approves too. */
+export type DraftVerdict = Verdict & { readonly judge?: string };
+
+/** A device's public knowledge of a session. */
+interface Observer {
+  readonly self: string;
+  readonly ledger: Ledger;
+  readonly time: TimeSource;
+  readonly session: Session;
+  readonly scripts: ScriptsByRole;
+}
+
+interface Role extends Observer {
+  readonly monitor: SessionMonitor;
+  /** Absent once the role has completed. */
+  readonly collectors?: Collectors;
+}
+
+export class Drafts {
+  readonly #roles = new Set<Role>();
+  #completed: readonly Role[] = [];
+  readonly #listeners = new Set<() => void>();
+
+  /** Registers a running role; returns how to remove it. */
+  add(role: Role): () => void {
+    this.#roles.add(role);
+    this.look();
+    return () => void this.#roles.delete(role);
+  }
+
+  /** A role has completed. The others may still need its device's share for their events. */
+  retain({ self, ledger, time, session, scripts }: Observer): void {
+    if (session.groupKey === undefined) return;
+    const monitor = new SessionMonitor({ session, scripts, get: (hash) => ledger.get(hash), self });
+    const role = { self, ledger, time, session, scripts, monitor };
+    this.#completed = [...this.#completed, role].slice(-MAX_COMPLETED);
+    this.look();
+  }
+
+  /** A role has reached another step. */
+  look(): void {
+    for (const listener of [...this.#listeners]) listener();
+  }
+
+  /** Calls back when a verdict may have become possible; returns how to stop. */
+  subscribe(listener: () => void): () => void {
+    const ledgers = new Set([...this.#roles, ...this.#completed].map(({ ledger }) => ledger));
+    const stops = [...ledgers].map((ledger) => ledger.subscribe(listener));
+    this.#listeners.add(listener);
+    return () => {
+      this.#listeners.delete(listener);
+      for (const stop of stops) stop();
+    };
+  }
+
+  /** Waits for a verdict; `undefined` if the signal fires first. */
+  async judge(event: GroupEvent, signal: AbortSignal): Promise<DraftVerdict | undefined> {
+    while (!signal.aborted) {
+      let wake = (): void => undefined;
+      const changed = new Promise<void>((resolve) => void (wake = () => resolve()));
+      const stop = this.subscribe(wake);
+      signal.addEventListener("abort", wake);
+      try {
+        const verdict = await drive(this.verdictOn(event));
+        if (verdict !== undefined) return verdict;
+        await changed;
+      } finally {
+        stop();
+        signal.removeEventListener("abort", wake);
+      }
+    }
+    return undefined;
+  }
+
+  /** This device's verdict; `undefined` while its roles or the author have not reached the step. */
+  *verdictOn(event: GroupEvent): Task<DraftVerdict | undefined> {
+    const roles = [...this.#roles, ...this.#completed].filter(
+      ({ session }) => session.id === event.session,
+    );
+    const [first] = roles;
+    if (first === undefined || !conforms(event, first)) return undefined;
+    if (!receiversOf(event, first).some(({ device }) => device === first.self)) {
+      return { ...accepted, ...present({ judge: judgeOf(event, first) }) };
+    }
+    const verdicts: Verdict[] = [];
+    for (const { collectors } of roles) {
+      const verdict = collectors && (yield* collectors.foresee(event));
+      if (verdict !== undefined) verdicts.push(verdict);
+    }
+    return verdicts.find((each) => !each.accepted) ?? verdicts[0];
+  }
+}
+
+type Cast = Pick<Observer, "session" | "scripts">;
+
+/** The event's receiver, if it is the only device that runs an `accept` on it. */
+export function judgeOf(event: GroupEvent, cast: Cast): string | undefined {
+  const judges = receiversOf(event, cast).filter(({ node }) => "accept" in node);
+  const [judge, ...others] = new Set(judges.map(({ device }) => device));
+  return others.length === 0 ? judge : undefined;
+}
+
+function receiversOf(
+  { step }: GroupEvent,
+  { session, scripts }: Cast,
+): readonly { readonly device: string; readonly node: ScriptNode }[] {
+  return Object.values<Script>(scripts).flatMap(({ role, steps }) =>
+    allNodes(steps).flatMap((node) => {
+      // With `only`, the other members of the author's family wait at the write node.
+      const isShared = node.instruction === "WriteToLedger" && "only" in node && "within" in node;
+      if (!isEventWait(node) && !isShared) return [];
+      const { label } = node;
+      return membersOf(session.participants, role)
+        .filter((device) => step === ("addressed" in node ? addressedStep(label, device) : label))
+        .map((device) => ({ device, node }));
+    }),
+  );
+}
+
+/** Whether the author may write the event now. */
+function conforms(event: GroupEvent, { ledger, time, monitor, collectors }: Role): boolean {
+  const { author, session } = event;
+  const status = ledger.state.session(session)?.status;
+  if (collectors === undefined && (status === "Aborted" || status === "TimedOut")) return false;
+  if (ledger.closed(session) !== undefined) return false;
+  const draft: SignedEvent = {
+    ...event,
+    version: 1,
+    payload: draftOf(event.payload),
+    hash: "",
+    nonce: ledger.nextNonce(author, session),
+    parents: ledger.heads(session),
+    epoch: time.epoch(),
+    authorization: { kind: "device" },
+    bytes: new Uint8Array(),
+  };
+  return monitor.judge(draft).status === "conforms";
+}
