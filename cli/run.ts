@@ -123,7 +123,7 @@ async function begin(
     ...joining,
     onRun: (joined) => {
       run = joined;
-      lobby.wake();
+      lobby.changes.notify();
     },
   }));
   lobby.sit(seat);

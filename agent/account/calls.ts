@@ -3,6 +3,7 @@ import type { Awaitable } from "../../dsl/action.ts";
 import { ProtocolError } from "../../dsl/index.ts";
 import type { ProtocolErrorCode } from "../../dsl/errors.ts";
 import { unlessAborted } from "../../protocols/approval.ts";
+import { waitUntil } from "../../runtime/time/wait-until.ts";
 import { onlineMembers } from "./context.ts";
 import type { AccountContext } from "./context.ts";
 
@@ -68,31 +69,37 @@ export class Call {
   ): Promise<boolean> {
     const { ledger, time, reconciler, signal: closing } = this.#context;
     let hide: (() => void) | undefined;
-    const end = time.epoch() + epochs;
-    const stopped = AbortSignal.any([closing, this.signal]);
-    let wake = (): void => undefined;
-    const hear = (): void => wake();
-    const unsubscribe = ledger.subscribe(hear);
-    stopped.addEventListener("abort", hear);
+    const deadline = { time, epoch: time.epoch() + epochs };
+    const check = async (): Promise<boolean> => {
+      this.#requireActive();
+      if (await condition()) return true;
+      hide ??= reconciler.show(() => ({
+        kind: "call",
+        subject: this.#name,
+        waitingFor: waitingFor(),
+      }));
+      return false;
+    };
+    const watch = (wake: () => void): (() => void) => {
+      const tick = (): void => {
+        cancelTick = time.at(time.epoch() + 1, tick);
+        wake();
+      };
+      let cancelTick = time.at(time.epoch() + 1, tick);
+      const unsubscribe = ledger.subscribe(wake);
+      return () => {
+        cancelTick();
+        unsubscribe();
+      };
+    };
     try {
-      for (;;) {
-        this.#requireActive();
-        const woken = new Promise<void>((resolve) => (wake = resolve));
-        if (await condition()) return true;
-        if (time.epoch() >= end) return false;
-        hide ??= reconciler.show(() => ({
-          kind: "call",
-          subject: this.#name,
-          waitingFor: waitingFor(),
-        }));
-        const cancel = time.at(time.epoch() + 1, hear);
-        await woken;
-        cancel();
-      }
+      return await waitUntil(check, {
+        watch,
+        deadline,
+        signal: AbortSignal.any([closing, this.signal]),
+      });
     } finally {
       hide?.();
-      unsubscribe();
-      stopped.removeEventListener("abort", hear);
     }
   }
 

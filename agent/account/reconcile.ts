@@ -8,6 +8,8 @@ import { present } from "../../dsl/present.ts";
 import { openedStep, recordStep } from "../../runtime/event/record.ts";
 import { FORMAT_SESSION } from "../../runtime/ledger/format-support.ts";
 import type { Ledger, TimeSource } from "../../runtime/index.ts";
+import { Notifier } from "../../runtime/time/notifier.ts";
+import { waitUntil } from "../../runtime/time/wait-until.ts";
 
 /** Follow-up work that is not done yet, or a call that is waiting. */
 export interface PendingWork {
@@ -61,7 +63,7 @@ export class Reconciler {
   readonly #options: ReconcilerOptions;
   readonly #followUps: FollowUp[] = [];
   readonly #attempts = new Map<string, Attempts>();
-  readonly #waiters = new Set<() => void>();
+  readonly #changes = new Notifier();
   readonly #shown = new Set<() => PendingWork>();
   #isStale = false;
   #isPassing = false;
@@ -99,7 +101,7 @@ export class Reconciler {
 
   /** Schedules a pass. Account events and the start and end of sessions do so by themselves. */
   wake(): void {
-    for (const notify of this.#waiters) notify();
+    this.#changes.notify();
     this.#isStale = true;
     if (this.#isPassing) return;
     this.#isPassing = true;
@@ -119,35 +121,26 @@ export class Reconciler {
    * @returns false if the deadline comes first
    * @throws ProtocolError `Aborted` if the signal fires or the device closes first
    */
-  async until(
+  until(
     condition: () => Awaitable<boolean>,
     { deadline = Infinity, signal }: Waiting = {},
   ): Promise<boolean> {
     const { time, signal: closing } = this.#options;
-    let resume = (): void => undefined;
-    const notify = (): void => resume();
-    const cancel = deadline === Infinity ? undefined : time.at(deadline, notify, "deadline");
-    this.#waiters.add(notify);
-    signal?.addEventListener("abort", notify);
-    try {
-      for (;;) {
-        const changed = new Promise<void>((resolve) => (resume = resolve));
-        if (closing.aborted)
-          throw (
-            this.#options.suspension() ??
-            aborted("the device was closed", "Open it again: unfinished work then continues")
-          );
-        if (signal?.aborted === true)
-          throw aborted("the call was cancelled", "Call it again if it is still wanted");
-        if (await condition()) return true;
-        if (time.epoch() >= deadline) return false;
-        await changed;
-      }
-    } finally {
-      cancel?.();
-      this.#waiters.delete(notify);
-      signal?.removeEventListener("abort", notify);
-    }
+    const check = (): Awaitable<boolean> => {
+      if (closing.aborted)
+        throw (
+          this.#options.suspension() ??
+          aborted("the device was closed", "Open it again: unfinished work then continues")
+        );
+      if (signal?.aborted === true)
+        throw aborted("the call was cancelled", "Call it again if it is still wanted");
+      return condition();
+    };
+    return waitUntil(check, {
+      watch: this.#changes.watch,
+      deadline: { time, epoch: deadline },
+      signal,
+    });
   }
 
   async pending(): Promise<readonly PendingWork[]> {

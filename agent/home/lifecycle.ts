@@ -5,6 +5,7 @@ import { VotingMemory } from "../../runtime/membership/voting-memory.ts";
 import { offerNext } from "../../runtime/session/sealing/one-time-keys.ts";
 import { drive } from "../../runtime/task.ts";
 import { isOwnCopy } from "../../runtime/sync/secure-channel.ts";
+import { waitUntil } from "../../runtime/time/wait-until.ts";
 import { voterIds } from "../account/calls.ts";
 import { AccountDevice } from "../account/device.ts";
 import { afterRestoring } from "../account/recovery-set/lost-history.ts";
@@ -128,18 +129,11 @@ export class OpenDevice {
 
   /** Waits for the condition, the signal, the timeout or `close`. Returns whether the condition holds. */
   async until(condition: () => boolean, epochs: number, signal?: AbortSignal): Promise<boolean> {
-    const isOver = (): boolean => condition() || this.isClosed || signal?.aborted === true;
-    if (isOver()) return condition();
-    await new Promise<void>((resolve) => {
-      const end = (): void => {
-        unwatch();
-        cancelTimer();
-        signal?.removeEventListener("abort", end);
-        resolve();
-      };
-      const unwatch = this.watch(() => isOver() && end());
-      const cancelTimer = this.time.at(this.time.epoch() + epochs, end);
-      signal?.addEventListener("abort", end);
+    const { time } = this;
+    await waitUntil(() => condition() || this.isClosed, {
+      watch: (wake) => this.watch(wake),
+      deadline: { time, epoch: time.epoch() + epochs },
+      signal,
     });
     return condition();
   }

@@ -8,6 +8,8 @@ import type { Channel } from "../../runtime/sync/channel.ts";
 import { MAX_FRAME_BYTES } from "../../runtime/sync/frames.ts";
 import { Inbox } from "../../runtime/sync/inbox.ts";
 import type { TimeSource } from "../../runtime/time/time-source.ts";
+import { waitUntil } from "../../runtime/time/wait-until.ts";
+import type { WaitOptions } from "../../runtime/time/wait-until.ts";
 
 /** A STUN or TURN server, as in `RTCConfiguration`. */
 export interface IceServer {
@@ -60,12 +62,8 @@ export async function openDataChannel(
     const channel = channelOf(line, connection);
     if (!calls) await connection.setRemoteDescription({ type: "offer", sdp: textOf(heard) });
     await connection.setLocalDescription();
-    await new Promise<void>((resolve, reject) => {
-      const cancel = time.at(time.epoch() + GATHER_WITHIN, resolve);
-      until(connection, line, () => connection.iceGatheringState === "complete")
-        .finally(cancel)
-        .then(resolve, reject);
-    });
+    const deadline = { time, epoch: time.epoch() + GATHER_WITHIN };
+    await until(connection, line, () => connection.iceGatheringState === "complete", deadline);
     signals.send(utf8ToBytes(connection.localDescription?.sdp ?? ""));
     if (calls) {
       const sdp = textOf(await signals.next());
@@ -110,22 +108,23 @@ function channelOf(line: RTCDataChannel, connection: RTCPeerConnection): Channel
   return inbox.channel({ send, close });
 }
 
-/** Waits for something to come about, as long as it can. */
-function until(
+/** Waits for the condition or the deadline, and throws if the connection fails first. */
+async function until(
   connection: RTCPeerConnection,
   line: RTCDataChannel,
-  isSo: () => boolean,
+  condition: () => boolean,
+  deadline?: WaitOptions["deadline"],
 ): Promise<void> {
-  return new Promise((resolve, reject) => {
-    const look = (): void => {
-      if (isSo()) resolve();
-      else if (isOver(connection)) reject(noWay());
-    };
-    connection.addEventListener("icegatheringstatechange", look);
-    connection.addEventListener("connectionstatechange", look);
-    line.addEventListener("open", look);
-    look();
-  });
+  const watch = (wake: () => void): (() => void) => {
+    const listening = new AbortController();
+    const options = { signal: listening.signal };
+    connection.addEventListener("icegatheringstatechange", wake, options);
+    connection.addEventListener("connectionstatechange", wake, options);
+    line.addEventListener("open", wake, options);
+    return () => listening.abort();
+  };
+  await waitUntil(() => condition() || isOver(connection), { watch, deadline });
+  if (!condition() && isOver(connection)) throw noWay();
 }
 
 /** The other end has gone, or there is no way to it: then there is the line over which they found each other. */

@@ -8,6 +8,8 @@ import type { RelayServer } from "../../agent/relay/index.ts";
 import { ProtocolError } from "../../dsl/errors.ts";
 import { systemEntropy } from "../../runtime/crypto/system-entropy.ts";
 import { wallClock } from "../../runtime/index.ts";
+import { Notifier } from "../../runtime/time/notifier.ts";
+import { waitUntil } from "../../runtime/time/wait-until.ts";
 import { invalid } from "./seats.ts";
 import type { Entry, Seat } from "./seats.ts";
 
@@ -28,7 +30,7 @@ const entry = v.union([
 export class Lobby {
   readonly url: string;
   readonly entries: Entry[] = [];
-  wake: () => void = () => undefined;
+  readonly changes = new Notifier();
   readonly #relay: RelayServer | undefined;
   readonly #client: WebSocketLogClient;
   readonly #clock = wallClock({ epochMs: 1 });
@@ -56,7 +58,7 @@ export class Lobby {
       this.entries.push(
         ...messages.map((bytes) => v.parse(entry, JSON.parse(Buffer.from(bytes).toString()))),
       );
-      this.wake();
+      this.changes.notify();
     });
     signal.addEventListener("abort", () =>
       this.#fail(invalid("interrupted before the session started", "Run the command again")),
@@ -79,26 +81,25 @@ export class Lobby {
   }
 
   async until<Found>(look: () => Found | undefined): Promise<Found> {
-    for (;;) {
-      const found = look();
-      if (found !== undefined) return found;
+    const isFound = (): boolean => {
+      if (look() !== undefined) return true;
       if (this.#failure !== undefined) throw this.#failure;
-      await new Promise<void>((resolve) => (this.wake = resolve));
-    }
+      return false;
+    };
+    await waitUntil(isFound, { watch: this.changes.watch });
+    return look() ?? this.until(look);
   }
 
   async leave(): Promise<void> {
     const { entries } = this;
-    const deadline = this.#clock.epoch() + (this.#relay === undefined ? 0 : LINGER_MS);
-    const cancel = this.#clock.at(deadline, () => this.wake());
+    const epoch = this.#clock.epoch() + (this.#relay === undefined ? 0 : LINGER_MS);
     const isEmpty = (): boolean =>
       entries.every((each) => typeof each === "string" || entries.includes(each.card));
     if (this.#card !== undefined) this.#append(this.#card);
-    await this.until(
-      () =>
-        isEmpty() || this.#failure !== undefined || this.#clock.epoch() >= deadline || undefined,
-    );
-    cancel();
+    await waitUntil(() => isEmpty() || this.#failure !== undefined, {
+      watch: this.changes.watch,
+      deadline: { time: this.#clock, epoch },
+    });
     await this.#client.close();
     await this.#relay?.close();
   }
@@ -111,6 +112,6 @@ export class Lobby {
 
   #fail(error: ProtocolError): void {
     this.#failure ??= error;
-    this.wake();
+    this.changes.notify();
   }
 }

@@ -9,29 +9,24 @@ import { membersOf } from "../../runtime/event/session.ts";
 import type { Session } from "../../runtime/event/session.ts";
 import type { Ledger } from "../../runtime/ledger/ledger.ts";
 import { abortPayload, fits } from "../../runtime/schema.ts";
+import { waitUntil } from "../../runtime/time/wait-until.ts";
 
 /** Wire constant: the reason with which an approving judge leaves if it cannot sign. */
 export const APPROVED_WITHOUT_SHARE = "it accepts the event and has no key share";
 
 /** Resolves with the judge's verdict, or with a rejection when `signal` fires. */
-export function endorsementBy(
+export async function endorsementBy(
   judge: string,
   signing: Session,
   ledger: Ledger,
   signal: AbortSignal,
 ): Promise<Verdict> {
-  return new Promise((resolve) => {
-    const look = (): void => {
-      const verdict = verdictOf(judge, signing, ledger);
-      if (verdict === undefined && !signal.aborted) return;
-      unsubscribe();
-      signal.removeEventListener("abort", look);
-      resolve(verdict ?? rejected("ReceiverSilent", `${judge} has not judged the event`));
-    };
-    const unsubscribe = ledger.subscribe(look, { session: signing.id });
-    signal.addEventListener("abort", look);
-    look();
+  const verdict = (): Verdict | undefined => verdictOf(judge, signing, ledger);
+  await waitUntil(() => verdict() !== undefined, {
+    watch: (wake) => ledger.subscribe(wake, { session: signing.id }),
+    signal,
   });
+  return verdict() ?? rejected("ReceiverSilent", `${judge} has not judged the event`);
 }
 
 function verdictOf(judge: string, signing: Session, ledger: Ledger): Verdict | undefined {

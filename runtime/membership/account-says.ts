@@ -1,5 +1,6 @@
 /** Waiting for what the account's devices agree on. */
 import type { Ledger } from "../ledger/ledger.ts";
+import { waitUntil } from "../time/wait-until.ts";
 
 /**
  * Waits until something is so by the account's events, as far as this device has heard.
@@ -11,14 +12,9 @@ export async function accountSays(
   isSo: () => boolean,
   signal?: AbortSignal,
 ): Promise<void> {
-  if (isSo() || signal?.aborted === true) return;
-  await new Promise<void>((resolve) => {
-    const end = (): void => {
-      stop();
-      signal?.removeEventListener("abort", end);
-      resolve();
-    };
-    const stop = ledger.subscribe(() => isSo() && end(), { session: ledger.account });
-    signal?.addEventListener("abort", end);
-  });
+  let hasHeld = isSo();
+  // Checked after every event: the condition may hold only briefly within a batch, as with a lock.
+  const watch = (wake: () => void): (() => void) =>
+    ledger.subscribe(() => (hasHeld ||= isSo()) && wake(), { session: ledger.account });
+  if (!hasHeld) await waitUntil(() => hasHeld, { watch, signal });
 }

@@ -29,6 +29,7 @@ import { awaitsReporter, lossReports, lossesIn } from "./loss.ts";
 import { VotingMemory } from "./voting-memory.ts";
 import { successorPayload } from "../account/successor.ts";
 import { requireSuccessorSupport } from "../compat/format1/limits.ts";
+import { waitUntil } from "../time/wait-until.ts";
 
 export interface KeeperOptions {
   /** With a voting key; see `makeMember`. */
@@ -109,7 +110,11 @@ export class AccountKeeper {
     this.#proposed.add(event);
     this.#look();
     const isDecided = (): boolean => ledger.state.constitution.hash !== before.hash;
-    await this.#until(() => isDecided() || blockedBy(ledger, event).length > 0, options);
+    await waitUntil(() => isDecided() || blockedBy(ledger, event).length > 0, {
+      watch: (wake) => this.#subscribe(wake),
+      deadline: { time: this.#options.time, epoch: options.expires ?? Infinity },
+      signal: AbortSignal.any([this.#closing.signal, options.signal ?? []].flat()),
+    });
     if (ledger.state.past(next.hash) !== undefined) return next;
     if (!isDecided() && !this.#closing.signal.aborted) {
       this.#wanted.delete(next.hash);
@@ -222,27 +227,6 @@ export class AccountKeeper {
       ledger.subscribe(listener, { session }),
     );
     return () => stops.forEach((stop) => stop());
-  }
-
-  /** Waits for the condition, the signal, the expiry or `close`. */
-  async #until(condition: () => boolean, { signal, expires }: ChangeOptions): Promise<void> {
-    // A signal per wait, since Node warns about more than ten listeners on one.
-    const signals = [
-      AbortSignal.any([this.#closing.signal]),
-      ...(signal === undefined ? [] : [signal]),
-    ];
-    if (condition() || signals.some(({ aborted }) => aborted)) return;
-    await new Promise<void>((resolve) => {
-      const end = (): void => {
-        unsubscribe();
-        cancelTimer?.();
-        for (const each of signals) each.removeEventListener("abort", end);
-        resolve();
-      };
-      const unsubscribe = this.#subscribe(() => condition() && end());
-      const cancelTimer = expires === undefined ? undefined : this.#options.time.at(expires, end);
-      for (const each of signals) each.addEventListener("abort", end);
-    });
   }
 
   /** The voting key, where the device has a vote now, and knows all that it has voted for. */

@@ -24,6 +24,8 @@ import { completedStep } from "../../../runtime/event/record.ts";
 import { rolesPlayedBy } from "../../../runtime/event/session.ts";
 import type { Session } from "../../../runtime/event/session.ts";
 import type { Ledger } from "../../../runtime/ledger/ledger.ts";
+import { Notifier } from "../../../runtime/time/notifier.ts";
+import { waitUntil } from "../../../runtime/time/wait-until.ts";
 
 export interface ClientSessionOptions {
   readonly url: string;
@@ -41,7 +43,7 @@ export class ClientSession {
   readonly #time: TimeSource;
   readonly #signing = signatures.keyPair(random(32));
   readonly #sealingSecret = random(32);
-  readonly #waiting: (() => void)[] = [];
+  readonly #changes = new Notifier();
   #socket: ClientSocket | undefined;
   #joined: { readonly link: Link; readonly agent: DeviceAgent } | undefined;
   #failure: unknown;
@@ -54,16 +56,15 @@ export class ClientSession {
 
   async run(): Promise<unknown> {
     const { role, signal } = this.#options;
-    signal?.addEventListener("abort", () => this.#wake());
     try {
       await this.#connect();
-      await this.#until(() => this.#joined !== undefined || signal?.aborted === true);
+      await this.#until(() => this.#joined !== undefined, signal);
       if (this.#joined === undefined) throw cancelled();
       const { link, agent } = this.#joined;
       const participants = participantsOf(this.#protocol, [role].flat(), agent.device.id);
       const run = agent.start(this.#protocol, { ...this.#options, participants });
       const result = await run.result.finally(() => link.finish());
-      await this.#until(() => signal?.aborted === true);
+      await this.#until(() => false, signal);
       if (isCompleted(agent.ledger, run.session)) return result;
       throw link.isPeerDone ? unfinished() : cancelled();
     } catch (error) {
@@ -117,7 +118,7 @@ export class ClientSession {
           (this.#joined ??= this.#join(frame, sealingKey)).link.attach(send, frame.have);
         if (frame.type === "events" && this.#joined !== undefined)
           this.#receive(this.#joined.link, frame);
-        this.#wake();
+        this.#changes.notify();
       },
     });
   }
@@ -159,17 +160,12 @@ export class ClientSession {
     [this.#isClosed, this.#failure] = [true, failure];
     this.#socket?.close(FINISHED);
     for (const run of this.#joined?.agent.playing ?? []) run.cancel("the connection was lost");
-    this.#wake();
+    this.#changes.notify();
   }
 
   /** Also returns when the session is closed. */
-  async #until(condition: () => boolean): Promise<void> {
-    while (!condition() && !this.#isClosed)
-      await new Promise<void>((resolve) => void this.#waiting.push(resolve));
-  }
-
-  #wake(): void {
-    for (const resolve of this.#waiting.splice(0)) resolve();
+  #until(condition: () => boolean, signal?: AbortSignal): Promise<boolean> {
+    return waitUntil(() => condition() || this.#isClosed, { watch: this.#changes.watch, signal });
   }
 }
 

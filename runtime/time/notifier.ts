@@ -1,0 +1,14 @@
+/** Wakes the waits on state that has no subscription of its own. */
+export class Notifier {
+  readonly #listeners = new Set<() => void>();
+
+  /** The `watch` of `waitUntil`. */
+  readonly watch = (listener: () => void): (() => void) => {
+    this.#listeners.add(listener);
+    return () => void this.#listeners.delete(listener);
+  };
+
+  notify(): void {
+    for (const listener of this.#listeners) listener();
+  }
+}
