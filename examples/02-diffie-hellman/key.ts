@@ -1,8 +1,10 @@
 /** X25519 (RFC 7748) and the two proofs of the key, one a direction. */
 import { x25519 } from "@noble/curves/ed25519.js";
+import { hmac } from "@noble/hashes/hmac.js";
+import { sha256 } from "@noble/hashes/sha2.js";
+import { concatBytes, utf8ToBytes } from "@noble/hashes/utils.js";
 import { accepted, rejected } from "../../dsl/index.ts";
 import type { ActionContext, Verdict } from "../../dsl/index.ts";
-import { concatBytes, hmac, sha256, utf8ToBytes } from "../../runtime/crypto/hash.ts";
 
 export type Exchange = ActionContext<object, unknown>;
 
@@ -38,5 +40,5 @@ export function sharedKey(
 
 /** What only somebody with the key can say, for one of the two to say it. */
 export function proofOf(key: Uint8Array, by: "alice" | "bob"): Uint8Array {
-  return hmac(key, utf8ToBytes(by));
+  return hmac(sha256, key, utf8ToBytes(by));
 }

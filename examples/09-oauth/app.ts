@@ -1,6 +1,7 @@
 /** The app asks for access, and fetches the token with the code and its secret. */
+import { sha256 } from "@noble/hashes/sha2.js";
+import { bytesToHex } from "@noble/hashes/utils.js";
 import type { RandomBytes, PayloadOf } from "../../dsl/index.ts";
-import { sha256, toHex } from "../../runtime/crypto/hash.ts";
 import type { ExchangeCode, GrantCode, RequestAuthorization } from "./events.ts";
 
 export interface App {
@@ -14,11 +15,11 @@ interface Context {
 
 /** The secret of this session: whoever reads the code cannot use it without. */
 function verifierOf({ entropy }: Context): string {
-  return toHex(entropy("verifier")(32));
+  return bytesToHex(entropy("verifier")(32));
 }
 
 export function request(context: Context): PayloadOf<typeof RequestAuthorization> {
-  const challenge = toHex(sha256(new TextEncoder().encode(verifierOf(context))));
+  const challenge = bytesToHex(sha256(new TextEncoder().encode(verifierOf(context))));
   return { scope: context.device.scope, challenge };
 }
 

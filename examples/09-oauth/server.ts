@@ -1,7 +1,8 @@
 /** The server checks passwords, and gives a token for a code that it granted. */
+import { sha256 } from "@noble/hashes/sha2.js";
+import { bytesToHex } from "@noble/hashes/utils.js";
 import { accepted, rejected } from "../../dsl/index.ts";
 import type { PayloadOf, RandomBytes, Verdict } from "../../dsl/index.ts";
-import { sha256, toHex } from "../../runtime/crypto/hash.ts";
 import type { ExchangeCode, GiveCredentials, GrantCode, IssueToken } from "./events.ts";
 
 export interface Server {
@@ -25,7 +26,7 @@ export function judge({ device, turn, Credentials }: Context & LoggedIn) {
 }
 
 export function code({ entropy }: Context): PayloadOf<typeof GrantCode> {
-  return { code: toHex(entropy("code")(16)) };
+  return { code: bytesToHex(entropy("code")(16)) };
 }
 
 /** The code is the one that was granted, and the app is the one that asked for it. */
@@ -34,11 +35,11 @@ export function fromTheApp(
   { Grant, Credentials }: LoggedIn & { readonly Grant: PayloadOf<typeof GrantCode> },
 ): Verdict {
   if (shown !== Grant.code) return rejected("UnknownCode", "this code was not granted");
-  const challenge = toHex(sha256(new TextEncoder().encode(verifier)));
+  const challenge = bytesToHex(sha256(new TextEncoder().encode(verifier)));
   if (challenge === Credentials.challenge) return accepted;
   return rejected("WrongVerifier", "another app has asked for this code");
 }
 
 export function token({ entropy }: Context): PayloadOf<typeof IssueToken> {
-  return { token: toHex(entropy("token")(32)) };
+  return { token: bytesToHex(entropy("token")(32)) };
 }

@@ -1,7 +1,9 @@
 /** The rules of battleships, the same for both captains. */
+import { equalBytes } from "@noble/curves/utils.js";
+import { sha256 } from "@noble/hashes/sha2.js";
+import { bytesToHex, utf8ToBytes } from "@noble/hashes/utils.js";
 import { accepted, rejected } from "../../dsl/index.ts";
 import type { ActionContext, PayloadOf, Verdict } from "../../dsl/index.ts";
-import { equalBytes, labelled } from "../../runtime/crypto/hash.ts";
 import type { AnswerShot, CommitFleet, OpenFleet, Shoot } from "./events.ts";
 
 export interface Waters {
@@ -33,8 +35,9 @@ export function commitmentTo(
   session: string,
   author: string,
 ): Commitment {
-  const cells = fleet.toSorted((a, b) => a - b).join(" ");
-  return { commitment: labelled("aura/example/battleships/v1", session, author, salt, cells) };
+  const cells = fleet.toSorted((a, b) => a - b);
+  const fields = ["aura/example/battleships/v1", session, author, bytesToHex(salt), cells];
+  return { commitment: sha256(utf8ToBytes(JSON.stringify(fields))) };
 }
 
 export function nextShots({ device, turn }: Commanding & { readonly turn: number }): Shots {

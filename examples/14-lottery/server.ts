@@ -1,7 +1,9 @@
 /** A server of the lottery. */
+import { equalBytes } from "@noble/curves/utils.js";
+import { sha256 } from "@noble/hashes/sha2.js";
+import { bytesToHex, utf8ToBytes } from "@noble/hashes/utils.js";
 import { accepted, rejected } from "../../dsl/index.ts";
 import type { ActionContext, Collected, Judged, PayloadOf, Verdict } from "../../dsl/index.ts";
-import { equalBytes, labelled, toHex } from "../../runtime/crypto/hash.ts";
 import type { CommitNumber, RevealNumber } from "./events.ts";
 
 export interface Lottery {
@@ -22,7 +24,12 @@ export function commit(context: Drawing): PayloadOf<typeof CommitNumber> {
 
 /** The hash names its author: nobody can commit to another's number by copying its commitment. */
 function commitmentTo(number: Uint8Array, session: string, author: string): Uint8Array {
-  return labelled("aura/example/lottery/v1", session, author, number);
+  return hashOf("aura/example/lottery/v1", session, author, bytesToHex(number));
+}
+
+/** JSON keeps the fields apart, so different lists never have the same encoding. */
+function hashOf(...fields: readonly string[]): Uint8Array {
+  return sha256(utf8ToBytes(JSON.stringify(fields)));
 }
 
 interface Committed {
@@ -48,10 +55,10 @@ export function draw({
   readonly params: Lottery;
   readonly Reveal: Collected<PayloadOf<typeof RevealNumber>>;
 }): string | undefined {
-  const all = labelled(
+  const all = hashOf(
     "aura/example/lottery/draw/v1",
-    ...Reveal.map(({ payload }) => payload.number),
+    ...Reveal.map(({ payload }) => bytesToHex(payload.number)),
   );
   // 256 bits: the remainder favours no ticket noticeably.
-  return params.tickets[Number(BigInt(`0x${toHex(all)}`) % BigInt(params.tickets.length))];
+  return params.tickets[Number(BigInt(`0x${bytesToHex(all)}`) % BigInt(params.tickets.length))];
 }

@@ -1,6 +1,8 @@
 /** Polynomials over the scalars of ristretto255. */
+import { ristretto255 } from "@noble/curves/ed25519.js";
 import type { RandomBytes } from "../../dsl/index.ts";
-import { scalars as Fn } from "../../runtime/crypto/ristretto.ts";
+
+const { Fn } = ristretto255.Point;
 
 export interface Sharing {
   /** How many shares give the secret. */

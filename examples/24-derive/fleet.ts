@@ -1,5 +1,5 @@
 /** The devices of an account, each with its own replica of the ledger, joined by in-process channels. */
-import type { Protocol } from "../../dsl/protocol.ts";
+import type { Protocol } from "../../dsl/types.ts";
 import {
   DeviceAgent,
   MemoryLedger,

@@ -1,5 +1,5 @@
 /** A bill that may be paid: `aura simulate examples/38-payment`. */
-import { trialOf } from "../../runtime/simulator/trial.ts";
+import { trialOf } from "../../runtime/simulator/index.ts";
 import { payment } from "./generated/payment.protocol.ts";
 
 export const trial = trialOf({

@@ -8,7 +8,7 @@
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { startRelay } from "../../agent/relay/server.ts";
+import { startRelay } from "../../agent/relay/index.ts";
 import { ProtocolError } from "../../dsl/index.ts";
 import { wallClock } from "../../runtime/index.ts";
 import { timeline } from "../24-derive/timeline.ts";

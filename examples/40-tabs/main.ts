@@ -4,7 +4,7 @@
  *
  *     npm run tabs
  */
-import { startRelay } from "../../agent/relay/server.ts";
+import { startRelay } from "../../agent/relay/index.ts";
 import { serveApp } from "./app.ts";
 
 const relay = await startRelay({ host: "127.0.0.1", port: 4711, folder: ".aura/relay" });

@@ -1,5 +1,5 @@
 /** An approved payment: `aura simulate examples/41-payout`. */
-import { trialOf } from "../../runtime/simulator/trial.ts";
+import { trialOf } from "../../runtime/simulator/index.ts";
 import { payout } from "./generated/payout.protocol.ts";
 
 export const trial = trialOf({

@@ -11,8 +11,8 @@ interface ScriptOfToday extends ScriptOf<typeof lottery, "server"> {}
 export const server = {
   protocol: "lottery",
   role: "server",
-  digest: "4f777b72d73e74078feb5245a45e38b1374ec2db8cb2d96bce5a511714705662",
-  legacyDigest: "17c25f69e5bb280414c15f2d848dde6e2a2657daed295267d58081da037403e5",
+  digest: "d14d0f3992f63c07b42ea02f861beaec8240de84a87d7057bc3ef3bf2cc07f3f",
+  legacyDigest: "9ef1ff1df6e56cb901e483b281cc332af6777e3f492bc8521f9da5b761d6fbab",
   format: 2,
   abort: AbortLottery,
   steps: [

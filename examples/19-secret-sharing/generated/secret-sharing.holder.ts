@@ -11,8 +11,7 @@ interface ScriptOfToday extends ScriptOf<typeof secretSharing, "holder"> {}
 export const holder = {
   protocol: "secret-sharing",
   role: "holder",
-  digest: "c8fa3e3c2beb93de1d691f442aba92307b0b22e1777310832d2fc04f34bcb3dc",
-  legacyDigest: "80e4d4448e5003ac26714f9e72d537fd777021585582066a4c81d7281bf77256",
+  digest: "9f4bc8458a4d4ca909d0bb1e1cdd67b618cdcca69593ccc6e5d36d0511787a95",
   format: 2,
   abort: AbortSharing,
   steps: [
