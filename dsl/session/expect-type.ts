@@ -4,7 +4,7 @@
  *
  * `A . B` then; `A*` every member of a family; `A?` may be missing; `{ A … | B … }` a choice, each
  * branch named by its first label; `rec X { … X … }` a recursion; `( A … || B … )` blocks side by
- * side; `abort` the end by giving up; `A{p ∈ role}(Event)` the long form of the specification, and
+ * side; `abort` aborts the session; `A{p ∈ role}(Event)` the long form of a family's step, and
  * `A{role}`, `A{role → role}`, `A{calleeRole: role}` that of other steps.
  */
 import type { Nil, Snoc } from "../global-type.ts";

@@ -1,4 +1,4 @@
-/** Runs protocols in a simulated world, as the specification's section 8 has it. */
+/** Runs trials in a simulation. */
 import type { Simulation } from "./simulation.ts";
 import type { End, Trial } from "../trial.ts";
 
