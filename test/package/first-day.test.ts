@@ -83,6 +83,10 @@ describe("a project as tsc --init makes it", () => {
       mkdirSync(project);
       writeFileSync(join(project, "poll.ts"), blockOf("ts"));
       writeFileSync(join(project, "main.mts"), blockOf("mts"));
+      writeFileSync(
+        join(project, "app.mts"),
+        blockOf("mts", readme.slice(readme.lastIndexOf("```mts"))),
+      );
       writeFileSync(join(project, "results.ts"), results);
       writeFileSync(join(project, "callable.ts"), callable);
       writeFileSync(
@@ -95,7 +99,7 @@ describe("a project as tsc --init makes it", () => {
       expect(await aura(project, ["generate", "poll.ts"])).toMatchObject({ code: 0, errors: [] });
       expect(await aura(project, ["new", "two-buyer"])).toMatchObject({ code: 0, errors: [] });
       expect(tsc(compiler, project)).toBe("");
-      expect(run(project, "main.mjs")).toMatchObject({ stdout: "1 1\n", stderr: "" });
+      expect(run(project, "main.mjs")).toMatchObject({ stdout: "1\n", stderr: "" });
       expect(run(project, "renaming.mjs")).toMatchObject({ stdout: "1 0\n", stderr: "" });
       const counted = "two-buyer: all devices count 1\n";
       expect(run(project, "two-buyer/test.js")).toMatchObject({ stdout: counted, stderr: "" });
@@ -156,6 +160,13 @@ it.each(pages)(
         if (text.includes("choreography(")) {
           const generated = await aura(project, ["generate", file]);
           expect(generated).toMatchObject({ code: 0, errors: [] });
+          if (file === "dinner.ts") {
+            const quoted = blockOf("js", readFileSync(join(root, page), "utf8"));
+            expect(quoted).toContain("instruction");
+            expect(readFileSync(join(project, "generated/dinner.friend.ts"), "utf8")).toContain(
+              quoted,
+            );
+          }
         }
       } else {
         // What a program prints stands under its name.
