@@ -4,6 +4,7 @@ import type { Protocol } from "../../dsl/protocol.ts";
 import type { Participants } from "../../dsl/role.ts";
 import type { KeptShares } from "../../protocols/index.ts";
 import type { AccountKeeper, DeviceAgent, Invitation } from "../../runtime/index.ts";
+import { answerInvitations } from "../../runtime/session/open/answer-invitations.ts";
 import type { AccountKeys } from "./keys.ts";
 import type { AccountDeviceOptions } from "./options.ts";
 import type { Reconciler } from "./reconcile.ts";
@@ -40,13 +41,12 @@ export function respondTo<Params, Who extends Participants, Inputs, Result>(
   protocol: Protocol<Params, Who, Inputs, Result>,
   respond: (invitation: Invitation<Params, Who, Inputs, Result>) => Promise<void>,
 ): void {
-  // A derived signal avoids Node's listener-leak warning on the shared one.
-  const invitations = agent.invitations(protocol).until(AbortSignal.any([signal]));
-  const listen = async (): Promise<void> => {
-    for await (const invitation of invitations)
-      respond(invitation).catch((error: unknown) => signal.aborted || onError(error));
-  };
-  listen().catch(onError);
+  answerInvitations(agent, protocol, {
+    answer: respond,
+    onError: (error) => signal.aborted || onError(error),
+    // A derived signal avoids Node's listener-leak warning on the shared one.
+    signal: AbortSignal.any([signal]),
+  }).catch(onError);
 }
 
 /**

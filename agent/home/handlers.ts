@@ -4,6 +4,7 @@ import type { Protocol } from "../../dsl/protocol.ts";
 import type { Participants } from "../../dsl/role.ts";
 import type { Asking } from "../../protocols/index.ts";
 import type { DeviceAgent, Invitation, Joining, SessionRun } from "../../runtime/index.ts";
+import { answerInvitations } from "../../runtime/session/open/answer-invitations.ts";
 import { requireProtocol } from "../../runtime/session/open/arguments.ts";
 import { askWhileWanted } from "../account/asking.ts";
 import type { OpenDevice } from "./lifecycle.ts";
@@ -52,12 +53,12 @@ export class Handlers {
     this.#handled.add(name);
     let listening = new AbortController();
     let current: DeviceAgent | undefined;
-    const listen = async (agent: DeviceAgent, signal: AbortSignal): Promise<void> => {
-      for await (const invitation of agent.invitations(protocol).until(signal))
-        this.#answer(agent, invitation, handler, signal).catch((error: unknown) => {
-          if (agent === this.#activeAgent()) open.options.onError(error);
-        });
-    };
+    const listen = (agent: DeviceAgent, signal: AbortSignal): Promise<void> =>
+      answerInvitations(agent, protocol, {
+        answer: (invitation) => this.#answer(agent, invitation, handler, signal),
+        onError: (error) => agent === this.#activeAgent() && open.options.onError(error),
+        signal,
+      });
     const attach = (): void => {
       if (current === this.#activeAgent()) return;
       listening.abort();

@@ -9,6 +9,7 @@ import type { Awaitable } from "../../dsl/action.ts";
 import { present } from "../../dsl/present.ts";
 import type { Protocol } from "../../dsl/protocol.ts";
 import type { DeviceAgent } from "../../runtime/session/open/agent.ts";
+import { answerInvitations } from "../../runtime/session/open/answer-invitations.ts";
 import type { Invitation } from "../../runtime/session/open/invitations.ts";
 import type { TimeSource } from "../../runtime/time/time-source.ts";
 import { unlessAborted } from "../approval.ts";
@@ -64,7 +65,12 @@ export class Deriver {
   /** From now on, the device takes part in every derivation that it is invited to. */
   constructor(options: DeriverOptions) {
     this.#options = options;
-    void this.#help();
+    void answerInvitations(options.agent, dkd, {
+      answer: (invitation) => this.#help(invitation),
+      // The device that opened the session reports its failure.
+      onError: () => undefined,
+      signal: options.signal,
+    });
   }
 
   /**
@@ -129,14 +135,12 @@ export class Deriver {
     return result;
   }
 
-  async #help(): Promise<void> {
-    const { agent, signal } = this.#options;
-    for await (const invitation of agent.invitations(dkd).until(signal)) {
-      let hear: (purpose?: DkdRequest) => void = () => undefined;
-      const purpose = new Promise<DkdRequest | undefined>((resolve) => (hear = resolve));
-      const result = this.#join(invitation, hear).finally(() => hear());
-      this.#add({ purpose, result });
-    }
+  #help(invitation: DkdInvitation): Promise<DerivedKey> {
+    let hear: (purpose?: DkdRequest) => void = () => undefined;
+    const purpose = new Promise<DkdRequest | undefined>((resolve) => (hear = resolve));
+    const result = this.#join(invitation, hear).finally(() => hear());
+    this.#add({ purpose, result });
+    return result;
   }
 
   async #join(invitation: DkdInvitation, hear: (purpose: DkdRequest) => void): Promise<DerivedKey> {

@@ -11,6 +11,7 @@ import type { GroupEvent, GroupSigned } from "../../runtime/event/group-signed.t
 import type { Session } from "../../runtime/event/session.ts";
 import { fits } from "../../runtime/schema.ts";
 import type { DeviceAgent, SessionRun } from "../../runtime/session/open/agent.ts";
+import { answerInvitations } from "../../runtime/session/open/answer-invitations.ts";
 import { DRAFT_PATIENCE } from "../../runtime/session/send/drafts.ts";
 import type { DraftVerdict } from "../../runtime/session/send/drafts.ts";
 import type { Group } from "../../runtime/session/send/group.ts";
@@ -69,27 +70,28 @@ class Countersigner implements Group {
   }
 
   /** Answers whoever asks for itself. */
-  async serve(): Promise<void> {
+  serve(): Promise<void> {
     const { signal, onError } = this.#options;
     const stopping = signal === undefined ? {} : { signal };
-    for await (const invitation of this.#agent.invitations(eventSigning).until(signal)) {
-      const { from, session } = invitation;
-      if (from !== session.participants.coordinator) continue;
-      try {
+    return answerInvitations(this.#agent, eventSigning, {
+      answer: async (invitation) => {
+        const { from, session } = invitation;
+        if (from !== session.participants.coordinator) return;
         const key = await this.#options.key();
         if (key === undefined) {
           const leave = (reason: string): void => this.#agent.decline(invitation, reason);
           this.#judgeWithoutShare(session, from).then(leave).catch(onError);
-          continue;
+          return;
         }
         const inputs = this.#inputs(key, () => session);
         const { result } = this.#agent.join(invitation, { inputs, ...stopping });
         const forget = (): void => inputs.nonces.forget(session.id);
         result.then(forget, forget);
-      } catch (error) {
-        onError(error);
-      }
-    }
+      },
+      onError,
+      signal,
+      isSequential: true,
+    });
   }
 
   /** Asks the devices that take part in the session, for they can judge the event. */

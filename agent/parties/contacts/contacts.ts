@@ -21,6 +21,7 @@ import { inboxChannel, inboxUrl } from "../../network/log/inbox-address.ts";
 import { VERSION } from "../encoding.ts";
 import { withSealingSecret } from "../../../runtime/parties/sealing.ts";
 import { requireAccountless } from "../../../runtime/parties/requirements.ts";
+import { answerInvitations } from "../../../runtime/session/open/answer-invitations.ts";
 import { contactOf, signCard } from "./card.ts";
 import type { FromContact } from "./card.ts";
 import { inSeconds } from "../seconds.ts";
@@ -145,22 +146,29 @@ export class Contacts {
       signal: AbortSignal,
     ) => Promise<void>,
   ): void {
+    const onError = (error: unknown): void => {
+      if (!this.#open.isClosed) this.#context.onError(error);
+    };
     const offer = async ({ agent, stored, signal: ended }: OpenSession): Promise<void> => {
       const signal = AbortSignal.any([stop, ended]);
       const all = stored.cards.map(contactOf);
       const [contact] = all;
       if (contact === undefined || stored.party.session?.protocol !== protocol.name) return;
-      for await (const invitation of agent.invitations(protocol).until(signal)) {
-        const refusal = refusalOf(invitation, agent.time.epoch());
-        if (refusal !== undefined) return agent.decline(invitation, refusal);
-        const contacts = Object.fromEntries(all.map((each) => [each.id, each]));
-        return answer(agent, { ...invitation, from: contact.id, contact, contacts }, signal);
-      }
+      const contacts = Object.fromEntries(all.map((each) => [each.id, each]));
+      // The ledger is for one session, so the loop ends with the first invitation.
+      const answered = new AbortController();
+      await answerInvitations(agent, protocol, {
+        answer: (invitation) => {
+          answered.abort();
+          const refusal = refusalOf(invitation, agent.time.epoch());
+          if (refusal !== undefined) return agent.decline(invitation, refusal);
+          return answer(agent, { ...invitation, from: contact.id, contact, contacts }, signal);
+        },
+        onError,
+        signal: AbortSignal.any([signal, answered.signal]),
+      });
     };
-    const listener = (session: OpenSession): void =>
-      void offer(session).catch(
-        (error: unknown) => this.#open.isClosed || this.#context.onError(error),
-      );
+    const listener = (session: OpenSession): void => void offer(session).catch(onError);
     if (stop.aborted) return;
     this.#listeners.add(listener);
     stop.addEventListener("abort", () => this.#listeners.delete(listener));
