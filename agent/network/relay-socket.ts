@@ -1,115 +1,145 @@
-/** A device's WebSocket to an Automerge sync server: the stock adapter, with message validation, liveness checks and outage reports. */
+/** A device's connection to an Automerge sync server, with message validation, liveness checks and outage reports. */
 import * as Automerge from "@automerge/automerge/slim";
-import type { PeerId } from "@automerge/automerge-repo/slim";
-import { WebSocketClientAdapter } from "@automerge/automerge-repo-network-websocket";
-import { relayUnreachable } from "./relay-errors.ts";
+import { NetworkAdapter, cbor } from "@automerge/automerge-repo/slim";
+import type { PeerId, PeerMetadata } from "@automerge/automerge-repo/slim";
+import type { FromClientMessage } from "@automerge/automerge-repo-network-websocket";
+import { Notifier } from "../../runtime/time/notifier.ts";
 import type { TimeSource } from "../../runtime/time/time-source.ts";
+import { waitUntil } from "../../runtime/time/wait-until.ts";
 import { wallClock } from "../../runtime/time/wall-clock.ts";
+import { ReconnectingSocket } from "./reconnecting-socket.ts";
+import { relayUnreachable } from "./relay-errors.ts";
 import { PING_DOCUMENT, inPieces, readRelayMessage } from "./relay-messages.ts";
 
-/** Milliseconds until it connects again, where the connection was lost. */
 const RETRY_MS = 1000;
-/** The relay is pinged so often, in seconds; after so many pings without a word, the connection is given up. */
-const PING_EVERY = 10;
-const MOST_UNANSWERED = 2;
-const REPORT_AFTER_ATTEMPTS = 10;
-/** With so many bytes waiting for a slow relay, messages to other devices are lost. */
-const MOST_WAITING = 8 * 1024 * 1024;
+const PING_MS = 10_000;
+const PATIENCE = 3;
+/** How long the Repo waits for the first connection. */
+const READY_MS = 1000;
+const REPORT_AFTER_FAILURES = 10;
+/** Ephemeral messages are dropped while this much waits for a slow relay. */
+const MAX_BUFFERED_BYTES = 8 * 1024 * 1024;
 
-/** Whatever a relay sends or does, and where there is none, is nothing that ends this process. */
-export class RelaySocket extends WebSocketClientAdapter {
-  readonly #time: TimeSource;
-  /** Those that this device has spoken of. The library would keep any other, too. */
-  readonly #documents = new Set<string | undefined>();
+/** Replaces the stock adapter, which throws uncaught errors on bad messages and failed connections. */
+export class RelaySocket extends NetworkAdapter {
+  readonly #url: string;
+  readonly #clock: TimeSource;
   readonly #onUnreachable: (error: unknown) => void;
-  /** Connection attempts since the last answered ping. */
-  #attempts = 0;
-  /** Who has answered on this connection. */
+  /** The documents that this device has sent messages about. The Repo would store any other, too. */
+  readonly #documents = new Set<string | undefined>();
+  readonly #changes = new Notifier();
+  #socket: ReconnectingSocket | undefined;
+  /** The peer that has answered on this connection. */
   #relay: PeerId | undefined;
   #received = 0;
-  #unanswered = 0;
-  #cancelTimer: () => void = () => undefined;
-  #isLeft = false;
+  #ready: Promise<void> | undefined;
+  #isReady = false;
+  #isClosed = false;
 
-  /** @param time in seconds, whatever the account's epochs are */
+  /** @param clock in milliseconds, whatever the account's epochs are */
   constructor(
     url: string,
     onUnreachable: (error: unknown) => void,
-    time = wallClock({ epochMs: 1000 }),
+    clock: TimeSource = wallClock({ epochMs: 1 }),
   ) {
-    super(url, RETRY_MS);
+    super();
+    this.#url = url;
     this.#onUnreachable = onUnreachable;
-    this.#time = time;
+    this.#clock = clock;
   }
 
-  /** The library would throw it at nobody. It tries again in any case. */
-  override onError = (): void => undefined;
-
-  override connect(...about: Parameters<WebSocketClientAdapter["connect"]>): void {
-    // The library begins anew each second: on a slow network, no connection would ever open.
-    const isUnderWay = this.socket !== undefined && this.socket.readyState <= this.socket.OPEN;
-    if (this.#isLeft || isUnderWay) return;
-    if (this.#relay !== undefined) this.emit("peer-disconnected", { peerId: this.#relay });
-    this.#relay = undefined;
-    this.#unanswered = 0;
-    super.connect(...about);
-    // The library stops listening to one that does not open, and its error would end the process.
-    this.socket?.addEventListener("error", () => undefined);
-    this.#watch(() => this.connect(...about));
-    this.#attempts += 1;
-    if (this.#attempts === REPORT_AFTER_ATTEMPTS)
-      this.#onUnreachable(
-        relayUnreachable(this.url, "it is down, or keeps closing the connection"),
-      );
+  isReady(): boolean {
+    return this.#isReady;
   }
 
-  override disconnect(): void {
-    this.#isLeft = true;
-    this.#cancelTimer();
-    if (this.socket !== undefined) super.disconnect();
+  whenReady(): Promise<void> {
+    return (this.#ready ??= this.#becomeReady());
   }
 
-  override send(message: Parameters<WebSocketClientAdapter["send"]>[0]): void {
-    const { socket } = this;
-    if (socket === undefined || socket.readyState !== socket.OPEN) return;
-    if (message.type === "ephemeral" && socket.bufferedAmount > MOST_WAITING) return;
+  connect(senderId: PeerId, peerMetadata: PeerMetadata = {}): void {
+    if (this.#isClosed || this.#socket !== undefined) return;
+    this.peerId = senderId;
+    this.#socket = new ReconnectingSocket({
+      url: this.#url,
+      time: this.#clock,
+      pingInterval: PING_MS,
+      patience: () => PATIENCE,
+      backoff: () => RETRY_MS,
+      greeting: () =>
+        encode({ type: "join", senderId, peerMetadata, supportedProtocolVersions: ["1"] }),
+      ping: () => this.#ping(senderId),
+      onMessage: (bytes) => this.receiveMessage(bytes),
+      onLoss: () => {
+        this.#forgetRelay();
+        if (this.#socket?.failures === REPORT_AFTER_FAILURES)
+          this.#onUnreachable(
+            relayUnreachable(this.#url, "it is down, or keeps closing the connection"),
+          );
+      },
+    });
+    void this.whenReady();
+  }
+
+  disconnect(): void {
+    this.#isClosed = true;
+    this.#socket?.close();
+    this.#forgetRelay();
+    this.#changes.notify();
+  }
+
+  send(message: FromClientMessage): void {
+    const socket = this.#socket;
+    if (socket?.isOpen !== true) return;
+    if (message.type === "ephemeral" && socket.bufferedBytes > MAX_BUFFERED_BYTES) return;
     if ("documentId" in message) this.#documents.add(message.documentId);
-    for (const piece of inPieces(message)) super.send(piece);
+    for (const piece of inPieces(message)) socket.send(encode(piece));
   }
 
-  override receiveMessage(bytes: Uint8Array | ArrayBuffer | string): void {
-    const message = typeof bytes === "string" ? undefined : readRelayMessage(new Uint8Array(bytes));
-    if (message === undefined) return;
-    this.#unanswered = 0;
-    if ("documentId" in message && message.documentId === PING_DOCUMENT) this.#attempts = 0;
+  /** Returns whether the message was valid. */
+  receiveMessage(bytes: Uint8Array): boolean {
+    const message = readRelayMessage(bytes);
+    if (message === undefined || this.#socket === undefined) return false;
+    if ("documentId" in message && message.documentId === PING_DOCUMENT) this.#socket.failures = 0;
     if (this.#relay === undefined) {
-      if (message.type !== "peer") return;
+      if (message.type !== "peer") return true;
       this.#relay = message.senderId;
-      this.peerCandidate(message.senderId, {});
+      this.#isReady = true;
+      this.#changes.notify();
+      this.emit("peer-candidate", { peerId: message.senderId, peerMetadata: {} });
     } else if ("documentId" in message && this.#documents.has(message.documentId)) {
-      // All is from the relay: the library would remember each other sender, and send its messages back.
+      // Attributed to the relay: the Repo would remember every other sender, and send its messages back.
       this.#received += 1;
       const from = { senderId: this.#relay, sessionId: "relay", count: this.#received };
       this.emit("message", { ...message, ...from });
     }
+    return true;
   }
 
-  /** A half-open connection says nothing, not even that it has ended. */
-  #watch(connectAgain: () => void): void {
-    this.#cancelTimer();
-    this.#cancelTimer = this.#time.at(this.#time.epoch() + PING_EVERY, () => {
-      this.#watch(connectAgain);
-      this.#unanswered += 1;
-      if (this.#unanswered <= MOST_UNANSWERED) return this.#ping();
-      this.socket?.close();
-      connectAgain();
+  async #becomeReady(): Promise<void> {
+    await waitUntil(() => this.#isReady || this.#isClosed, {
+      watch: this.#changes.watch,
+      deadline: { time: this.#clock, epoch: this.#clock.epoch() + READY_MS },
     });
+    this.#isReady = true;
   }
 
-  #ping(): void {
-    const [senderId, targetId] = [this.peerId, this.#relay];
-    if (!senderId || !targetId || this.socket?.readyState !== this.socket?.OPEN) return;
-    const data = Automerge.encodeSyncMessage({ heads: [], need: [], have: [], changes: [] });
-    super.send({ type: "request", senderId, targetId, documentId: PING_DOCUMENT, data });
+  #forgetRelay(): void {
+    const peerId = this.#relay;
+    this.#relay = undefined;
+    if (peerId !== undefined) this.emit("peer-disconnected", { peerId });
   }
+
+  #ping(senderId: PeerId): void {
+    const targetId = this.#relay;
+    if (targetId === undefined) return;
+    const data = Automerge.encodeSyncMessage({ heads: [], need: [], have: [], changes: [] });
+    this.#socket?.send(
+      encode({ type: "request", senderId, targetId, documentId: PING_DOCUMENT, data }),
+    );
+  }
+}
+
+function encode(message: FromClientMessage): Uint8Array {
+  // A copy: the encoder returns a view of a buffer that it reuses.
+  return new Uint8Array(cbor.encode(message));
 }

@@ -1,7 +1,7 @@
-/** A client's WebSocket. It reconnects, and detects half-open connections. */
-import WebSocket from "isomorphic-ws";
+/** A client's connection to the server. It gives up once the server no longer keeps the session. */
 import { ProtocolError } from "../../../dsl/errors.ts";
 import type { TimeSource } from "../../../runtime/time/time-source.ts";
+import { ReconnectingSocket } from "../../network/reconnecting-socket.ts";
 import { MAX_FRAME_BYTES, RESUME_SECONDS, readFrame, writeFrame } from "./frames.ts";
 import type { Frame } from "./frames.ts";
 
@@ -17,79 +17,59 @@ interface ClientSocketOptions {
 }
 
 const PING_SECONDS = 5;
-const [MAX_UNANSWERED, FIRST_ATTEMPTS] = [3, 3];
+const [PATIENCE, FIRST_ATTEMPTS, MAX_RETRY_SECONDS] = [4, 3, 2];
 const OPTIONS = { maxPayload: MAX_FRAME_BYTES, perMessageDeflate: false, closeTimeout: 1000 };
 
 export class ClientSocket {
   readonly #options: ClientSocketOptions;
-  #socket: WebSocket | undefined;
-  #cancelTimer: (() => void) | undefined;
-  #heardAt: number | undefined;
-  #unanswered = 0;
-  #failures = 0;
+  readonly #socket: ReconnectingSocket;
+  #heardAt = -Infinity;
 
   constructor(options: ClientSocketOptions) {
+    const { url, subprotocol, time, greeting, ping } = options;
     this.#options = options;
-    this.#connect();
+    this.#socket = new ReconnectingSocket({
+      url,
+      subprotocols: [subprotocol],
+      settings: OPTIONS,
+      time,
+      pingInterval: PING_SECONDS,
+      patience: () => PATIENCE,
+      backoff: (failures) => Math.min(failures, MAX_RETRY_SECONDS),
+      greeting: () => writeFrame(greeting()),
+      ping,
+      onMessage: (bytes, reply) => this.#receive(bytes, reply),
+      onLoss: ({ cause }) => this.#lost(cause),
+    });
   }
 
   get isOpen(): boolean {
-    return this.#socket?.readyState === WebSocket.OPEN;
+    return this.#socket.isOpen;
   }
 
   close(code?: number): void {
-    const socket = this.#socket;
-    this.#socket = undefined;
-    this.#cancelTimer?.();
-    socket?.close(code);
+    this.#socket.close(code);
   }
 
-  #connect(): void {
-    const { url, subprotocol, time, greeting, onFrame, onFailure } = this.#options;
-    const socket = new WebSocket(url, [subprotocol], OPTIONS);
-    const send = (frame: Frame): void =>
-      void (this.#socket === socket && socket.send(writeFrame(frame)));
-    let cause: string | undefined;
-    [this.#socket, this.#unanswered] = [socket, 0];
-    socket.binaryType = "arraybuffer";
-    socket.addEventListener("open", () => send(greeting()));
-    socket.addEventListener("error", ({ message }) => (cause = message));
-    socket.addEventListener("close", () => this.#socket === socket && this.#retry(cause));
-    socket.addEventListener("message", ({ data }) => {
-      try {
-        const frame = data instanceof ArrayBuffer ? readFrame(new Uint8Array(data)) : undefined;
-        if (frame === undefined || this.#socket !== socket) return;
-        [this.#heardAt, this.#unanswered] = [time.epoch(), 0];
-        if (frame.type === "events") this.#failures = 0;
-        onFrame(frame, send);
-      } catch (error) {
-        onFailure(error);
-      }
-    });
-    this.#watch();
-  }
-
-  #watch(): void {
-    const { time, ping } = this.#options;
-    this.#cancelTimer = time.at(time.epoch() + PING_SECONDS, () => {
-      if ((this.#unanswered += 1) > MAX_UNANSWERED) return this.#retry("it does not answer");
-      this.#watch();
-      ping();
-    });
-  }
-
-  #retry(cause: string = ""): void {
-    const { url, time, onFailure } = this.#options;
-    const delay = Math.min(this.#failures, 2);
-    this.close();
-    this.#failures += 1;
-    if (
-      this.#failures < FIRST_ATTEMPTS ||
-      time.epoch() < (this.#heardAt ?? -Infinity) + RESUME_SECONDS
-    ) {
-      this.#cancelTimer = time.at(time.epoch() + delay, () => this.#connect());
-      return;
+  #receive(bytes: Uint8Array, reply: (bytes: Uint8Array) => void): boolean {
+    const { time, onFrame, onFailure } = this.#options;
+    try {
+      const frame = readFrame(bytes);
+      if (frame === undefined) return false;
+      this.#heardAt = time.epoch();
+      if (frame.type === "events") this.#socket.failures = 0;
+      onFrame(frame, (answer) => reply(writeFrame(answer)));
+    } catch (error) {
+      onFailure(error);
     }
+    return true;
+  }
+
+  #lost(cause: string = ""): void {
+    const { url, time, onFailure } = this.#options;
+    if (this.#socket.failures < FIRST_ATTEMPTS || time.epoch() < this.#heardAt + RESUME_SECONDS)
+      return;
+    this.close();
     onFailure(
       new ProtocolError({
         code: "InvalidState",

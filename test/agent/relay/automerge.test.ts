@@ -192,28 +192,27 @@ it.each(["ours", "stock"] as const)(
   async (kind) => {
     const { url, stall } = await proxyTo((await serve(kind)).url);
     const time = virtualClock();
-    const alice = visit(new RelaySocket(url, console.error, time));
+    let [received, connections] = [0, 0];
+    class Counting extends RelaySocket {
+      override receiveMessage(bytes: Uint8Array): boolean {
+        received += 1;
+        return super.receiveMessage(bytes);
+      }
+    }
+    const socket = new Counting(url, console.error, time);
+    socket.on("peer-candidate", () => (connections += 1));
+    const alice = visit(socket);
     alice.leave("before");
     await visit(url).hears("before");
-    const first = found(alice.socket.socket);
     for (let pings = 0; pings < 8; pings += 1) {
-      time.advance(10);
-      await once(first, "message");
+      const before = received;
+      time.advance(10_000);
+      await until(() => received > before);
     }
-    expect(alice.socket.socket).toBe(first);
+    expect([connections, alice.repo.peers.length]).toEqual([1, 1]);
     stall();
     alice.leave("after");
-    time.advance(30);
+    time.advance(31_000);
     await visit(url).hears("after");
   },
 );
-
-it("a connection that is slow to open is not given up when the library tries again", async () => {
-  const [{ url }, repo] = [await start(), new Repo()];
-  const adapter = new RelaySocket(url, console.error);
-  onTestFinished(() => adapter.disconnect());
-  adapter.connect(repo.peerId);
-  const first = adapter.socket;
-  adapter.connect(repo.peerId);
-  expect(adapter.socket === first).toBe(true);
-});

@@ -1,0 +1,117 @@
+/** A client WebSocket that reconnects with backoff, and replaces a connection that is silent or never opens. */
+import WebSocket from "isomorphic-ws";
+import type { TimeSource } from "../../runtime/time/time-source.ts";
+
+export interface ConnectionLoss {
+  /** Browsers give no cause for a socket error. */
+  readonly cause: string | undefined;
+  /** The close event. Absent if the connection timed out. */
+  readonly closed?: { readonly code: number; readonly reason: string };
+}
+
+type Send = (bytes: Uint8Array) => void;
+
+/** Durations are in epochs of `time`. */
+export interface ReconnectingSocketOptions {
+  readonly url: string;
+  readonly subprotocols?: string[];
+  /** Browsers ignore these. */
+  readonly settings?: WebSocket.ClientOptions;
+  readonly time: TimeSource;
+  readonly pingInterval: number;
+  /**
+   * The number of ping intervals without a valid message that ends a connection, open or not. Silence is counted in
+   * intervals, so a throttled or suspended timer closes nothing.
+   */
+  readonly patience: () => number;
+  /** The delay before the next attempt, given the value of `failures` before this failure. */
+  readonly backoff: (failures: number) => number;
+  /** The first message on each connection. */
+  readonly greeting: () => Uint8Array;
+  readonly ping: () => void;
+  /** Returns whether the message was valid. `reply` writes only to the connection that the message came on. */
+  readonly onMessage: (bytes: Uint8Array, reply: Send) => boolean;
+  /** The next attempt is already scheduled: call `close` to give up. */
+  readonly onLoss: (loss: ConnectionLoss) => void;
+}
+
+export class ReconnectingSocket {
+  /** Connections lost in a row. The owner resets it once one has proved useful: a server may accept and then close. */
+  failures = 0;
+  readonly #options: ReconnectingSocketOptions;
+  #socket: WebSocket | undefined;
+  #cancelTimer: (() => void) | undefined;
+  #silentIntervals = 0;
+
+  constructor(options: ReconnectingSocketOptions) {
+    this.#options = options;
+    this.#connect();
+  }
+
+  get isOpen(): boolean {
+    return this.#socket?.readyState === WebSocket.OPEN;
+  }
+
+  get bufferedBytes(): number {
+    return this.#socket?.bufferedAmount ?? 0;
+  }
+
+  /** The message is dropped unless a connection is open. */
+  send(bytes: Uint8Array): void {
+    if (this.isOpen) this.#socket?.send(bytes);
+  }
+
+  /** Closes the connection and stops reconnecting. No callback follows. */
+  close(code?: number): void {
+    const socket = this.#socket;
+    this.#socket = undefined;
+    this.#cancelTimer?.();
+    socket?.close(code);
+  }
+
+  /** Closes the connection and schedules the next attempt, without calling `onLoss`. */
+  reconnect(): void {
+    this.close();
+    this.#after(this.#options.backoff(this.failures), () => this.#connect());
+    this.failures += 1;
+  }
+
+  #connect(): void {
+    const { url, subprotocols = [], settings, greeting, onMessage } = this.#options;
+    const socket = new WebSocket(url, subprotocols, settings);
+    const isCurrent = (): boolean => this.#socket === socket;
+    const reply: Send = (bytes) => void (isCurrent() && this.send(bytes));
+    let cause: string | undefined;
+    this.#socket = socket;
+    this.#silentIntervals = 0;
+    socket.binaryType = "arraybuffer";
+    socket.addEventListener("open", () => reply(greeting()));
+    socket.addEventListener("message", ({ data }) => {
+      if (isCurrent() && data instanceof ArrayBuffer && onMessage(new Uint8Array(data), reply))
+        this.#silentIntervals = 0;
+    });
+    socket.addEventListener("error", ({ message }) => (cause = message));
+    socket.addEventListener("close", (closed) => isCurrent() && this.#lose({ cause, closed }));
+    this.#checkLiveness();
+  }
+
+  #checkLiveness(): void {
+    const { pingInterval, patience, ping } = this.#options;
+    this.#after(pingInterval, () => {
+      this.#silentIntervals += 1;
+      if (this.#silentIntervals >= patience()) return this.#lose({ cause: "it does not answer" });
+      this.#checkLiveness();
+      ping();
+    });
+  }
+
+  #lose(loss: ConnectionLoss): void {
+    this.reconnect();
+    this.#options.onLoss(loss);
+  }
+
+  #after(delay: number, callback: () => void): void {
+    const { time } = this.#options;
+    this.#cancelTimer = time.at(time.epoch() + delay, callback);
+  }
+}
