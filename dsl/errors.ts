@@ -1,55 +1,60 @@
-/**
- * The one error of the system. A code out of a closed union says what kind of thing went wrong; the
- * message says what happened, where, and what to do.
- */
+/** `ProtocolError`, the error that this package throws, with its codes and reasons. */
+import { reasonNamed } from "./reasons.ts";
+import type { REASONS } from "./reasons.ts";
 
-/** A position in a source file; line and column count from 1. */
+/** A position in a source file. Lines and columns start at 1. */
 export interface SourceLocation {
   readonly file: string;
   readonly line: number;
   readonly column: number;
 }
 
-/** One party held responsible, with the hashes of the ledger events that show it. */
+/** A device that broke the protocol, with the ledger events that prove it. */
 export interface Blame {
-  /** Device id of the party, as written in the roster. */
+  /** The device's id. */
   readonly device: string;
-  /** The abort reason, in the protocol's own words, for example `BadProof`. */
+  /** The check that failed, as the protocol names it, for example `BadProof`. */
   readonly reason: string;
-  /** Hex hashes of signed events that anyone can check. Empty where silence is the fault. */
+  /** Hex hashes of signed events that anyone can verify. Empty if the fault is a missing event. */
   readonly evidence: readonly string[];
 }
 
-/** Every way in which the system fails. The union is closed: adding a code is an API change. */
+/** The kind of failure. Codes are stable between releases. */
 export type ProtocolErrorCode =
-  /** A choreography, session notation, event or roster is malformed. */
+  /** A choreography, session type, event or roster is malformed. */
   | "InvalidDeclaration"
-  /** Input from a user or a caller does not fit: a parameter, an option, a file. */
+  /** An argument, parameter, option or file is invalid. */
   | "InvalidInput"
-  /** The generator cannot read a choreography statically, or it breaks a rule. */
+  /** The generator cannot read a choreography, or the choreography violates a rule. */
   | "NotProjectable"
-  /** A generated file is not what its choreography projects to. */
+  /** Generated scripts are stale, versions differ, or data has another format. */
   | "Outdated"
-  /** A wait reached its deadline. */
+  /** A deadline passed. */
   | "Timeout"
-  /** A wait can never be satisfied: more is asked for than there are participants. */
+  /** A wait can never be satisfied, such as a quorum larger than its family. */
   | "Infeasible"
-  /** A peer's event was refused by the protocol's own check. */
+  /** A peer's event failed validation. */
   | "Rejected"
-  /** The session was aborted by its decider, or too many members left it, or said no. */
+  /** A session or call ended without a result. `reason` says why. */
   | "Aborted"
-  /** An instruction or its result does not fit the state of the interpreter. */
+  /** The operation is not possible in the current state. */
   | "InvalidState"
-  /** An event, key or signature does not pass admission. */
+  /** An event, key, signature or device was refused. */
   | "NotAdmitted"
-  /** A local computation of the protocol threw. */
+  /** An action threw, or returned an unusable value. */
   | "ActionFailed"
   /** Devices computed different values where all must agree. Nobody is blamed. */
   | "Disagreement"
-  /** Stored data could not be read back: wrong key, damaged or missing file. */
+  /** Data cannot be read or written: a wrong key, a damaged file, a full disk. */
   | "Storage";
 
-/** Where an error belongs. Every part is optional: a CLI mistake has no step. */
+/**
+ * Why a session or call failed. A session's other participants get the same reason as the device where it failed.
+ * Reasons keep their meaning between releases, and new ones may be added. `docs/errors.md` says which to retry.
+ */
+export type ProtocolErrorReason = (typeof REASONS)[number];
+
+/** Where an error occurred, as far as it is known. */
 export interface ErrorPlace {
   readonly protocol?: string;
   readonly step?: string;
@@ -58,32 +63,52 @@ export interface ErrorPlace {
   readonly source?: SourceLocation;
 }
 
+/** The argument of `new ProtocolError`. */
 export interface ProtocolErrorInit {
   readonly code: ProtocolErrorCode;
-  /** What happened: a sentence without its full stop. */
+  /** Defaults to `code`, if a reason has the same name. */
+  readonly reason?: ProtocolErrorReason | undefined;
+  /** The text that was given to an `abort` step, `cancel` or `decline`. */
+  readonly detail?: string | undefined;
+  /** The cause: a sentence without a full stop. */
   readonly what: string;
-  /** What to do: a sentence without its full stop. */
+  /** The advice: a sentence without a full stop. */
   readonly todo: string;
   readonly where?: ErrorPlace;
   readonly blamed?: readonly Blame[];
-  /** Device ids of those who were waited for in vain: silence proves no fault. */
+  /** Ids of the devices that did not respond. */
   readonly missing?: readonly string[];
   readonly cause?: unknown;
 }
 
+/** The error that this package throws. Branch on `code` and `reason`: the wording of messages can change. */
 export class ProtocolError extends Error {
+  /** The kind of failure. */
   readonly code: ProtocolErrorCode;
+  /** Why it failed. Every `Aborted` error from this package has a reason; errors of other codes may have none. */
+  readonly reason: ProtocolErrorReason | undefined;
+  /**
+   * The text that was given to an `abort` step, `cancel` or `decline`. If a peer wrote it, it is untrusted and may be
+   * truncated.
+   */
+  readonly detail: string | undefined;
+  /** The cause, for people. `message` includes it. */
   readonly what: string;
+  /** The advice, for people. `message` includes it. */
   readonly todo: string;
+  /** The protocol, step, role, device and source position, where known. */
   readonly where: ErrorPlace;
+  /** The devices that provably broke the protocol. */
   readonly blamed: readonly Blame[];
-  /** Device ids of those who were waited for in vain; with the code `Timeout`, there are some. */
+  /** Ids of the devices that did not respond. Silence proves no fault, so they are not blamed. */
   readonly missing: readonly string[];
 
   constructor(init: ProtocolErrorInit) {
     super(render(init), init.cause === undefined ? undefined : { cause: init.cause });
     this.name = "ProtocolError";
     this.code = init.code;
+    this.reason = init.reason ?? reasonNamed(init.code);
+    this.detail = init.detail;
     this.what = init.what;
     this.todo = init.todo;
     this.where = init.where ?? {};

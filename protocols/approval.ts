@@ -27,6 +27,7 @@ export function requireApproval(verdict: Verdict, device: string, what: string):
   if (verdict.accepted) return;
   throw new ProtocolError({
     code: "Rejected",
+    reason: "Declined",
     what: `this device does not approve of ${what} (${verdict.reason ?? "it says no"})`,
     todo: "Go on without this device, or propose what it approves of",
     where: { device },

@@ -1,7 +1,7 @@
 /** Shared by the everyday operations: cancellation, finding online devices, and retrying after a stale view. */
 import type { Awaitable } from "../../dsl/action.ts";
 import { ProtocolError } from "../../dsl/index.ts";
-import type { ProtocolErrorCode } from "../../dsl/errors.ts";
+import type { ProtocolErrorCode, ProtocolErrorReason } from "../../dsl/errors.ts";
 import { unlessAborted } from "../../protocols/approval.ts";
 import { waitUntil } from "../../runtime/time/wait-until.ts";
 import { onlineMembers } from "./context.ts";
@@ -38,13 +38,26 @@ export class Call {
 
   /** @param what continues a sentence that starts with the call's name */
   error(
-    code: ProtocolErrorCode,
+    code: Exclude<ProtocolErrorCode, "Aborted">,
     what: string,
     todo: string,
     missing: readonly string[] = [],
   ): ProtocolError {
-    const where = { device: this.#context.device.id };
-    return new ProtocolError({ code, what: `${this.#name} ${what}`, todo, where, missing });
+    return new ProtocolError({ code, ...this.#about(what), todo, missing });
+  }
+
+  /** Like `error`, with the code `Aborted`. */
+  aborted(
+    reason: ProtocolErrorReason,
+    what: string,
+    todo: string,
+    missing: readonly string[] = [],
+  ): ProtocolError {
+    return new ProtocolError({ code: "Aborted", reason, ...this.#about(what), todo, missing });
+  }
+
+  #about(what: string): Pick<ProtocolError, "what" | "where"> {
+    return { what: `${this.#name} ${what}`, where: { device: this.#context.device.id } };
   }
 
   /** @throws ProtocolError `InvalidState` on a guardian, a removed device, or one whose recovery is not complete */
@@ -129,7 +142,8 @@ export class Call {
       (id) => `${id} ${online.includes(id) ? "did not answer" : "is offline"}`,
     );
     const todo = `Try again when ${missing.join(", ")} can answer. If a device is lost for good, remove it with Home.lost or a recovery`;
-    return this.error(code, `needs ${needed} devices, but ${causes.join(" and ")}`, todo, missing);
+    const about = this.#about(`needs ${needed} devices, but ${causes.join(" and ")}`);
+    return new ProtocolError({ code, reason: "NoQuorum", ...about, todo, missing });
   }
 
   /**
@@ -155,14 +169,17 @@ export class Call {
   #requireActive(): void {
     const suspension = this.#context.suspension();
     if (suspension !== undefined) throw suspension;
-    if (this.#context.signal.aborted)
-      throw this.error(
-        "Aborted",
-        "stopped because the device was closed",
-        "Try again on the open device",
-      );
+    if (this.#context.signal.aborted) throw this.#closed();
     if (this.signal.aborted)
-      throw this.error("Aborted", "was cancelled", "Call it again if it is still needed");
+      throw this.aborted("Cancelled", "was cancelled", "Call it again if it is still needed");
+  }
+
+  #closed(): ProtocolError {
+    return this.aborted(
+      "Closed",
+      "stopped because the device was closed",
+      "Try again on the open device",
+    );
   }
 }
 

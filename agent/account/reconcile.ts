@@ -130,10 +130,14 @@ export class Reconciler {
       if (closing.aborted)
         throw (
           this.#options.suspension() ??
-          aborted("the device was closed", "Open it again: unfinished work then continues")
+          aborted(
+            "Paused",
+            "the device was closed",
+            "Open it again: unfinished work then continues",
+          )
         );
       if (signal?.aborted === true)
-        throw aborted("the call was cancelled", "Call it again if it is still wanted");
+        throw aborted("Cancelled", "the call was cancelled", "Call it again if it is still wanted");
       return condition();
     };
     return waitUntil(check, {
@@ -211,6 +215,6 @@ export class Reconciler {
   }
 }
 
-function aborted(what: string, todo: string): ProtocolError {
-  return new ProtocolError({ code: "Aborted", what, todo });
+function aborted(reason: "Paused" | "Cancelled", what: string, todo: string): ProtocolError {
+  return new ProtocolError({ code: "Aborted", reason, what, todo });
 }

@@ -156,8 +156,8 @@ export class DeviceInvitations {
       options.policy.change(proposal, asking),
     ).finally(hide);
     if (signal.aborted)
-      throw this.#open.error(
-        "Aborted",
+      throw this.#open.aborted(
+        "Disconnected",
         `${member.id} disconnected before it was approved`,
         "Let it join again",
       );

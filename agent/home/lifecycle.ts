@@ -4,7 +4,6 @@ import type { AccountRoster, SignedEvent, TimeSource } from "../../runtime/index
 import { VotingMemory } from "../../runtime/membership/voting-memory.ts";
 import { offerNext } from "../../runtime/session/sealing/one-time-keys.ts";
 import { drive } from "../../runtime/task.ts";
-import { isOwnCopy } from "../../runtime/sync/secure-channel.ts";
 import { waitUntil } from "../../runtime/time/wait-until.ts";
 import { voterIds } from "../account/calls.ts";
 import { AccountDevice } from "../account/device.ts";
@@ -17,6 +16,7 @@ import type { HomeOptions } from "./options.ts";
 import { closeAll, openNetwork, openRelay, openStorage } from "./parts.ts";
 import type { Closers, Storage } from "./parts.ts";
 import { isCopy, stampFolder, voidStamp } from "./stamp.ts";
+import type { ProtocolErrorReason } from "../../dsl/errors.ts";
 
 /** Epochs that a call waits for a restored device to catch up. */
 const CATCH_UP_WAIT = 20;
@@ -80,7 +80,8 @@ export class OpenDevice {
       open?.notify();
     };
     const onRefusal = (error: unknown): void => {
-      if (isOwnCopy(error)) open?.catchUp?.sawCopy();
+      if (error instanceof ProtocolError && error.reason === "DuplicateDevice")
+        open?.catchUp?.sawCopy();
       options.onRefusal?.(error);
     };
     const isRestoring = (): boolean => open?.catchUp !== undefined;
@@ -194,12 +195,22 @@ export class OpenDevice {
   }
 
   error(
-    code: ProtocolError["code"],
+    code: Exclude<ProtocolError["code"], "Aborted">,
     what: string,
     todo: string,
     missing: readonly string[] = [],
   ): ProtocolError {
     return new ProtocolError({ code, what, todo, missing, where: { device: this.device.id } });
+  }
+
+  aborted(
+    reason: ProtocolErrorReason,
+    what: string,
+    todo: string,
+    missing: readonly string[] = [],
+  ): ProtocolError {
+    const where = { device: this.device.id };
+    return new ProtocolError({ code: "Aborted", reason, what, todo, missing, where });
   }
 
   /** Continues from a roster that no quorum has voted for. Sessions, locks and connections carry on. */

@@ -147,8 +147,8 @@ class RelayMove {
       const holds = await open.until(condition, 1, this.#signal);
       open.requireOpen();
       if (this.#signal?.aborted === true)
-        throw open.error(
-          "Aborted",
+        throw open.aborted(
+          "Cancelled",
           "moveRelay was cancelled",
           "A move that was already announced still takes effect; call moveRelay again to change it",
         );

@@ -134,9 +134,9 @@ export class LossReporter {
     const other = others.join(", ");
     const todo = `Try again when the user of ${other} can confirm the loss`;
     if (signal?.aborted === true)
-      throw open.error("Aborted", `removing ${id} was cancelled`, todo, others);
+      throw open.aborted("Cancelled", `removing ${id} was cancelled`, todo, others);
     if (loss?.isRefused === true || (loss?.isWithdrawn === true && loss.reporter !== device.id))
-      throw open.error("Aborted", `${other} refused to confirm that ${id} is lost`, todo);
+      throw open.aborted("Declined", `${other} refused to confirm that ${id} is lost`, todo);
     throw open.error("Timeout", `${other} has not confirmed that ${id} is lost`, todo, others);
   }
 }

@@ -139,6 +139,7 @@ function textOf(message: Uint8Array): string {
 function noWay(): ProtocolError {
   return new ProtocolError({
     code: "Aborted",
+    reason: "Disconnected",
     what: "there is no direct way to the other device",
     todo: "Nothing: what the two say goes by the relay",
   });

@@ -407,10 +407,11 @@ function unanswered(): ProtocolError {
 }
 
 function interrupted(signal: AbortSignal | undefined): ProtocolError {
-  const what =
-    signal?.aborted === true ? "the join was cancelled" : "the inviting device disconnected";
+  const isCancelled = signal?.aborted === true;
+  const what = isCancelled ? "the join was cancelled" : "the inviting device disconnected";
   return new ProtocolError({
     code: "Aborted",
+    reason: isCancelled ? "Cancelled" : "Disconnected",
     what,
     todo: "Join again with the same folder and name",
   });

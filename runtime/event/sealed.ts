@@ -78,6 +78,7 @@ export async function openPayload(
   if (secret === undefined) {
     throw new ProtocolError({
       code: "InvalidState",
+      reason: "StaleKey",
       what: "the session names no sealing key that this device has",
       todo: "Open sessions that have sealed steps with the keys that their devices offer",
       where: { step: place.step, device: device.id },

@@ -65,7 +65,8 @@ export function instructionOf(node: Asking, state: InterpreterState): Instructio
       return compute("params", node.label, node.params, state, node);
     case "Abort": {
       const todo = "Start a new session if its result is still wanted";
-      return failed(state, { code: "Aborted", what: node.reason, todo });
+      const { reason: what } = node;
+      return failed(state, { code: "Aborted", reason: "AbortStep", detail: what, what, todo });
     }
     case "AwaitAbort":
       return { kind: "AwaitAbort", label: node.label, from: node.from, within };
@@ -120,9 +121,12 @@ export function failed(
   error: Omit<ProtocolErrorInit, "where">,
   step?: string,
 ): Extract<Instruction, { readonly kind: "Abort" }> {
-  const { code, what, todo, cause } = error;
+  const { code, reason, detail, what, todo, cause } = error;
   const where = placeIn(state, step);
-  return { kind: "Abort", error: new ProtocolError({ code, what, todo, where, cause }) };
+  return {
+    kind: "Abort",
+    error: new ProtocolError({ code, reason, detail, what, todo, where, cause }),
+  };
 }
 
 export function misused(state: InterpreterState, what: string): ProtocolError {

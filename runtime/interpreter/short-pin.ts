@@ -19,5 +19,8 @@ export function shortPin({ state, instruction }: Step): InstructionResult | unde
   if (what === undefined) return undefined;
   if (instruction.open !== undefined) return { kind: "Overtaken" };
   const todo = 'Start a new session, or collect with atLeast: "all" to pin however many arrive';
-  return { kind: "Failed", error: failed(state, { code: "Aborted", what, todo }).error };
+  return {
+    kind: "Failed",
+    error: failed(state, { code: "Aborted", reason: "NoQuorum", what, todo }).error,
+  };
 }

@@ -100,7 +100,7 @@ export class AccountKeeper {
     const before = ledger.state.constitution;
     if (before.voters.length === 0) throw voteless();
     const next = amended(before, change, (id) => ledger.ends(id));
-    if (options.signal?.aborted === true) throw withdrawn([]);
+    if (options.signal?.aborted === true) throw withdrawn([], options);
     const proposal = successorPayload(before, next);
     requireSuccessorSupport(ledger, proposal);
     this.#wanted.add(next.hash);
@@ -120,10 +120,13 @@ export class AccountKeeper {
       this.#wanted.delete(next.hash);
       withdrawals.write(this.#options, { event });
       const refusers = blockedBy(ledger, event);
-      throw refusers.length > 0 ? refused(refusers) : withdrawn(notAgreed(ledger, next.hash));
+      throw refusers.length > 0
+        ? refused(refusers)
+        : withdrawn(notAgreed(ledger, next.hash), options);
     }
     throw new ProtocolError({
       code: "Aborted",
+      reason: isDecided() ? "Conflict" : "Closed",
       what: isDecided()
         ? "the account's devices have agreed on another change first"
         : "this device's keeper was closed before the account's devices had agreed",
@@ -391,15 +394,17 @@ export class AccountKeeper {
 function refused(devices: readonly string[]): ProtocolError {
   return new ProtocolError({
     code: "Aborted",
+    reason: "Declined",
     what: `${devices.join(", ")} refused the change, so it cannot reach a quorum`,
     todo: "Propose it again if their users have changed their minds",
   });
 }
 
-function withdrawn(missing: readonly string[]): ProtocolError {
+function withdrawn(missing: readonly string[], { signal }: ChangeOptions): ProtocolError {
   const waiting = missing.length === 0 ? "" : ` while waiting for ${missing.join(", ")}`;
   return new ProtocolError({
     code: "Aborted",
+    reason: signal?.aborted === true ? "Cancelled" : "Expired",
     what: `the proposed change was cancelled or expired${waiting}`,
     todo: "Bring the account's devices online and propose it again",
     missing,

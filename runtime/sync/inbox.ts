@@ -84,6 +84,7 @@ export class Inbox {
 function ended(): ProtocolError {
   return new ProtocolError({
     code: "Aborted",
+    reason: "Disconnected",
     what: "the connection has ended",
     todo: "Connect again",
   });

@@ -100,7 +100,8 @@ async function greet(
     throw newerMessage(HANDSHAKE, opened) ?? stranger("sent no proof of identity");
   const theirs = reading.value;
   // Somebody in between can connect a device with itself, and a thief's copy of it knows its keys.
-  if (theirs.id === device.id) throw stranger(OWN_COPY);
+  if (theirs.id === device.id)
+    throw stranger("is this very device, or a copy of it", "DuplicateDevice");
   const key = ledger.state.member(theirs.id)?.signingKey;
   const heard = spoken(account, other, own, theirs);
   if (key === undefined || !signatures.verify(key, heard, theirs.signature))
@@ -171,16 +172,10 @@ function numberOf(nonce: Uint8Array): bigint {
   return new DataView(nonce.buffer).getBigUint64(NUMBER_AT);
 }
 
-const OWN_COPY = "is this very device, or a copy of it";
-
-/** Whether a handshake failed because the peer has this device's id. */
-export function isOwnCopy(error: unknown): boolean {
-  return error instanceof ProtocolError && error.what.endsWith(OWN_COPY);
-}
-
-function stranger(what: string): ProtocolError {
+function stranger(what: string, reason?: "DuplicateDevice"): ProtocolError {
   return new ProtocolError({
     code: "NotAdmitted",
+    reason,
     what: `the other end of a connection ${what}`,
     todo: "Connect only to devices of this account; a new device must be admitted first",
   });

@@ -382,7 +382,12 @@ export class Planner {
 }
 
 function given(code: "Timeout" | "Aborted", what: string): ProtocolError {
-  return new ProtocolError({ code, what, todo: "Start a new session" });
+  return new ProtocolError({
+    code,
+    reason: code === "Aborted" ? "Failed" : code,
+    what,
+    todo: "Start a new session",
+  });
 }
 
 /** The slot that says which way all go who decide from the same. */

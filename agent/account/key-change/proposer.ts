@@ -204,6 +204,7 @@ export class Proposer {
     if (await reconciler.until(isReady, { deadline: plan.params.deadline, signal })) return;
     throw new ProtocolError({
       code: "Timeout",
+      reason: "Expired",
       what: `${describe(plan.params)} expired while waiting for ${waitingFor().join(", ")}`,
       todo: "Try again, answer the question on these devices and keep them online",
       where: { device: device.id },
@@ -287,6 +288,7 @@ export class Proposer {
     this.#needingLeaver.add(session);
     throw new ProtocolError({
       code: "Aborted",
+      reason: "NoQuorum",
       what: `${describe(params)} needs the consent of ${leavers.join(", ")}`,
       todo: "Nothing: the change is proposed again",
     });
@@ -322,6 +324,7 @@ export class Proposer {
     if (refusers.length === 0) return;
     throw new ProtocolError({
       code: "Aborted",
+      reason: "Declined",
       what: `${describe(plan.params)} was refused by ${refusers.join(", ")}`,
       todo: "Try again when they can agree",
     });

@@ -71,7 +71,12 @@ export class HeldLocks {
     if (!this.#drop(held)) return;
     const what = `the lock "${held.operation}" was lost: ${cause}`;
     held.lost.abort(
-      new ProtocolError({ code: "Aborted", what, todo: "Stop the work that it protects" }),
+      new ProtocolError({
+        code: "Aborted",
+        reason: "LockLost",
+        what,
+        todo: "Stop the work that it protects",
+      }),
     );
   }
 

@@ -23,7 +23,7 @@ export function lockRefusal(
     grant.session !== session && time.epoch() < grant.from + grant.lease && !isVoid(ledger, grant);
   const busy = ({ holder, from, lease }: Grant, state: string): ProtocolError => {
     const todo = `Try again when ${holder} has released it, or in ${from + lease - time.epoch()} epochs`;
-    return call.error("Aborted", `${state} ${holder}`, todo);
+    return call.aborted("Conflict", `${state} ${holder}`, todo);
   };
   const latest = latestGrant(ledger, operation);
   if (latest !== undefined && isLive(latest)) return busy(latest, "is held by");
@@ -44,7 +44,7 @@ export function lockRefusal(
     const ahead = iteration === own?.iteration ? own.epoch - epoch : 0;
     if (Math.abs(ahead) <= NOTABLE_SKEW || !refusing.includes(author)) continue;
     const what = `was refused: this device's clock is ${Math.abs(ahead)} epochs ${ahead > 0 ? "ahead of" : "behind"} the clock of ${author}`;
-    return call.error("Aborted", what, "Correct the clocks and try again");
+    return call.aborted("ClockSkew", what, "Correct the clocks and try again");
   }
   if (refusing.length === 0 && absent.length > 0) return call.unanswered("Aborted", absent, quorum);
   // A vote on a change erases the voter's key for the current constitution.
@@ -57,10 +57,10 @@ export function lockRefusal(
   if (refusing.some(hasVoted)) {
     const missing = voterIds(context).filter((id) => !hasVoted(id));
     const todo = `Try again when ${missing.join(", ")} can answer`;
-    return call.error("Aborted", "waits for an unfinished change of the account", todo, missing);
+    return call.aborted("Conflict", "waits for an unfinished change of the account", todo, missing);
   }
   const what = `did not get ${quorum} votes from ${voters.join(", ")}`;
   const todo =
     "Try again: a competing request or lease has just ended. If it persists, check status() on these devices";
-  return call.error("Aborted", what, todo, refusing);
+  return call.aborted("Conflict", what, todo, refusing);
 }

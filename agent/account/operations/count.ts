@@ -77,7 +77,7 @@ export class Counters {
       signal: call.signal,
     });
     return result.catch((error: unknown) => {
-      if (!(error instanceof ProtocolError) || !error.what.includes("too few answer")) throw error;
+      if (!(error instanceof ProtocolError) || error.reason !== "AbortStep") throw error;
       const silent = silentVoters(context, session.id, ShowCount.name);
       if (voter.length - silent.length < quorum) throw call.unanswered("Aborted", silent, quorum);
       const step = `Counter.${relationship}`;
@@ -85,8 +85,8 @@ export class Counters {
       const others = voter.filter((id) => id !== device.id);
       const hasSkipped =
         others.length > 0 && floorOf(ledger, step) > ledger.state.counter(relationship).value;
-      throw call.error(
-        "Aborted",
+      throw call.aborted(
+        hasSkipped ? "Outdated" : "Conflict",
         `did not get ${quorum} votes from ${voter.join(", ")}`,
         hasSkipped
           ? `The counter has skipped ahead after a recovery or a restore: upgrade aura-choreography on ${others.join(", ")}, and try again`

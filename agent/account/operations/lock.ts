@@ -89,8 +89,7 @@ export class Locks {
       signal: call.signal,
     });
     const { token, until } = await result.catch((error: unknown) => {
-      const isRefusal =
-        error instanceof ProtocolError && error.what.includes("the lock was not granted");
+      const isRefusal = error instanceof ProtocolError && error.reason === "AbortStep";
       throw isRefusal ? lockRefusal(this.#context, call, session.id, params) : error;
     });
     return this.#held.add({ operation: params.operation, token, until });

@@ -219,6 +219,7 @@ export class Recoveries {
     const missing = this.waitingFor(attempt).filter((id) => id !== attempt.leader);
     return new ProtocolError({
       code: "Timeout",
+      reason: "Expired",
       what: `the recovery expired while waiting for ${missing.join(", ") || "its participants"}`,
       todo: "Call recover again, and ask them to come online and answer",
       missing,

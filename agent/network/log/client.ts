@@ -189,6 +189,7 @@ function valid(frame: ClientFrame): ClientFrame {
 function closed(): ProtocolError {
   return new ProtocolError({
     code: "Aborted",
+    reason: "Disconnected",
     what: "the connection was closed before the relay acknowledged the request",
     todo: "Send it again on a new connection",
   });

@@ -77,6 +77,7 @@ export class OpenSession {
   abandon(why: string): void {
     const error = new ProtocolError({
       code: "Aborted",
+      reason: "Failed",
       what: `session ${this.stored.charter.session} with contacts cannot continue: ${why}`,
       todo: "Ask the other parties how it ended, or start a new one",
     });

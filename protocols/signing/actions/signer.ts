@@ -39,6 +39,7 @@ export function commit(context: Attempting): CommitNonces {
   if (leftOut(context).includes(self)) {
     throw new ProtocolError({
       code: "Aborted",
+      reason: "Failed",
       what: "the next attempt is made without this device",
       todo: "Read the signature from the ledger when the session is over",
       where: { device: self },

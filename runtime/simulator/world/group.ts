@@ -54,6 +54,7 @@ export class SimulatedGroup implements PollingGroup {
       const silent = code === "Timeout" ? missing() : [];
       return new ProtocolError({
         code,
+        reason: code === "Aborted" ? "Declined" : code,
         what,
         todo: startAgain,
         where: wait.place,

@@ -1,0 +1,33 @@
+/** The values of `ProtocolError.reason`. They are written to ledgers and sent to clients, so a name never changes. */
+export const REASONS = [
+  "Cancelled",
+  "Declined",
+  "Vetoed",
+  "AbortStep",
+  "Timeout",
+  "Expired",
+  "ActionFailed",
+  "SaveFailed",
+  "Rejected",
+  "Disagreement",
+  "Outdated",
+  "StaleKey",
+  "NoQuorum",
+  "Conflict",
+  "LockLost",
+  "ClockSkew",
+  "Paused",
+  "Closed",
+  "ServerFull",
+  "ServerClosing",
+  "ServerRestarted",
+  "LimitExceeded",
+  "Disconnected",
+  "DuplicateDevice",
+  "Failed",
+] as const;
+
+/** The reason with this name, if this release knows it. */
+export function reasonNamed(name: unknown): (typeof REASONS)[number] | undefined {
+  return REASONS.find((reason) => reason === name);
+}
