@@ -5,7 +5,7 @@
 import { ProtocolError } from "../../dsl/errors.ts";
 import { concatBytes, utf8ToBytes } from "../../runtime/crypto/hash.ts";
 import type { Channel } from "../../runtime/sync/channel.ts";
-import { MAX_FRAME_BYTES } from "../../runtime/sync/frames.ts";
+import { MAX_FRAME_BYTES } from "../../runtime/sync/sync-frames.ts";
 import { Inbox } from "../../runtime/sync/inbox.ts";
 import type { TimeSource } from "../../runtime/time/time-source.ts";
 import { waitUntil } from "../../runtime/time/wait-until.ts";

@@ -3,7 +3,7 @@ import WebSocket from "isomorphic-ws";
 import { ProtocolError } from "../../dsl/errors.ts";
 import { nodeModule } from "../../runtime/node-module.ts";
 import type { Channel } from "../../runtime/sync/channel.ts";
-import { MAX_FRAME_BYTES } from "../../runtime/sync/frames.ts";
+import { MAX_FRAME_BYTES } from "../../runtime/sync/sync-frames.ts";
 import { Inbox } from "../../runtime/sync/inbox.ts";
 
 /** What a message may have more than a frame: it is sealed. */

@@ -1,12 +1,12 @@
 /** The channels of one credential, as one connection uses them in either protocol. */
 import type { TimeSource } from "../../runtime/time/time-source.ts";
-import { CLOSE } from "../network/log/frames.ts";
-import type { Outcome } from "../network/log/frames.ts";
+import { CLOSE } from "../network/log/log-frames.ts";
+import type { Outcome } from "../network/log/log-frames.ts";
 import type { Lifetime, LogPage } from "../network/log/log-client.ts";
 import type { RelayTopic } from "../network/relay-client.ts";
 import type { Connection } from "./connection.ts";
 import type { Logs } from "./logs.ts";
-import { Reader } from "./reader.ts";
+import { ChannelReader } from "./reader.ts";
 import { newMessage } from "./store/messages.ts";
 import type { Topics } from "./topics.ts";
 
@@ -59,7 +59,7 @@ export class Channels {
     const { logs, time } = this.#services;
     const load = (from: string): Promise<LogPage | undefined> =>
       logs.read(this.#account, channel, from);
-    const reader = new Reader({ connection: this.connection, time, load, deliver }, cursor);
+    const reader = new ChannelReader({ connection: this.connection, time, load, deliver }, cursor);
     const unsubscribe = logs.readers.add(this.#account, channel, reader);
     reader.more();
     return {

@@ -4,7 +4,7 @@ import type { IncomingMessage } from "node:http";
 import { WebSocketServer } from "ws";
 import type { WebSocket } from "ws";
 import { getOrMake } from "../../runtime/get-or-make.ts";
-import { CLOSE, MAX_WIRE_BYTES, readClientFrame } from "../network/log/frames.ts";
+import { CLOSE, MAX_WIRE_BYTES, readClientFrame } from "../network/log/log-frames.ts";
 import { Channels } from "./channels.ts";
 import type { Services } from "./channels.ts";
 import { Connection } from "./connection.ts";

@@ -2,7 +2,7 @@
 import type { Socket } from "node:net";
 import type { WebSocket } from "ws";
 import type { TimeSource } from "../../runtime/time/time-source.ts";
-import { CLOSE } from "../network/log/frames.ts";
+import { CLOSE } from "../network/log/log-frames.ts";
 
 /** The protocol spoken on a connection. */
 export interface Session {

@@ -1,8 +1,8 @@
 /** Guests: clients without a token, who can append to one inbox and do nothing else. */
 import * as v from "valibot";
 import { equalBytes, utf8ToBytes } from "../../runtime/crypto/hash.ts";
-import { LOG_VERSION, encodeFrame, readClientFrame } from "../network/log/frames.ts";
-import type { Outcome } from "../network/log/frames.ts";
+import { LOG_VERSION, encodeFrame, readClientFrame } from "../network/log/log-frames.ts";
+import type { Outcome } from "../network/log/log-frames.ts";
 import { INBOX_PATH, inboxChannel, inboxPath } from "../network/log/inbox-address.ts";
 import type { Connection, Session } from "./connection.ts";
 import type { Logs, RelayContext } from "./logs.ts";

@@ -1,6 +1,6 @@
 /** The server's side of the log protocol. */
-import { LOG_VERSION, encodeFrame, readClientFrame } from "../network/log/frames.ts";
-import type { ClientFrame, Outcome, ServerFrame } from "../network/log/frames.ts";
+import { LOG_VERSION, encodeFrame, readClientFrame } from "../network/log/log-frames.ts";
+import type { ClientFrame, Outcome, ServerFrame } from "../network/log/log-frames.ts";
 import type { RelayTopic } from "../network/relay-client.ts";
 import type { Channels, Reading } from "./channels.ts";
 import type { Session } from "./connection.ts";

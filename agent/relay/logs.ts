@@ -1,10 +1,10 @@
 /** Commits appends in groups, and wakes the readers of their channels. */
 import type { TimeSource } from "../../runtime/time/time-source.ts";
 import { soon } from "../../runtime/time/wall-clock.ts";
-import type { Outcome } from "../network/log/frames.ts";
+import type { Outcome } from "../network/log/log-frames.ts";
 import type { LogPage } from "../network/log/log-client.ts";
 import type { Metrics } from "./metrics.ts";
-import type { Reader } from "./reader.ts";
+import type { ChannelReader } from "./reader.ts";
 import type { Appended, Database, NewMessage } from "./store/database.ts";
 import { readPage, truncate } from "./store/messages.ts";
 import { Subscribers } from "./subscribers.ts";
@@ -26,7 +26,7 @@ const GROUP_MESSAGES = 256;
 const GROUP_BYTES = 4 * 1024 * 1024;
 
 export class Logs {
-  readonly readers: Subscribers<Reader> = new Subscribers();
+  readonly readers: Subscribers<ChannelReader> = new Subscribers();
   readonly #context: RelayContext;
   readonly #queue: Queued[] = [];
   #committing: Promise<void> | undefined;

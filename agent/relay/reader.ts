@@ -12,7 +12,7 @@ interface ReaderOptions {
   readonly deliver: (page: LogPage) => void;
 }
 
-export class Reader {
+export class ChannelReader {
   readonly #options: ReaderOptions;
   #cursor: string;
   /** `paused`: the last page did not reach the end, and the client has yet to ask for more. */

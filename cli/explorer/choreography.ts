@@ -33,7 +33,7 @@ export function explored(
 ): Omit<Explored, "runs" | "doubts"> {
   const { global } = choreography;
   const own = locals.filter((local) => local.choreography === choreography);
-  const reader = new Reader(choreography, own, problems);
+  const reader = new ChoreographyReader(choreography, own, problems);
   const steps = reader.steps(global.steps);
   return {
     name: global.name,
@@ -51,7 +51,7 @@ export function explored(
 /** What a role does at the steps of each label. */
 type Doing = ReadonlyMap<string, readonly string[]>;
 
-class Reader {
+class ChoreographyReader {
   /** Problems that stand at a step. */
   readonly placed = new Set<SourceProblem>();
   readonly #choreography: SourceChoreography;

@@ -21,10 +21,10 @@ export function differenceIn(
   graph: ModuleGraph,
   isExempt: (node: ts.Node) => boolean = () => false,
 ): Difference | undefined {
-  return new Search(graph, isExempt).from(code);
+  return new NondeterminismSearch(graph, isExempt).from(code);
 }
 
-class Search {
+class NondeterminismSearch {
   readonly #graph: ModuleGraph;
   readonly #isExempt: (node: ts.Node) => boolean;
   readonly #seen = new Set<ts.Node>();

@@ -19,13 +19,13 @@ export interface Reads {
 export function readsOf(code: SourceCode, parameter = 0): Reads {
   const expression = expressionOf(code);
   if (expression === undefined) return { names: new Map(), whole: true };
-  const reader = new Reader(graphOf(expression.getSourceFile()));
+  const reader = new ReadFinder(graphOf(expression.getSourceFile()));
   const whole = !reader.of(expression.compilerNode, parameter);
   return { names: reader.names, whole };
 }
 
 /** Each method adds to `names`, and returns whether it found every read. */
-class Reader {
+class ReadFinder {
   readonly names = new Map<string, ts.Node>();
   readonly #graph: ModuleGraph;
   readonly #seen = new Set<ts.Node>();

@@ -26,7 +26,7 @@ import {
   readFrame,
   unpackHashes,
   unpackLeaves,
-} from "./frames.ts";
+} from "./sync-frames.ts";
 import { newerMessage } from "../value/newer-message.ts";
 import { getOrMake } from "../get-or-make.ts";
 import { batches } from "./batches.ts";

@@ -2,7 +2,7 @@
 import { ProtocolError } from "../../dsl/errors.ts";
 import { concatBytes } from "../crypto/hash.ts";
 import type { Channel } from "./channel.ts";
-import { MAX_FRAME_BYTES } from "./frames.ts";
+import { MAX_FRAME_BYTES } from "./sync-frames.ts";
 import { Inbox } from "./inbox.ts";
 
 /** What is used of a socket of `node:net` or `node:tls`. */

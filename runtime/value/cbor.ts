@@ -164,13 +164,13 @@ const utf8 = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
  * @throws NotCanonical, or any Error for bytes that are no value
  */
 function readValue(bytes: Uint8Array, maxDepth: number): CborValue {
-  const reader = new Reader(bytes);
+  const reader = new CborReader(bytes);
   const value = reader.next(maxDepth);
   if (!reader.done()) throw new Error("bytes follow the value");
   return value;
 }
 
-class Reader {
+class CborReader {
   readonly #bytes: Uint8Array;
   readonly #tokens: Tokenizer;
 

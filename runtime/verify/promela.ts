@@ -20,10 +20,10 @@ interface Device {
 
 /** The text of the model. A broken property is a violated assertion: `stuck`, or two values that differ. */
 export function promelaOf(setting: WorldSetting, faults: number): string {
-  return new Model(setting, faults).text();
+  return new PromelaModel(setting, faults).text();
 }
 
-class Model {
+class PromelaModel {
   readonly #faults: number;
   readonly #automaton: Automaton;
   readonly #names: readonly string[];

@@ -56,7 +56,7 @@ export interface Found {
   readonly path: readonly RunStep[];
 }
 
-export class Search {
+export class StateSearch {
   readonly automaton: Automaton;
   readonly names: readonly string[];
   /** How runs ended: of each role how many in which way, and how many results there were. */

@@ -1,7 +1,7 @@
 /** A counterexample as structured steps, and as a Mermaid diagram. */
 import type { Act } from "./stride.ts";
 import { hasTrait } from "./condition.ts";
-import type { Found, RunStep, Search } from "./search.ts";
+import type { Found, RunStep, StateSearch } from "./search.ts";
 
 export interface TraceStep {
   readonly device: string;
@@ -40,7 +40,7 @@ export function diagramOf(trace: readonly TraceStep[], names: readonly string[])
   ].join("\n");
 }
 
-export function traceOf({ path }: Found, search: Search): readonly TraceStep[] {
+export function traceOf({ path }: Found, search: StateSearch): readonly TraceStep[] {
   return path.flatMap((step) =>
     step.move.acts.map((act) => ({
       device: step.names[step.player] ?? "",
@@ -55,7 +55,7 @@ export function traceOf({ path }: Found, search: Search): readonly TraceStep[] {
 function describeAct(
   { text, heard }: Act,
   { world, names }: RunStep,
-  search: Search,
+  search: StateSearch,
 ): Pick<TraceStep, "from" | "text"> {
   const nameOf = (name: string) => names[search.names.indexOf(name)] ?? name;
   const said = text.replaceAll(/[\w-]+ \d/g, nameOf);

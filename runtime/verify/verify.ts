@@ -5,7 +5,7 @@
  */
 import { allNodes } from "../../dsl/projection/script.ts";
 import type { Script } from "../../dsl/projection/script.ts";
-import { Search, claims } from "./search.ts";
+import { StateSearch, claims } from "./search.ts";
 import type { Claim, Reductions, SearchOptions } from "./search.ts";
 import { diagramOf, traceOf } from "./trace.ts";
 import type { TraceStep } from "./trace.ts";
@@ -61,7 +61,7 @@ export function verify(
 ): Verification {
   const { faults, reductions = {}, limit = defaultLimit } = options;
   const setting = new WorldSetting(scripts, options);
-  const search = new Search(setting, { faults, reductions, limit });
+  const search = new StateSearch(setting, { faults, reductions, limit });
   const isExhaustive = search.run();
   const counterexamples = shortest(search, setting, { faults, reductions, limit });
   const isGood = (outcome: string) => !/gave up|crashed|stuck/.test(outcome);
@@ -83,7 +83,7 @@ export function verify(
 
 /** The runs that were found, or shorter ones: where one device goes first, a run can be longer than it must. */
 function shortest(
-  search: Search,
+  search: StateSearch,
   setting: WorldSetting,
   options: SearchOptions,
 ): readonly Counterexample[] {
@@ -91,7 +91,7 @@ function shortest(
   const wanted = found.map(({ property }) => property);
   if (wanted.length === 0) return [];
   const reductions = { ...options.reductions, order: false };
-  const again = new Search(setting, { ...options, reductions });
+  const again = new StateSearch(setting, { ...options, reductions });
   again.run(wanted);
   const better = again.found();
   return found.map((one) => {

@@ -30,7 +30,7 @@ function chances(seed: number): () => number {
 
 const pause = (ms: number) => new Promise((resolve) => setTimeout(resolve, ms));
 
-class Life {
+class KillingRun {
   readonly faults: string[] = [];
   readonly ends = new Map<string, number>();
   readonly devices: Mortal[] = [];
@@ -173,7 +173,7 @@ test.each(lives)(
   async (own) => {
     const chance = chances(own);
     const folder = join(scratch, `${own}`);
-    const life = new Life(buildDevice(folder), folder);
+    const life = new KillingRun(buildDevice(folder), folder);
     await life.begin(3);
     life.work(chance);
     for (let at = 0; at < Math.min(kills, KILLS_A_LIFE); at += 1) await life.kill(chance);

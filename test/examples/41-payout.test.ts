@@ -20,7 +20,7 @@ beforeAll(async () => {
   epoch = world.clock.now;
 });
 
-class Scene {
+class PayoutScene {
   readonly world = new World("payout");
   readonly asked: Payment[] = [];
   /** Every request to the bank, repeated ones included. */
@@ -84,7 +84,7 @@ class Scene {
   }
 }
 
-function expectOnePayment({ requests, asked, books, world }: Scene, fee: number): void {
+function expectOnePayment({ requests, asked, books, world }: PayoutScene, fee: number): void {
   const [first] = requests;
   expect((first?.payment.cents ?? 0) % 1000).toBe(fee);
   expect(asked).not.toEqual([]);
@@ -108,7 +108,7 @@ it.each([
   ["server", "wrote Receipt"],
   ["phone", "received Receipt"],
 ])("pays the approved plan with the old fee if the %s crashes: %s", async (name, point) => {
-  const scene = new Scene();
+  const scene = new PayoutScene();
   const start = await scene.begin(v1);
   scene.crashAt = `${name} ${point}`;
   void start();
@@ -121,7 +121,7 @@ it.each([
 it.each(names)("does so if the %s crashes in a disk write", { timeout: 600_000 }, async (name) => {
   let crashes = 0;
   for (let writes = 0; ; writes += sized(17, 1), crashes += 1) {
-    const scene = new Scene();
+    const scene = new PayoutScene();
     void (await scene.begin(v1))();
     scene.world.crash(name, writes);
     if (!(await scene.upgradeAfterCrash(name))) break;
@@ -131,14 +131,14 @@ it.each(names)("does so if the %s crashes in a disk write", { timeout: 600_000 }
 });
 
 it("charges the new fee after the upgrade", async () => {
-  const scene = new Scene();
+  const scene = new PayoutScene();
   await scene.world.run((await scene.begin())());
   await scene.world.settle();
   expectOnePayment(scene, 35);
 });
 
 it("pays nothing if the person refuses", async () => {
-  const scene = new Scene();
+  const scene = new PayoutScene();
   scene.isApproved = false;
   await expect(scene.world.run((await scene.begin())())).rejects.toThrow("the payment was refused");
   expect(scene.requests).toEqual([]);

@@ -13,7 +13,7 @@ type Roles = readonly SimulatedRole[];
 export const operation = "resharing";
 export const relationship = "ab";
 
-export class Rivals {
+export class RivalDevices {
   readonly world: Simulation;
   readonly devices: readonly string[];
 

@@ -15,7 +15,7 @@ interface Held extends Granted {
   cancelTimer?: () => void;
 }
 
-export class HeldLocks {
+export class OwnLocks {
   readonly #held = new Set<Held>();
   readonly #context: AccountContext;
 

@@ -7,18 +7,18 @@ import { Call, voterIds } from "../calls.ts";
 import { respondTo } from "../context.ts";
 import type { AccountContext } from "../context.ts";
 import { AbandonedLocks } from "../locks/abandoned.ts";
-import { HeldLocks } from "../locks/held.ts";
+import { OwnLocks } from "../locks/held.ts";
 import { lockRefusal } from "../locks/refusal.ts";
 import type { OwnLock, OwnLockOptions } from "../options.ts";
 import { upgradedVoters } from "../voting.ts";
 
 export class Locks {
   readonly #context: AccountContext;
-  readonly #held: HeldLocks;
+  readonly #held: OwnLocks;
 
   constructor(context: AccountContext) {
     this.#context = context;
-    this.#held = new HeldLocks(context);
+    this.#held = new OwnLocks(context);
   }
 
   respond(): void {

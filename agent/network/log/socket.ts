@@ -6,8 +6,8 @@ import type { TimeSource } from "../../../runtime/time/time-source.ts";
 import { ReconnectingSocket } from "../reconnecting-socket.ts";
 import type { ConnectionLoss } from "../reconnecting-socket.ts";
 import { relayUnreachable } from "../relay-errors.ts";
-import { CLOSE, LOG_VERSION, MAX_WIRE_BYTES, encodeFrame, readServerFrame } from "./frames.ts";
-import type { ClientFrame, ServerFrame } from "./frames.ts";
+import { CLOSE, LOG_VERSION, MAX_WIRE_BYTES, encodeFrame, readServerFrame } from "./log-frames.ts";
+import type { ClientFrame, ServerFrame } from "./log-frames.ts";
 
 export interface LogSocketOptions {
   readonly url: string;

@@ -16,7 +16,7 @@ import type { LogClient, LogPage } from "../log/log-client.ts";
 import { readBatch } from "./event-batch.ts";
 import { MAX_UNPOSTED, positionOf, unpostedSince } from "./mailbox-position.ts";
 import type { PositionStore } from "./mailbox-position.ts";
-import { Outbox } from "./outbox.ts";
+import { MailboxOutbox } from "./outbox.ts";
 import type { Room } from "./room.ts";
 
 export interface LogMailboxOptions {
@@ -43,7 +43,7 @@ export class LogMailbox {
   readonly #options: LogMailboxOptions;
   readonly #channel: string;
   readonly #request: Uint8Array;
-  readonly #outbox: Outbox;
+  readonly #outbox: MailboxOutbox;
   readonly #reportNewer: (bytes: Uint8Array | undefined) => void;
   readonly #unsubscribe: () => void;
   /** Events from the mailbox that the ledger holds only in memory. The saved cursor stays before them. */
@@ -66,7 +66,7 @@ export class LogMailbox {
     this.#channel = room.document("events");
     this.#request = utf8ToBytes(room.document("refill"));
     this.#reportNewer = newerReporter("a message stored at the relay", onError);
-    this.#outbox = new Outbox({
+    this.#outbox = new MailboxOutbox({
       ...options,
       append: (batch) => logs.append(this.#channel, room.seal(batch)),
     });

@@ -7,7 +7,7 @@ import { toHex } from "../../../runtime/crypto/hash.ts";
 import { encode, readCbor } from "../../../runtime/value/cbor.ts";
 import { boolean, bytes, fits, optional, record } from "../../../runtime/schema.ts";
 import type { Channel } from "../../../runtime/sync/channel.ts";
-import { MAX_FRAME_BYTES } from "../../../runtime/sync/frames.ts";
+import { MAX_FRAME_BYTES } from "../../../runtime/sync/sync-frames.ts";
 import { Inbox } from "../../../runtime/sync/inbox.ts";
 import type { TimeSource } from "../../../runtime/time/time-source.ts";
 import type { RelayClient, RelayTopic } from "../relay-client.ts";

@@ -19,7 +19,7 @@ const MAX_FLUSHED_BATCHES = 128;
 /** Epochs until the next attempt, after the relay has refused a batch. */
 export const RETRY_AFTER = 30;
 
-export class Outbox {
+export class MailboxOutbox {
   /** The epoch from which each event is to be sent, by hash. */
   readonly due: Map<string, number> = new Map();
   readonly #options: OutboxOptions;

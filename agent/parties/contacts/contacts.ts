@@ -34,7 +34,7 @@ import { NewerMessages } from "./newer-messages.ts";
 import type { OpenSession } from "./open-session.ts";
 import type { Opening } from "./opening.ts";
 import { RESTORED, Sessions } from "./sessions.ts";
-import { StoredPartyLedger } from "./stored-ledger.ts";
+import { StoredPartyLedger } from "./stored-party-ledger.ts";
 
 /** Cards from before so many changes of the relay URL keep working, for as long as their relay does. */
 const FORMER_RELAYS = 3;

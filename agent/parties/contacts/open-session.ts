@@ -7,9 +7,9 @@ import { DeviceAgent } from "../../../runtime/session/open/agent.ts";
 import { eraseRole, hasEnded, roleSecretName } from "../../../runtime/session/journal/secret.ts";
 import { drive } from "../../../runtime/task.ts";
 import type { ContactsContext } from "./context.ts";
-import { Outbox } from "./outbox.ts";
+import { ContactOutbox } from "./outbox.ts";
 import { lastDue } from "./routing.ts";
-import type { StoredPartyLedger } from "./stored-ledger.ts";
+import type { StoredPartyLedger } from "./stored-party-ledger.ts";
 
 /** How long an invitation waits for an answer, and a finished session for an unreachable inbox. */
 const PATIENCE_SECONDS = 30 * 86_400;
@@ -20,7 +20,7 @@ export class OpenSession {
   readonly agent: DeviceAgent;
   readonly #context: ContactsContext;
   readonly #off = new AbortController();
-  readonly #outboxes: readonly Outbox[];
+  readonly #outboxes: readonly ContactOutbox[];
   readonly #onArchived: () => void;
   #cancelTimer: (() => void) | undefined;
   #isChecking = false;
@@ -40,7 +40,7 @@ export class OpenSession {
       .filter(({ id }) => id !== device.id)
       .map(
         (to) =>
-          new Outbox({
+          new ContactOutbox({
             ...context,
             to,
             charter: stored.charter,

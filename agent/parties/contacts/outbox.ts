@@ -26,7 +26,7 @@ interface OutboxOptions extends ContactsContext {
 
 const IDLE_SECONDS = 5;
 
-export class Outbox {
+export class ContactOutbox {
   /** Settles when the current attempt is over. */
   sending: Promise<void> | undefined;
   readonly #options: OutboxOptions;

@@ -2,7 +2,7 @@
 import type { SignedEvent } from "../../../runtime/event/envelope.ts";
 import { readRecord, recordStep } from "../../../runtime/event/record.ts";
 import type { Card } from "./card.ts";
-import type { StoredPartyLedger } from "./stored-ledger.ts";
+import type { StoredPartyLedger } from "./stored-party-ledger.ts";
 
 /** The index of the last event that `self` must deliver to `to`, or -1. */
 export function lastDue(

@@ -6,7 +6,7 @@ import { charterIn, eventsIn, readMessage } from "./messages.ts";
 import type { Message } from "./messages.ts";
 import type { NewerMessages } from "./newer-messages.ts";
 import { OpenSession } from "./open-session.ts";
-import { StoredPartyLedger } from "./stored-ledger.ts";
+import { StoredPartyLedger } from "./stored-party-ledger.ts";
 
 interface SessionsOptions extends ContactsContext {
   readonly sealingSecret: Uint8Array;

@@ -2,8 +2,8 @@
 import { ProtocolError } from "../../../dsl/errors.ts";
 import type { TimeSource } from "../../../runtime/time/time-source.ts";
 import { ReconnectingSocket } from "../../network/reconnecting-socket.ts";
-import { MAX_FRAME_BYTES, RESUME_SECONDS, readFrame, writeFrame } from "./frames.ts";
-import type { Frame } from "./frames.ts";
+import { MAX_FRAME_BYTES, RESUME_SECONDS, readFrame, writeFrame } from "./web-frames.ts";
+import type { Frame } from "./web-frames.ts";
 
 interface ClientSocketOptions {
   readonly url: string;

@@ -2,7 +2,7 @@
 import type { SignedEvent } from "../../../runtime/event/envelope.ts";
 import { PartyLedger, firstBatch, readEvents } from "../ledger.ts";
 import type { Party } from "../../../runtime/parties/roster.ts";
-import type { Frame } from "./frames.ts";
+import type { Frame } from "./web-frames.ts";
 
 export class Link {
   readonly party: PartyLedger;

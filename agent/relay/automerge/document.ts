@@ -6,10 +6,10 @@ import { createHash } from "node:crypto";
 import * as Automerge from "@automerge/automerge/slim";
 
 import { documentOf, readDocument } from "../../../runtime/sync/document.ts";
-import { MAX_MESSAGE_BYTES } from "../../network/log/frames.ts";
+import { MAX_MESSAGE_BYTES } from "../../network/log/log-frames.ts";
 import type { LogPage } from "../../network/log/log-client.ts";
 import { automergeMarker } from "../../network/log/log-client.ts";
-import type { Outcome } from "../../network/log/frames.ts";
+import type { Outcome } from "../../network/log/log-frames.ts";
 import type { Channels, Reading } from "../channels.ts";
 
 /** A change's hash covers what follows its magic bytes and checksum. */

@@ -6,7 +6,7 @@ import { ProtocolError } from "../../../dsl/errors.ts";
 import { joinBytes } from "../../../runtime/crypto/hash.ts";
 import { readDocument } from "../../../runtime/sync/document.ts";
 import { loadAutomerge } from "../../network/automerge-wasm.ts";
-import { MAX_MESSAGE_BYTES } from "../../network/log/frames.ts";
+import { MAX_MESSAGE_BYTES } from "../../network/log/log-frames.ts";
 import { DEFAULT_ACCOUNT } from "../default-token.ts";
 import type { RelayContext } from "../logs.ts";
 import { newMessage } from "../store/messages.ts";

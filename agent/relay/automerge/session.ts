@@ -3,7 +3,7 @@ import { cbor } from "@automerge/automerge-repo/slim";
 import { toHex } from "../../../runtime/crypto/hash.ts";
 import { systemEntropy } from "../../../runtime/crypto/system-entropy.ts";
 import { getOrMake } from "../../../runtime/get-or-make.ts";
-import { CLOSE, MAX_MESSAGE_BYTES } from "../../network/log/frames.ts";
+import { CLOSE, MAX_MESSAGE_BYTES } from "../../network/log/log-frames.ts";
 import type { RelayTopic } from "../../network/relay-client.ts";
 import { PING_DOCUMENT, readRelayMessage } from "../../network/relay-messages.ts";
 import type { RelayMessage } from "../../network/relay-messages.ts";

@@ -22,7 +22,7 @@ import type { Device } from "../../../runtime/index.ts";
 import { deviceOf, drawDeviceSecrets, publicSide } from "../../../runtime/index.ts";
 import { RelaySocket } from "../../../agent/network/relay-socket.ts";
 import { concatBytes } from "../../../runtime/crypto/hash.ts";
-import { encodeFrame } from "../../../runtime/sync/frames.ts";
+import { encodeFrame } from "../../../runtime/sync/sync-frames.ts";
 import { secureChannel } from "../../../runtime/sync/secure-channel.ts";
 import { forge } from "../../runtime/forge.ts";
 import { gather, hear, say, scriptOf, sessionOf } from "../../runtime/scripts.ts";

@@ -1,8 +1,8 @@
 import { once } from "node:events";
 import { expect, it } from "vitest";
 import { WebSocket } from "ws";
-import { CLOSE, encodeFrame } from "../../../agent/network/log/frames.ts";
-import type { ClientFrame } from "../../../agent/network/log/frames.ts";
+import { CLOSE, encodeFrame } from "../../../agent/network/log/log-frames.ts";
+import type { ClientFrame } from "../../../agent/network/log/log-frames.ts";
 import { inboxChannel, inboxUrl } from "../../../agent/network/log/inbox-address.ts";
 import { bytesOf, clientOf, readAll, relayWith } from "../relay/harness.ts";
 

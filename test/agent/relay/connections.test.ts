@@ -4,7 +4,7 @@ import { readFileSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
 import { expect, it } from "vitest";
 import { WebSocket } from "ws";
-import { encodeFrame } from "../../../agent/network/log/frames.ts";
+import { encodeFrame } from "../../../agent/network/log/log-frames.ts";
 import { virtualClock } from "../../../runtime/index.ts";
 import {
   bytesOf,

@@ -26,7 +26,7 @@ interface Environment {
   readonly cooldown: number;
 }
 
-export class SimulatedDevice {
+export class SimulatedHome {
   readonly disk: DeviceDisk;
   /** Every question that the user was asked. */
   readonly questions: { readonly kind: keyof Answers; readonly about: unknown }[] = [];

@@ -8,7 +8,7 @@ import type { DeviceRecovery, OpenHomeOptions } from "../../../agent/index.ts";
 import { getOrMake } from "../../../runtime/get-or-make.ts";
 import type { Member } from "../../../runtime/index.ts";
 import { WorldClock } from "./clock.ts";
-import { SimulatedDevice } from "./device.ts";
+import { SimulatedHome } from "./device.ts";
 import type { Backup } from "./disk.ts";
 import { MemoryRelay } from "./relay.ts";
 
@@ -23,15 +23,15 @@ export class World {
   readonly cooldown: number;
   readonly clock = new WorldClock();
   readonly relay = new MemoryRelay(() => this.clock.now);
-  readonly devices = new Map<string, SimulatedDevice>();
+  readonly devices = new Map<string, SimulatedHome>();
 
   constructor(seed: number | string = 1, { cooldown = 2 * DAY } = {}) {
     [this.seed, this.cooldown] = [seed, cooldown];
   }
 
   /** The machine of this name, created on first use. */
-  device(name: string): SimulatedDevice {
-    return getOrMake(this.devices, name, () => new SimulatedDevice(name, this));
+  device(name: string): SimulatedHome {
+    return getOrMake(this.devices, name, () => new SimulatedHome(name, this));
   }
 
   home(name: string): Home {

@@ -9,13 +9,13 @@ import { Chance } from "../../../runtime/simulator/world/chance.ts";
 import { deviceNames } from "../../../runtime/simulator/world/device.ts";
 import { seedOfRun, sized } from "../../seed.ts";
 import { lying, taking } from "../lying.ts";
-import { Rivals, endOf, relationship, valuesOf } from "../rivals.ts";
+import { RivalDevices, endOf, relationship, valuesOf } from "../rivals.ts";
 
 const range = { size: 5, epochs: 30 };
 
 describe("a counter", () => {
   it.each([1, 2, 3, 4, 5, 6, 7])("counts on among %i, by ones and by ranges", async (size) => {
-    const at = new Rivals(size, size, { tags: true });
+    const at = new RivalDevices(size, size, { tags: true });
     const ends = await at.world.run(await at.count("alice"));
     const one = { first: 1, size: 1, device: "alice" };
     expect(ends.map(({ result }) => result)).toEqual(ends.map(() => one));
@@ -27,7 +27,7 @@ describe("a counter", () => {
   });
 
   it("of two devices at once one has the value, and the other tries again with the next", async () => {
-    const at = new Rivals(1, 4);
+    const at = new RivalDevices(1, 4);
     const sessions = [await at.count("alice"), await at.count("bob")];
     await at.world.run(sessions.flat());
     const firsts = sessions.map((roles) => valuesOf(roles)?.first);
@@ -35,7 +35,7 @@ describe("a counter", () => {
   });
 
   it("a reserved value is nobody's when its time is over", async () => {
-    const at = new Rivals(1, 3);
+    const at = new RivalDevices(1, 3);
     const roles = await at.count("bob", { range });
     await at.world.run(roles);
     const counter = at.state().counter(relationship);
@@ -78,7 +78,7 @@ describe("a device that cheats", () => {
     ["goes beyond the last", { first: 2 ** 48 - 2, expires: 100 }],
     ["has run out", { first: 6, expires: 0 }],
   ])("gets no value that %s", async (_, proposal) => {
-    const at = new Rivals(1, 4);
+    const at = new RivalDevices(1, 4);
     await at.world.run(await at.count("alice", { range }));
     const roles = await at.count(
       "bob",
@@ -94,7 +94,7 @@ describe("a device that cheats", () => {
   });
 
   it("says that it has values without votes: it is blamed", async () => {
-    const at = new Rivals(1, 4);
+    const at = new RivalDevices(1, 4);
     await at.world.run(await at.count("alice", { range }));
     const counter = taking(proposing(() => ({ first: 1, expires: 99 })).counter, "Taken", true);
     const roles = await at.count("bob", { tries: 1 }, { ...countScripts, counter });
@@ -113,7 +113,7 @@ it("no two devices ever have one value, in worlds that go wrong", async () => {
     const chance = new Chance(seed, "counters");
     const network = { latency: [0, chance.below(4)] as const, loss: chance.below(3) / 20 };
     const strategy = strategies.random(seed);
-    const at = new Rivals(seed, chance.between(2, 6), { strategy, network, tags: true });
+    const at = new RivalDevices(seed, chance.between(2, 6), { strategy, network, tags: true });
     const sessions = [];
     for (const device of [...at.devices.slice(0, 3), "alice"]) {
       sessions.push(

@@ -9,7 +9,7 @@ import { grantOf } from "../../../protocols/locking/rules.ts";
 import { voteEvent } from "../../../runtime/index.ts";
 import { votesOf } from "../../../runtime/simulator/world/keys.ts";
 import { lying, taking } from "../lying.ts";
-import { Rivals, endOf, lockOf, operation } from "../rivals.ts";
+import { RivalDevices, endOf, lockOf, operation } from "../rivals.ts";
 
 const { holder, voter } = takeLockScripts;
 const asking = (
@@ -21,7 +21,7 @@ const asking = (
 });
 
 /** Of alice and bob, the one whose ticket is lower, and the other. */
-function byLuck({ world }: Rivals): readonly [winner: string, loser: string] {
+function byLuck({ world }: RivalDevices): readonly [winner: string, loser: string] {
   const row = { step: `GrantOperationLock.${operation}`, decided: 0 };
   const ticket = (device: string) => ticketOf(world.roster.account, row, device);
   return ticket("alice") < ticket("bob") ? ["alice", "bob"] : ["bob", "alice"];
@@ -37,7 +37,7 @@ describe("whoever wants the lock", () => {
       [6, 1],
       [7, 1],
     ] as const) {
-      const at = new Rivals(1, size);
+      const at = new RivalDevices(1, size);
       const [winner, loser] = byLuck(at);
       winners.add(winner);
       const ask = asking(({ token, from }) => ({ token: token + ahead, from }));
@@ -56,7 +56,7 @@ describe("whoever wants the lock", () => {
     ["a time that is far ahead, to keep others out", ({ token }) => ({ token, from: 1e6 })],
     ["a time while another has the lock", ({ token }) => ({ token, from: 0 })],
   ])("is not granted %s, and others are", async (_, ask) => {
-    const at = new Rivals(1, 4);
+    const at = new RivalDevices(1, 4);
     await at.world.run(await at.take("alice"));
     await at.world.advanceTime(20);
     const roles = await at.take("bob", { tries: 1 }, asking(ask));
@@ -68,7 +68,7 @@ describe("whoever wants the lock", () => {
   });
 
   it("says that it was granted it, and was not: all others blame it", async () => {
-    const at = new Rivals(1, 4);
+    const at = new RivalDevices(1, 4);
     await at.world.run(await at.take("alice", { lease: 100 }));
     const liar = taking(holder, "Granted", true);
     const roles = await at.take("bob", { tries: 1 }, { voter, holder: liar });
@@ -81,7 +81,7 @@ describe("whoever wants the lock", () => {
   });
 
   it("cannot give back what another has", async () => {
-    const at = new Rivals(1, 4);
+    const at = new RivalDevices(1, 4);
     await at.world.run(await at.take("alice", { lease: 100 }));
     await at.world.run(await at.give("bob", 1));
     await at.world.heal();
@@ -91,7 +91,7 @@ describe("whoever wants the lock", () => {
 
 describe("a voter", () => {
   it.each([2, 3, 4])("of %i uses up no tokens by one vote for the last", async (size) => {
-    const at = new Rivals(1, size);
+    const at = new RivalDevices(1, size);
     const { ledger } = at.world.device("bob");
     const last = {
       operation,
@@ -119,7 +119,7 @@ describe("a voter", () => {
       const vote = voteEvent(ledger, carol, "GrantOperationLock", grantOf(context), context.epoch);
       return { vote: vote.bytes };
     });
-    const at = new Rivals(1, 4);
+    const at = new RivalDevices(1, 4);
     const scripts = { holder, voter: cheats };
     const sessions = [
       await at.take("alice", { tries: 1 }, scripts),
@@ -141,7 +141,7 @@ describe("a voter", () => {
       const other = votes.find(({ author }) => author !== "carol");
       return self === "carol" && other !== undefined ? { vote: other.bytes } : honest;
     });
-    const at = new Rivals(1, 5);
+    const at = new RivalDevices(1, 5);
     await at.world.run(await at.take("alice"));
     const roles = await at.take("bob", {}, { holder, voter: shows });
     await at.world.run(roles);

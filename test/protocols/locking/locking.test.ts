@@ -3,11 +3,11 @@ import { describe, expect, it } from "vitest";
 import { strategies } from "../../../runtime/simulator/index.ts";
 import { Chance } from "../../../runtime/simulator/world/chance.ts";
 import { found } from "../../runtime/stage.ts";
-import { Rivals, endOf, lockOf, operation } from "../rivals.ts";
+import { RivalDevices, endOf, lockOf, operation } from "../rivals.ts";
 
 describe("the operation lock", () => {
   it.each([1, 2, 3, 4, 5, 6, 7])("is taken and given back among %i", async (size) => {
-    const at = new Rivals(size, size, { tags: true });
+    const at = new RivalDevices(size, size, { tags: true });
     const roles = await at.take("alice");
     const ends = await at.world.run(roles);
     const lock = { token: 1, holder: "alice", until: 20 };
@@ -27,7 +27,7 @@ describe("the operation lock", () => {
   });
 
   it("who is not granted it in all its tries gives up, and nobody is blamed", async () => {
-    const at = new Rivals(1, 4);
+    const at = new RivalDevices(1, 4);
     await at.world.run(await at.take("alice", { lease: 4000 }));
     const ends = await at.world.run(await at.take("bob", { tries: 2 }));
     expect(ends).toHaveLength(5);
@@ -37,7 +37,7 @@ describe("the operation lock", () => {
 
   it("is free again when its time is over, though nobody gives it back", async () => {
     // Of two or three devices all have to vote; of four, the others do without her.
-    const at = new Rivals(1, 4);
+    const at = new RivalDevices(1, 4);
     const first = await at.take("alice");
     await at.world.run(first);
     at.world.crash("alice");
@@ -48,7 +48,7 @@ describe("the operation lock", () => {
   });
 
   it("a winner that goes off before it is granted blocks the others no longer than its lock", async () => {
-    const at = new Rivals(1, 4);
+    const at = new RivalDevices(1, 4);
     const alice = await at.take("alice", { lease: 30 });
     await at.world.advanceTime(2);
     at.world.crash("alice");
@@ -68,7 +68,7 @@ describe("the operation lock", () => {
       const chance = new Chance(seed, "twice");
       const network = { latency: [0, chance.below(4)] as const, loss: chance.below(3) / 20 };
       const strategy = strategies.random(seed);
-      const at = new Rivals(seed, chance.between(2, 6), { strategy, network });
+      const at = new RivalDevices(seed, chance.between(2, 6), { strategy, network });
       const sessions = [await at.take("alice", { tries: 20 })];
       await at.world.advanceTime(chance.below(8));
       sessions.push(await at.take("alice", { tries: 20 }));
@@ -82,7 +82,7 @@ describe("the operation lock", () => {
   );
 
   it("a late request waits its turn", async () => {
-    const at = new Rivals(1, 5);
+    const at = new RivalDevices(1, 5);
     const alice = await at.take("alice");
     await at.world.advanceTime(4);
     const carol = await at.take("carol");
@@ -92,7 +92,7 @@ describe("the operation lock", () => {
   });
 
   it("is granted in neither half of an account without a quorum, and again when they meet", async () => {
-    const at = new Rivals(1, 4);
+    const at = new RivalDevices(1, 4);
     const halves = [
       ["alice", "bob"],
       ["carol", "dave"],

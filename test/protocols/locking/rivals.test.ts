@@ -5,7 +5,7 @@ import { ticketOf } from "../../../protocols/ballot/rivals.ts";
 import { strategies } from "../../../runtime/simulator/index.ts";
 import { Chance } from "../../../runtime/simulator/world/chance.ts";
 import { seedOfRun, sized } from "../../seed.ts";
-import { Rivals, lockOf, operation } from "../rivals.ts";
+import { RivalDevices, lockOf, operation } from "../rivals.ts";
 
 const lease = 12;
 
@@ -14,7 +14,7 @@ async function compete(seed: number) {
   const chance = new Chance(seed, "rivals");
   const network = { latency: [0, chance.below(4)] as const, loss: chance.below(3) / 20 };
   const strategy = strategies.random(seed);
-  const at = new Rivals(seed, chance.between(2, 6), { strategy, network, tags: true });
+  const at = new RivalDevices(seed, chance.between(2, 6), { strategy, network, tags: true });
   const { devices, world } = at;
   const sessions = [];
   for (const holder of devices.slice(0, 3)) {

@@ -15,7 +15,7 @@ import {
   keeperIn,
   votesOfAlice,
 } from "../../runtime/stage.ts";
-import { Rivals, operation } from "../rivals.ts";
+import { RivalDevices, operation } from "../rivals.ts";
 
 const grant = (holder: string, token: number, from: number): Grant => ({
   operation,
@@ -49,7 +49,7 @@ it("a guardian: it could lock out the devices", async () => {
 });
 
 it("two locks of one time, until the first is over or was done without", async () => {
-  const { world } = new Rivals(1, 4);
+  const { world } = new RivalDevices(1, 4);
   const [alice, carol] = ["alice", "carol"].map((id) => world.device(id).keeper);
   if (!alice || !carol) throw new Error("there are four");
   await carol.vote(() => ({ type: "GrantOperationLock", payload: grant("alice", 1, 0) }));
@@ -69,7 +69,7 @@ it("two locks of one time, until the first is over or was done without", async (
 });
 
 it("a lock that others have given, either: the account may have other devices by then", async () => {
-  const { world } = new Rivals(1, 4);
+  const { world } = new RivalDevices(1, 4);
   for (const id of ["alice", "bob", "carol"])
     await world
       .device(id)

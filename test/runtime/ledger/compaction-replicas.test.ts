@@ -3,7 +3,7 @@ import { expect, test } from "vitest";
 
 import { snapshotOf } from "../../../runtime/ledger/snapshot.ts";
 import type { SignedEvent } from "../../../runtime/event/envelope.ts";
-import { encodeFrame, readFrame } from "../../../runtime/sync/frames.ts";
+import { encodeFrame, readFrame } from "../../../runtime/sync/sync-frames.ts";
 import { MemoryLedger } from "../../../runtime/ledger/memory.ts";
 import { replicate } from "../../../runtime/sync/replicator.ts";
 import { type Channel, inProcessChannel } from "../../../runtime/sync/channel.ts";

@@ -3,7 +3,7 @@
 import { describe, expect, test } from "vitest";
 
 import type { MemoryLedger } from "../../../runtime/ledger/memory.ts";
-import { readFrame } from "../../../runtime/sync/frames.ts";
+import { readFrame } from "../../../runtime/sync/sync-frames.ts";
 import { replicate } from "../../../runtime/sync/replicator.ts";
 import { type Channel, inProcessChannel } from "../../../runtime/sync/channel.ts";
 import { seedOfRun } from "../../seed.ts";

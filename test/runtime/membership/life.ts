@@ -4,7 +4,7 @@ import { quorumOf } from "./model.ts";
 import type { Rules } from "./model.ts";
 import { constitution } from "./statements.ts";
 import type { Kind, LossReport, Statement } from "./statements.ts";
-import { Dice, World, isMember, notesOf } from "./world.ts";
+import { Dice, MembershipWorld, isMember, notesOf } from "./world.ts";
 import type { Device } from "./world.ts";
 
 export interface Foes {
@@ -36,9 +36,9 @@ type Meeting = "fine" | "few" | "split" | "stuck";
  */
 type Fault = "stranger" | "undone" | "backdated" | "blocked" | "lost" | "order" | "rival";
 
-export class Life {
+export class MembershipLife {
   readonly faults = new Set<Fault>();
-  readonly world: World;
+  readonly world: MembershipWorld;
   readonly #dice: Dice;
   readonly #foes: Foes;
   readonly #traitor: string;
@@ -55,7 +55,7 @@ export class Life {
     const size = foes.hasLosses === true ? 3 : foes.hasOldCopy === true ? 1 : 1 + (seed % 7);
     this.#dice = new Dice(seed);
     this.#foes = foes;
-    this.world = new World(kind, rules, size);
+    this.world = new MembershipWorld(kind, rules, size);
     this.#constitutions = new Map([[this.world.first.hash, this.world.first]]);
     // An account that begins with one device has no traitor.
     this.#traitor = foes.hasTraitor === true && size > 1 ? "d0" : "thief";

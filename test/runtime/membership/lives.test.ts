@@ -2,7 +2,7 @@
 import { describe, expect, test } from "vitest";
 import { seedOfRun } from "../../seed.ts";
 import { ledgersBesideModel } from "./ledgers.ts";
-import { Life } from "./life.ts";
+import { MembershipLife } from "./life.ts";
 import type { Foes } from "./life.ts";
 import { RULES, modelOf, without } from "./model.ts";
 import { splitVote } from "./split-vote.ts";
@@ -22,7 +22,10 @@ const worlds: readonly Foes[] = [
 ];
 
 /** What went wrong in so many lives, each with the number that shows it again. */
-function faultsIn(count: number, live: (foes: Foes, life: number) => Life): readonly string[] {
+function faultsIn(
+  count: number,
+  live: (foes: Foes, life: number) => MembershipLife,
+): readonly string[] {
   return Array.from({ length: count }, (_, at) => seed + at).flatMap((number, at) => {
     const foes = worlds[at % worlds.length] ?? {};
     const life = live(foes, number);
@@ -33,14 +36,17 @@ function faultsIn(count: number, live: (foes: Foes, life: number) => Life): read
 
 test("a model of the rules holds against thieves and a traitor", { timeout: 1e8 }, () => {
   const rules = without();
-  const faults = faultsIn(lives, (foes, life) => new Life(modelOf(rules), rules, foes, life));
+  const faults = faultsIn(
+    lives,
+    (foes, life) => new MembershipLife(modelOf(rules), rules, foes, life),
+  );
   expect(faults).toEqual([]);
 });
 
 test("ledgers with real keys say at each step what the model says", { timeout: 1e8 }, () => {
   const count = Math.max(worlds.length, Math.ceil(lives / 50));
   const faults = faultsIn(count, (foes, life) => {
-    return new Life(ledgersBesideModel(), without(), foes, life);
+    return new MembershipLife(ledgersBesideModel(), without(), foes, life);
   });
   expect(faults).toEqual([]);
 });
@@ -50,7 +56,12 @@ describe("no rule can be missing", () => {
   test.each(others)("%s", { timeout: 60_000 }, (rule) => {
     const rules = without(rule);
     const isFatal = Array.from({ length: 400 }, (_, at) => at + 1).some((number) => {
-      const life = new Life(modelOf(rules), rules, worlds[number % worlds.length] ?? {}, number);
+      const life = new MembershipLife(
+        modelOf(rules),
+        rules,
+        worlds[number % worlds.length] ?? {},
+        number,
+      );
       life.run();
       return life.faults.size > 0;
     });

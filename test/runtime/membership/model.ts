@@ -32,7 +32,7 @@ function idsOf(constitution: Constitution): ReadonlySet<string> {
   return known;
 }
 
-class Model implements Replica {
+class ModelReplica implements Replica {
   constitution: Constitution;
   readonly #rules: Rules;
   readonly #start: Constitution;
@@ -193,7 +193,7 @@ let notes = 0;
 
 export function modelOf(rules: Rules): Kind {
   return {
-    replica: (start, first) => new Model(rules.start ? start : first, rules),
+    replica: (start, first) => new ModelReplica(rules.start ? start : first, rules),
     note: (note) => {
       notes += 1;
       return { ...note, kind: "note", name: sha256Hex(new TextEncoder().encode(`note ${notes}`)) };

@@ -6,13 +6,13 @@ import type { Constitution } from "../../../runtime/account/constitution.ts";
 import { constitution } from "./statements.ts";
 import type { Kind, Statement } from "./statements.ts";
 import type { Rules } from "./model.ts";
-import { World } from "./world.ts";
+import { MembershipWorld } from "./world.ts";
 import type { Device } from "./world.ts";
 
 type Stage = "wanted" | "approved" | "ready";
 
 export function splitVote(kind: Kind, rules: Rules): "decided" | "frozen" {
-  const world = new World(kind, rules, 4);
+  const world = new MembershipWorld(kind, rules, 4);
   const all = [...world.devices.values()];
   const [ann, ben, cleo, dan] = all;
   if (!ann || !ben || !cleo || !dan) throw new Error("there are four");

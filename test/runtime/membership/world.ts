@@ -42,7 +42,7 @@ export interface Device {
   saved?: { readonly key: number; readonly log: readonly Statement[] };
 }
 
-export class World {
+export class MembershipWorld {
   readonly rules: Rules;
   readonly first: Constitution;
   readonly devices = new Map<string, Device>();

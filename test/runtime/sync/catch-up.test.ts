@@ -1,7 +1,7 @@
 import { setImmediate as tick } from "node:timers/promises";
 import { expect, it } from "vitest";
 import { type Channel, inProcessChannel } from "../../../runtime/sync/channel.ts";
-import { readFrame } from "../../../runtime/sync/frames.ts";
+import { readFrame } from "../../../runtime/sync/sync-frames.ts";
 import { replicate } from "../../../runtime/sync/replicator.ts";
 import { virtualClock } from "../../../runtime/time/virtual-clock.ts";
 import { emptyLedger, eventOf } from "../ledger/fixtures.ts";

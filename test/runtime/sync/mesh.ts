@@ -1,6 +1,6 @@
 /** Replicas that are connected in one process, and deliver when the test says so. */
 
-import { readFrame } from "../../../runtime/sync/frames.ts";
+import { readFrame } from "../../../runtime/sync/sync-frames.ts";
 import { replicate } from "../../../runtime/sync/replicator.ts";
 import { type Channel, inProcessChannel } from "../../../runtime/sync/channel.ts";
 import { emptyLedger } from "../ledger/fixtures.ts";

@@ -4,7 +4,7 @@ import { sha256, toHex } from "../../../runtime/crypto/hash.ts";
 import { encode } from "../../../runtime/value/cbor.ts";
 import { MemoryLedger } from "../../../runtime/ledger/memory.ts";
 import { inProcessChannel } from "../../../runtime/sync/channel.ts";
-import { MAX_FRAME_BYTES, packHashes, readFrame } from "../../../runtime/sync/frames.ts";
+import { MAX_FRAME_BYTES, packHashes, readFrame } from "../../../runtime/sync/sync-frames.ts";
 import { replicate } from "../../../runtime/sync/replicator.ts";
 import { virtualClock } from "../../../runtime/time/virtual-clock.ts";
 import {

@@ -5,7 +5,7 @@
 import { expect, test } from "vitest";
 
 import { seedOfRun } from "../../seed.ts";
-import { World } from "./world.ts";
+import { SyncWorld } from "./world.ts";
 
 const seed = seedOfRun();
 const runs = Number(process.env["SOAK"] ?? 8);
@@ -15,7 +15,7 @@ test("replicas agree after whatever happened, on all that anybody had", { timeou
   for (; run < runs; run += 1) {
     const number = seed + run;
     try {
-      const said = new World(number).run(120);
+      const said = new SyncWorld(number).run(120);
       expect([...said.states], `SEED=${number}`).toEqual([said.expected]);
       const bound = 20 * said.links + 4 * said.missing;
       expect(said.frames, `frames for ${said.missing} events`).toBeLessThan(bound);
@@ -35,7 +35,7 @@ test("replicas agree after whatever happened, on all that anybody had", { timeou
 test.each([1901711484, 1262, 900374, 192324905])(
   "what a removed device wrote counts everywhere or nowhere (seed %i)",
   (number) => {
-    const said = new World(number).run(120);
+    const said = new SyncWorld(number).run(120);
     expect([...said.states]).toEqual([said.expected]);
   },
 );
@@ -43,6 +43,6 @@ test.each([1901711484, 1262, 900374, 192324905])(
 test.each([4, 1901711484])(
   "every replica reports the fork when a quorum votes twice (seed %i)",
   (number) => {
-    expect(new World(number, { votesTwice: true }).run(120).isForkReported).toBe(true);
+    expect(new SyncWorld(number, { votesTwice: true }).run(120).isForkReported).toBe(true);
   },
 );

@@ -45,7 +45,7 @@ export interface Verdict {
   readonly links: number;
 }
 
-export class World {
+export class SyncWorld {
   readonly #draw: () => number;
   readonly #replicas: readonly Replica[];
   readonly #links: readonly Link[];

@@ -23,7 +23,7 @@ interface RandomProtocol {
 
 /** The protocol of a seed; each wait ends after `within` epochs. */
 export function randomProtocol(seed: number, within: number): RandomProtocol {
-  const maker = new Maker(new Chance(seed, "protocol"), within);
+  const maker = new ScriptMaker(new Chance(seed, "protocol"), within);
   return maker.protocol();
 }
 
@@ -45,7 +45,7 @@ function said(label: string) {
   };
 }
 
-class Maker {
+class ScriptMaker {
   readonly #chance: Chance;
   readonly #within: number;
   #labels = 0;
