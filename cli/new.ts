@@ -7,7 +7,7 @@ import { moduleExtension } from "../codegen/read/extension.ts";
 import { onDisk } from "../codegen/text-file.ts";
 import { languageNames, schemaNames } from "../codegen/scribble/names.ts";
 import { reservedWords } from "../codegen/write/imports.ts";
-import { commonJsNames } from "../codegen/write/script-names.ts";
+import { commonJsNames } from "../codegen/script-names.ts";
 import { ProtocolError } from "../dsl/index.ts";
 import { readManifest, setUpProject } from "./project-setup.ts";
 

@@ -13,7 +13,7 @@ import { graphOf } from "./reach/graph.ts";
 import { readsOf } from "./read/reads.ts";
 import { expressionOf, placeOfNode } from "./read/source.ts";
 import type { SourceCode } from "./read/source.ts";
-import { isCode } from "./write/instructions.ts";
+import { isCode } from "./source-text.ts";
 
 /** What everyone's functions are given beside facts, and what those are that take off a blinding. */
 const common = ["params", "session", "participants", "cast", "turn", "last", "idempotencyKey"];

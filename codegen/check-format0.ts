@@ -10,7 +10,7 @@ import type { SourceProblem } from "./problem.ts";
 import type { SourceChoreography } from "./read/choreography.ts";
 import { readsOf } from "./read/reads.ts";
 import { generatedFolder, placeOfNode } from "./read/source.ts";
-import { isCode } from "./write/instructions.ts";
+import { isCode } from "./source-text.ts";
 
 /** Reads of an earlier iteration's labels, if the scripts about to be replaced are of format 0. */
 export function checkFormat0Loops(choreography: SourceChoreography): readonly SourceProblem[] {

@@ -21,7 +21,7 @@ import type { SourceChoreography } from "./read/choreography.ts";
 import { onDisk, readSource } from "./text-file.ts";
 import { printEvents } from "./write/events.ts";
 import { printProtocol } from "./write/protocol.ts";
-import { scriptFile } from "./write/script-names.ts";
+import { scriptFile } from "./script-names.ts";
 import { printScript } from "./write/script.ts";
 
 export interface GenerateOptions {

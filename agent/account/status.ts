@@ -6,8 +6,8 @@ import type { Recoveries } from "./operations/recover.ts";
 import type { Sharing } from "./options.ts";
 import type { PendingWork } from "./reconcile.ts";
 import { guardiansOf, withoutFormer } from "./sharing.ts";
-import { lacksShare } from "./missing-shares.ts";
-import { loweredFrom } from "./key-change/lowered.ts";
+import { lacksShare } from "./key-change/missing-shares.ts";
+import { loweredFrom } from "./lowered-threshold.ts";
 import type { Rewrap } from "./operations/rewrap.ts";
 import { pendingProposals, pendingSessions } from "./pending-calls.ts";
 

@@ -1,52 +1,220 @@
-/** Loads the code for sessions with contacts when a device first needs it. */
-import type { GivenParams, Protocol } from "../../dsl/protocol.ts";
+/** A `Home`'s card, inboxes and sessions with contacts. Loaded on first use. */
+import * as v from "valibot";
+import { ProtocolError } from "../../dsl/errors.ts";
+import type { Protocol } from "../../dsl/protocol.ts";
 import type { Participants } from "../../dsl/role.ts";
-import type { SessionRun, Starting } from "../../runtime/index.ts";
-import type { Contacts } from "../parties/contacts/contacts.ts";
-import { INBOXES_RECORD } from "../parties/contacts/identity.ts";
-import { openWithContacts, pendingRun } from "../parties/contacts/opening.ts";
+import { toHex } from "../../runtime/crypto/hash.ts";
+import { sealingKeyOf } from "../../runtime/crypto/hpke.ts";
+import { getOrMake } from "../../runtime/get-or-make.ts";
+import { refuseNewer } from "../../runtime/format.ts";
+import type { DeviceAgent, Invitation, Joining, Ledger, SessionRun } from "../../runtime/index.ts";
+import { requireRoles } from "../../runtime/session/open/arguments.ts";
 import type { OpenDevice } from "./lifecycle.ts";
-import { loadOnDemand } from "./load.ts";
+import { relayAccess } from "./platform.ts";
+import { inboxChannel, inboxUrl } from "../network/log/inbox-address.ts";
+import { VERSION } from "../parties/encoding.ts";
+import { withSealingSecret } from "../../runtime/parties/sealing.ts";
+import { requireAccountless } from "../../runtime/parties/requirements.ts";
+import { answerInvitations } from "../../runtime/session/open/answer-invitations.ts";
+import { contactOf, signCard } from "../parties/contacts/card.ts";
+import type { FromContact } from "../parties/contacts/card.ts";
+import { inSeconds } from "../parties/seconds.ts";
+import type { ContactsContext } from "../parties/contacts/context.ts";
+import { SessionFiles } from "../parties/contacts/files.ts";
+import { INBOXES_RECORD, partyDevice, partySecret } from "../parties/contacts/identity.ts";
+import { readInbox } from "../parties/contacts/inbox.ts";
+import { signCharter, tagOf } from "../parties/contacts/messages.ts";
+import { NewerMessages } from "../parties/contacts/newer-messages.ts";
+import type { OpenSession } from "../parties/contacts/open-session.ts";
+import type { Opening } from "../parties/contacts/opening.ts";
+import { RESTORED, Sessions } from "../parties/contacts/sessions.ts";
+import { StoredPartyLedger } from "../parties/contacts/stored-party-ledger.ts";
 
-export class LazyContacts {
-  loaded: Contacts | undefined;
+/** Cards from before so many changes of the relay URL keep working, for as long as their relay does. */
+const FORMER_RELAYS = 3;
+const inboxesShape = v.object({ relays: v.array(v.string()) });
+
+export class Contacts {
   readonly #open: OpenDevice;
-  readonly #waiting: ((contacts: Contacts) => void)[] = [];
+  readonly #context: ContactsContext;
+  readonly #sessions: Sessions;
+  readonly #inboxId: string;
+  readonly #listeners = new Set<(session: OpenSession) => void>();
+  /** How to stop reading, by relay URL. */
+  readonly #inboxes = new Map<string, Promise<() => Promise<void>>>();
+  #relays: readonly string[];
+  #sealingKey: Promise<Uint8Array> | undefined;
 
   constructor(open: OpenDevice) {
+    const { device, options, storage } = open;
+    const { disk, store } = storage;
+    const sealingSecret = partySecret(device, "sealing");
+    const record = store.has(INBOXES_RECORD) ? store.load(INBOXES_RECORD) : { relays: [] };
+    refuseNewer("the list of inboxes", record, VERSION);
+    this.#relays = v.parse(inboxesShape, record).relays;
     this.#open = open;
-  }
-
-  whenLoaded(use: (contacts: Contacts) => void): void {
-    if (this.loaded === undefined) this.#waiting.push(use);
-    else use(this.loaded);
-  }
-
-  async resume(): Promise<void> {
-    if (this.#open.storage.store.has(INBOXES_RECORD)) await this.load();
-  }
-
-  async load(): Promise<Contacts> {
-    const code = await loadOnDemand();
-    this.#open.requireOpen();
-    if (this.loaded !== undefined) return this.loaded;
-    const contacts = new code.Contacts(this.#open);
-    this.#open.onClose(() => contacts.close());
-    for (const use of this.#waiting.splice(0)) use(contacts);
-    return (this.loaded = contacts);
-  }
-
-  start<Params, Who extends Participants, Inputs, Result, Input>(
-    protocol: Protocol<Params, Who, Inputs, Result, Input>,
-    starting: Starting<GivenParams<Params, Input>, Who, Inputs, Result>,
-  ): SessionRun<Result> {
-    const opening = openWithContacts(protocol, starting, this.#open.device, this.#open.time);
-    return pendingRun(opening.session, async (cancelled) => {
-      const signal = AbortSignal.any([cancelled, starting.signal ?? cancelled]);
-      return (await this.load()).start<Params, Who, Inputs, Result>(protocol, opening, {
-        ...starting,
-        signal,
-      });
+    this.#inboxId = toHex(partySecret(device, "inbox").subarray(0, 16));
+    this.#context = {
+      device: withSealingSecret(partyDevice(device), sealingSecret),
+      time: inSeconds(open.time),
+      files: new SessionFiles(
+        disk.files,
+        `${options.folder}/parties`,
+        partySecret(device, "storage"),
+        device.random,
+      ),
+      access: relayAccess(options, disk),
+      observe: options.observe,
+      onError: options.onError,
+    };
+    const onInvitation = (session: OpenSession): void =>
+      this.#listeners.forEach((listener) => listener(session));
+    this.#sessions = new Sessions({
+      ...this.#context,
+      sealingSecret,
+      newer: new NewerMessages(disk.files, `${options.folder}/parties/newer`),
+      onRefusal: options.onRefusal,
+      onInvitation,
     });
+    this.#sessions.load(open.wasRestored);
+    open.watch(() => this.#follow());
+    this.#follow();
+  }
+
+  async card(): Promise<string> {
+    const { device, storage, relay } = this.#open;
+    const { publicKey: key, secretKey } = this.#context.device.signing;
+    if (relay?.client.logs?.() === undefined)
+      throw this.#open.error(
+        "InvalidState",
+        "contacts need an inbox at an aura relay, and this device is not connected to one",
+        "Pass the URL printed by `aura relay` to Home.open as `relay`, without `relayAdapter`",
+      );
+    const { url } = relay.place();
+    if (this.#relays.at(-1) !== url) {
+      const relays = [...this.#relays.filter((each) => each !== url).slice(-FORMER_RELAYS), url];
+      storage.store.save(INBOXES_RECORD, { version: VERSION, relays });
+      this.#relays = relays;
+      this.#follow();
+    }
+    const sealingKey = await (this.#sealingKey ??= sealingKeyOf(partySecret(device, "sealing")));
+    await storage.disk.settle();
+    return signCard(
+      { name: device.id, key, sealingKey, inbox: inboxUrl(url, this.#inboxId) },
+      secretKey,
+    );
+  }
+
+  start<Params, Who extends Participants, Inputs, Result>(
+    protocol: Protocol<Params, Who, Inputs, Result>,
+    opening: Opening,
+    joining: Joining<Inputs, Result>,
+  ): Promise<SessionRun<Result>>;
+  // The opening was made from typed params and participants.
+  async start(
+    protocol: Protocol<unknown, Participants, unknown, unknown>,
+    { session, others }: Opening,
+    joining: Joining<unknown, unknown>,
+  ): Promise<SessionRun<unknown>> {
+    const { device, time } = this.#context;
+    const charter = signCharter(
+      session.id,
+      [await this.card(), ...others.map(({ card }) => card)],
+      device,
+    );
+    this.#open.requireOpen();
+    this.#open.requireWritable();
+    const { agent } = this.#sessions.add(
+      new StoredPartyLedger(this.#context, "open", { charter, since: time.epoch(), events: [] }),
+    );
+    return agent.join({ protocol, session, from: device.id, roles: [] }, joining);
+  }
+
+  /** Calls `answer` for each session of the protocol that waits for this device, until `stop` fires. */
+  listen<Params, Who extends Participants, Inputs, Result>(
+    protocol: Protocol<Params, Who, Inputs, Result>,
+    stop: AbortSignal,
+    answer: (
+      agent: DeviceAgent,
+      invitation: Invitation<Params, Who, Inputs, Result> & FromContact,
+      signal: AbortSignal,
+    ) => Promise<void>,
+  ): void {
+    const onError = (error: unknown): void => {
+      if (!this.#open.isClosed) this.#context.onError(error);
+    };
+    const offer = async ({ agent, stored, signal: ended }: OpenSession): Promise<void> => {
+      const signal = AbortSignal.any([stop, ended]);
+      const all = stored.cards.map(contactOf);
+      const [contact] = all;
+      if (contact === undefined || stored.party.session?.protocol !== protocol.name) return;
+      const contacts = Object.fromEntries(all.map((each) => [each.id, each]));
+      // The ledger is for one session, so the loop ends with the first invitation.
+      const answered = new AbortController();
+      await answerInvitations(agent, protocol, {
+        answer: (invitation) => {
+          answered.abort();
+          const refusal = refusalOf(invitation, agent.time.epoch());
+          if (refusal !== undefined) return agent.decline(invitation, refusal);
+          return answer(agent, { ...invitation, from: contact.id, contact, contacts }, signal);
+        },
+        onError,
+        signal: AbortSignal.any([signal, answered.signal]),
+      });
+    };
+    const listener = (session: OpenSession): void => void offer(session).catch(onError);
+    if (stop.aborted) return;
+    this.#listeners.add(listener);
+    stop.addEventListener("abort", () => this.#listeners.delete(listener));
+    for (const session of this.#sessions.open.values()) listener(session);
+  }
+
+  ledgerOf(session: string): Ledger | undefined {
+    return this.#sessions.find(tagOf(session))?.party.ledger;
+  }
+
+  async close(): Promise<void> {
+    await Promise.all([this.#stopReading(), this.#sessions.close()]);
+  }
+
+  /** A restored copy must not take messages away from the live device, or sign a step twice. */
+  #follow(): void {
+    if (this.#open.isClosed) return;
+    if (this.#open.catchUp !== undefined) {
+      this.#stopReading().catch(this.#context.onError);
+      for (const session of this.#sessions.open.values()) session.abandon(RESTORED);
+      return;
+    }
+    void this.#sessions.retryNewer();
+    for (const url of this.#relays)
+      void getOrMake(this.#inboxes, url, () =>
+        readInbox(url, inboxChannel(this.#inboxId), this.#context, (bytes) =>
+          this.#sessions.receive(bytes),
+        ),
+      );
+  }
+
+  async #stopReading(): Promise<void> {
+    const inboxes = [...this.#inboxes.values()];
+    this.#inboxes.clear();
+    await Promise.all(inboxes.map(async (stop) => (await stop)()));
+  }
+}
+
+/** The checks that an honest starter has made. */
+function refusalOf(
+  { protocol, session, outdated, resumed }: Invitation<unknown, Participants, unknown, unknown>,
+  now: number,
+): string | undefined {
+  if (outdated === true) return undefined;
+  if (session.expires !== undefined && now >= session.expires && resumed !== true)
+    return `by its clock, the session expired ${now - session.expires} seconds ago`;
+  try {
+    requireAccountless(protocol);
+    requireRoles(protocol, session.participants);
+    return undefined;
+  } catch (error) {
+    if (error instanceof ProtocolError) return error.what;
+    throw error;
   }
 }

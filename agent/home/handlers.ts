@@ -9,7 +9,7 @@ import { requireProtocol } from "../../runtime/session/open/arguments.ts";
 import { askWhileWanted } from "../account/asking.ts";
 import type { OpenDevice } from "./lifecycle.ts";
 import type { FromContact } from "../parties/contacts/card.ts";
-import type { LazyContacts } from "./contacts.ts";
+import type { LazyContacts } from "./lazy-contacts.ts";
 
 /** The options of `DeviceAgent.join`, or the reason for declining, which all members can read. */
 export type HandlerAnswer<Inputs, Result> =

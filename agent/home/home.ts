@@ -47,7 +47,7 @@ import { closeAll } from "./parts.ts";
 import { statusOf, subscribe } from "./status.ts";
 import type { HomeChange, HomeStatus } from "./status.ts";
 import { hasContacts } from "../parties/contacts/opening.ts";
-import { LazyContacts } from "./contacts.ts";
+import { LazyContacts } from "./lazy-contacts.ts";
 import { loadSuite } from "../../runtime/crypto/hpke-load.ts";
 import { beforeAdopting } from "../account/recovery-set/lost-history.ts";
 import { watchMembership } from "./left-behind.ts";

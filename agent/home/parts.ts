@@ -28,7 +28,7 @@ import {
 } from "../disk/ledger-keys.ts";
 import { keptByDevice } from "../account/history/keep.ts";
 import { checkRetention } from "../account/history/retention.ts";
-import { SECRETS_SESSION } from "../account/secrets/records.ts";
+import { SECRETS_SESSION } from "../account/secret-records.ts";
 import {
   delayAfter,
   membershipEvents,

@@ -8,8 +8,8 @@ import type { SourceChoreography } from "../read/choreography.ts";
 import { meaningOf } from "../read/reach.ts";
 import { expressionOf, generatedFolder, identifiersIn } from "../read/source.ts";
 import type { SourceCode } from "../read/source.ts";
-import { sourceOf } from "../write/instructions.ts";
-import { scriptFile } from "../write/script-names.ts";
+import { sourceOf } from "../source-text.ts";
+import { scriptFile } from "../script-names.ts";
 import { digestOf } from "./digest.ts";
 import { hashOf, structureOf } from "./structure.ts";
 

@@ -2,7 +2,7 @@
 import type { AmountCode, Branch, GlobalStep } from "../../dsl/global.ts";
 import type { SourceCode } from "../read/source.ts";
 import { printImport } from "../write/imports.ts";
-import { sourceOf } from "../write/instructions.ts";
+import { sourceOf } from "../source-text.ts";
 import { fitsLine, indented, maxLineLength } from "../write/layout.ts";
 import { languageNames, schemaNames } from "./names.ts";
 import { notationOf } from "./notation.ts";

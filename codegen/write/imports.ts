@@ -12,7 +12,7 @@ import type { CalleeScripts, ImportedName, ProjectedRole } from "../read/source.
 import { namesOf } from "./instructions.ts";
 import type { NameOfScript } from "./instructions.ts";
 import { fitsLine } from "./layout.ts";
-import { commonJsNames, scriptFile } from "./script-names.ts";
+import { commonJsNames, scriptFile } from "../script-names.ts";
 
 /** The names that every generated script imports from the language. */
 const scriptTypes = ["ActionsOf", "ChangeIn", "ScriptOf", "Unchanged"] as const;

@@ -3,9 +3,9 @@ import type { ProjectedBody, ProjectedNode } from "../../dsl/projection/local.ts
 import { allNodes } from "../../dsl/projection/script.ts";
 import { describeNode } from "./describe.ts";
 import type { StepsByLabel } from "./describe.ts";
-import { quoted } from "./layout.ts";
 import type { Written } from "./layout.ts";
 import type { CalleeScripts, ImportedName, SourceCode } from "../read/source.ts";
+import { isCode, sourceOf } from "../source-text.ts";
 
 /** A nested choreography's script, as an instruction names it. */
 export type NameOfScript = (scripts: CalleeScripts, role: string) => string;
@@ -76,16 +76,6 @@ export function flatFields(node: object): Fields {
 
 function written(value: unknown): Written {
   return Array.isArray(value) ? { names: value.map(String) } : sourceOf(value);
-}
-
-/** The author's own code, or a literal. */
-export function sourceOf(value: unknown): string {
-  if (isCode(value)) return value.text;
-  return typeof value === "string" ? quoted(value) : JSON.stringify(value);
-}
-
-export function isCode(value: unknown): value is SourceCode {
-  return typeof value === "object" && value !== null && "text" in value && "names" in value;
 }
 
 /** The names that the instructions of `body` take from elsewhere. */

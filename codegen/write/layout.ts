@@ -1,4 +1,5 @@
 /** Layout of generated code: what fits on a line stands on one, as a person would write it. */
+import { quoted } from "../source-text.ts";
 
 /** Longest line of what is written. */
 export const maxLineLength = 100;
@@ -66,11 +67,4 @@ function onOneLine(value: Written): string | undefined {
 /** `text` with `indent` before each of its lines but the first. */
 export function indented(text: string, indent: string): string {
   return text.replaceAll("\n", `\n${indent}`);
-}
-
-/** `text` as a literal, in the quotes that need the fewest escapes. */
-export function quoted(text: string): string {
-  const double = JSON.stringify(text);
-  if (text.split('"').length <= text.split("'").length) return double;
-  return `'${double.slice(1, -1).replaceAll('\\"', '"').replaceAll("'", "\\'")}'`;
 }

@@ -5,7 +5,7 @@ import { moduleExtension } from "../read/extension.ts";
 import type { SourceCode } from "../read/source.ts";
 import { capitalized, ownModule, printImport, printNames, relocate } from "./imports.ts";
 import { fitsLine, indented } from "./layout.ts";
-import { scriptBinding, scriptFile } from "./script-names.ts";
+import { scriptBinding, scriptFile } from "../script-names.ts";
 import { generatedMark } from "./script.ts";
 
 export function printProtocol(choreography: SourceChoreography): string {

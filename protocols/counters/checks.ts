@@ -3,8 +3,8 @@ import type { Authored } from "../../dsl/action.ts";
 import type { Verdict } from "../../dsl/index.ts";
 import { countsFor, decides } from "../ballot/shown-vote.ts";
 import type { ShownVote, ShownVotes } from "../ballot/shown-vote.ts";
+import { countOf } from "./actions/everyone.ts";
 import type { Proposed } from "./context.ts";
-import { countOf } from "./rules.ts";
 
 /** It is a vote for the device that counts on in this session. */
 export function isForCounter(shown: ShownVote, context: Proposed & Authored): Verdict {

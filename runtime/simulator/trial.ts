@@ -1,28 +1,17 @@
 /** How a session of a protocol begins in a world of any size: what `aura simulate` runs a protocol by. */
 import type { Awaitable, RandomBytes } from "../../dsl/action.ts";
-import { ProtocolError } from "../../dsl/errors.ts";
-import type { Blame } from "../../dsl/errors.ts";
+import type { Blame, ProtocolError } from "../../dsl/errors.ts";
 import { allNodes } from "../../dsl/projection/script.ts";
 import type { ScriptNode } from "../../dsl/projection/script.ts";
 import type { Participants } from "../../dsl/role.ts";
 import type { Device } from "../event/device.ts";
 import type { SignedEvent } from "../event/envelope.ts";
 import type { AccountRoster } from "../account/authority.ts";
-import { openSession } from "../event/session.ts";
-import type { Session } from "../event/session.ts";
-import type { Ledger } from "../ledger/ledger.ts";
 import type { AccountKeeper } from "../membership/keeper.ts";
 import type { ScriptsByRole } from "../monitor/local-types.ts";
 import type { TimeSource } from "../time/time-source.ts";
-import { isOfGroup } from "../session/send/group.ts";
-import { requireAccountless } from "../parties/requirements.ts";
-import { PARTY_KEY } from "../parties/roster.ts";
-import { isSealed, sealingKeysFor } from "../session/sealing/offers.ts";
 import type { FactsOf, ResultOf } from "../session/run/outcome-type.ts";
 import type { InputsOf, ParamsOf } from "./needs-type.ts";
-import { simulatedGroupKey } from "./world/group.ts";
-import { privateRoster } from "./world/parties.ts";
-import type { PrivateRoster } from "./world/parties.ts";
 
 /** The world that a session begins in. */
 export interface Setting {
@@ -86,58 +75,6 @@ export function trialOf<const Scripts extends ScriptsByRole>(trial: TrialFor<Scr
 // The boundary between types and data: the ends that a trial is given are those of its own scripts.
 export function trialOf(trial: Trial): Trial {
   return Object.freeze(trial);
-}
-
-export interface Begun {
-  readonly session: Session;
-  /** Present between parties. */
-  readonly between?: PrivateRoster;
-  readonly inputs: (device: Device, time: TimeSource, keeper: AccountKeeper) => unknown;
-  readonly cancels: (device: Device) => number | undefined;
-}
-
-/**
- * Begins a session of a trial. Each call begins another, for the randomness has gone on.
- *
- * @param ledger has the sealing keys that the devices offer, for scripts with sealed steps
- * @throws ProtocolError `InvalidInput` for a threshold that the devices do not reach, as `openSession`, and what
- *   the trial itself throws
- */
-export async function beginTrial(trial: Trial, setting: Setting, ledger?: Ledger): Promise<Begun> {
-  const { scripts, begin } = trial;
-  const { devices, roster, threshold, random } = setting;
-  if (threshold < 1 || threshold > devices.length) {
-    throw new ProtocolError({
-      code: "InvalidInput",
-      what: `the threshold is ${threshold}, and there are ${devices.length} devices`,
-      todo: `Give a threshold from 1 to ${devices.length}`,
-    });
-  }
-  const begun = (await begin?.(setting)) ?? {};
-  const { participants = participantsOf(scripts, setting), params = {} } = begun;
-  const { inputs = () => ({}), cancels = () => undefined } = begun;
-  const [script] = Object.values(scripts);
-  if (script === undefined) throw new TypeError("a trial needs at least one script");
-  if (trial.parties === true) {
-    requireAccountless({ name: script.protocol, scripts });
-    const players = devices.filter(({ id }) => Object.values(participants).flat().includes(id));
-    const between = await privateRoster(players, scripts);
-    const sealingKeys = isSealed(Object.values(scripts))
-      ? Object.fromEntries(players.map(({ id }) => [id, PARTY_KEY]))
-      : undefined;
-    const about = { params, participants, nonce: random(16), sealingKeys };
-    return {
-      session: openSession({ roster: between.roster, script, ...about }),
-      inputs,
-      cancels,
-      between,
-    };
-  }
-  const sealingKeys = ledger && sealingKeysFor(Object.values(scripts), participants, ledger);
-  const groupKey = isOfGroup(Object.values(scripts)) ? simulatedGroupKey : undefined;
-  const about = { params, participants, nonce: random(16), sealingKeys, groupKey };
-  const session = openSession({ roster, script, ...about });
-  return { session, inputs, cancels };
 }
 
 /**

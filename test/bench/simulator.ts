@@ -16,7 +16,7 @@ import {
   wallClock,
 } from "../../runtime/index.ts";
 import { Simulation } from "../../runtime/simulator/index.ts";
-import { beginTrial } from "../../runtime/simulator/trial.ts";
+import { beginTrial } from "../../runtime/simulator/world/begin-trial.ts";
 import { poll } from "../runtime/simulator/poll.ts";
 
 const names = ["alice", "bob", "carol", "dave", "erin"];

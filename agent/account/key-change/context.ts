@@ -7,10 +7,10 @@ import type { KeyPlan } from "../../../protocols/key-change/context.ts";
 import { keyChangeProtocol } from "../../../protocols/key-change/index.ts";
 import { formatOf } from "../../../runtime/ledger/format-support.ts";
 import type { AccountContext } from "../context.ts";
-import type { Locks } from "../operations/lock.ts";
+import type { Locks } from "../locks/locks.ts";
 import { Packages } from "../packages.ts";
 import { RecoverySet } from "../recovery-set/recovery-set.ts";
-import { RecoveryLog } from "../recovery/log.ts";
+import { RecoveryLog } from "../recovery-log.ts";
 import { SessionLog } from "../session-log.ts";
 import type { LoggedSession } from "../session-log.ts";
 

@@ -2,7 +2,7 @@
 import type { Sharing } from "../options.ts";
 import { filledUp, idsOf, withoutFormer } from "../sharing.ts";
 import type { KeyContext } from "./context.ts";
-import { lacksShare } from "../missing-shares.ts";
+import { lacksShare } from "./missing-shares.ts";
 
 /** The devices' sharing of a key. If its package is unknown, any device of that time may hold a share. */
 export function holdersOf(

@@ -4,7 +4,7 @@ import { onlineMembers } from "../context.ts";
 import { WEEK, isUpgraded, standBy } from "../key-change/context.ts";
 import type { KeyContext } from "../key-change/context.ts";
 import { keysWithout } from "../key-change/drafts.ts";
-import { beforeForcing } from "../key-change/lowered.ts";
+import { beforeForcing } from "../lowered-threshold.ts";
 import type { Draft, Proposer } from "../key-change/proposer.ts";
 import { blockers } from "../key-change/quorums.ts";
 import type { Quorum } from "../key-change/quorums.ts";

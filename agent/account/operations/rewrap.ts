@@ -9,7 +9,7 @@ import type { DataKey } from "../secrets/data-keys.ts";
 import { EscrowSteps } from "../secrets/escrow-steps.ts";
 import type { Step } from "../secrets/escrow-steps.ts";
 import { publishRecipientKey, recipientKeys, sealTo, unseal } from "../secrets/recipients.ts";
-import { SECRETS_SESSION, readRecords, writeRecord } from "../secrets/records.ts";
+import { SECRETS_SESSION, readRecords, writeRecord } from "../secret-records.ts";
 import { guardiansOf } from "../sharing.ts";
 
 /** Epochs for which the other devices leave a rotation to the first online one. Two new keys would only waste space. */

@@ -26,7 +26,7 @@ import { voterIds } from "../calls.ts";
 import { onClose } from "../context.ts";
 import type { AccountContext } from "../context.ts";
 import type { DueWork } from "../reconcile.ts";
-import { secretNotes } from "../secrets/records.ts";
+import { secretNotes } from "../secret-records.ts";
 import { idsOf } from "../sharing.ts";
 import { votedConstitutions } from "../../../runtime/ledger/voted.ts";
 

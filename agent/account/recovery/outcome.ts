@@ -12,7 +12,7 @@ import type { DueWork } from "../reconcile.ts";
 import { beforeAdopting } from "../recovery-set/lost-history.ts";
 import { abortedBy } from "../session-log.ts";
 import { guardiansOf, idsOf, isSameSet } from "../sharing.ts";
-import type { Attempt } from "./log.ts";
+import type { Attempt } from "../recovery-log.ts";
 import { confirmRecovery } from "./release.ts";
 
 /** Epochs for a committed session to write its end records before the roster changes under it. */

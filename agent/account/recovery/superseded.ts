@@ -6,7 +6,7 @@ import { getOrMake } from "../../../runtime/get-or-make.ts";
 import type { Constitution, Ledger } from "../../../runtime/index.ts";
 import { lossProof, lossReports, lossSignatures } from "../../../runtime/membership/loss.ts";
 import { idsOf } from "../sharing.ts";
-import type { Attempt } from "./log.ts";
+import type { Attempt } from "../recovery-log.ts";
 
 /** A thief gains nothing from this: a quorum can veto anyway, and a loss counts only if a survivor has signed it. */
 export function isSuperseded(ledger: Ledger, { params }: Attempt, base: Constitution): boolean {

@@ -4,7 +4,7 @@ import { encode } from "../../../runtime/value/cbor.ts";
 import { loadValues } from "../../../runtime/event/erasable.ts";
 import { bytes, list, oneOf, record } from "../../../runtime/schema.ts";
 import type { AccountContext } from "../context.ts";
-import { readRecords, writeRecord } from "./records.ts";
+import { readRecords, writeRecord } from "../secret-records.ts";
 
 export const KEY_ID_BYTES = 16;
 

@@ -15,7 +15,7 @@ import type { DataKey, DataKeys } from "./data-keys.ts";
 import { decryptionShare, escrowOf, isWellFormed, openEscrow } from "./escrow.ts";
 import type { Escrow } from "./escrow.ts";
 import { recipientKeys, sealTo, unseal } from "./recipients.ts";
-import { readRecords, secretNotes, writeRecord } from "./records.ts";
+import { readRecords, secretNotes, writeRecord } from "../secret-records.ts";
 
 /** Local work that is due. Once it has run, it is no longer due. */
 export type Step = () => Awaitable<unknown>;

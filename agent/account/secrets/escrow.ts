@@ -9,7 +9,7 @@ import type { FactorStatement } from "../../../runtime/crypto/factor-proof.ts";
 import { hkdf, labelled } from "../../../runtime/crypto/hash.ts";
 import { baseElement, scalarFrom, scalars, times } from "../../../runtime/crypto/ristretto.ts";
 import { openAtRest, sealAtRest } from "../../../runtime/crypto/vault.ts";
-import type { SecretRecords } from "./records.ts";
+import type { SecretRecords } from "../secret-records.ts";
 
 export type Escrow = SecretRecords["EscrowedDataKey"];
 

@@ -6,7 +6,7 @@ import { ProtocolError } from "../../../dsl/index.ts";
 import { hkdf, lengthPrefixed } from "../../../runtime/crypto/hash.ts";
 import { open, seal, sealingKeyOf } from "../../../runtime/crypto/hpke.ts";
 import type { AccountContext } from "../context.ts";
-import { readRecords, writeRecord } from "./records.ts";
+import { readRecords, writeRecord } from "../secret-records.ts";
 
 const info = "aura/rewrap/v2";
 

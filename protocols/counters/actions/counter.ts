@@ -4,8 +4,8 @@ import { showVotes } from "../../ballot/shown-vote.ts";
 import type { ShownVotes } from "../../ballot/shown-vote.ts";
 import type { CountContext, Proposed } from "../context.ts";
 import type { ProposeCount } from "../events.ts";
-import { countOf, rowOf } from "../rules.ts";
-import { valuesOf } from "./everyone.ts";
+import { rowOf } from "../rules.ts";
+import { countOf, valuesOf } from "./everyone.ts";
 
 /** Goes on from the last value that was given out, as far as this device knows. */
 export function propose({ device, params, epoch }: CountContext): ProposeCount {

@@ -1,5 +1,6 @@
 /** What all compute alike. */
 import type { CountedValues, Proposed } from "../context.ts";
+import type { Count } from "../rules.ts";
 
 /** The values that a session is about. */
 export function valuesOf({
@@ -13,4 +14,14 @@ export function valuesOf({
   return range === undefined
     ? { first, size: 1, device }
     : { first, size: range.size, device, expires };
+}
+
+/** What the device in this session asks the account for. */
+export function countOf(context: Proposed): Count {
+  const { params, session } = context;
+  const { first, size, device, expires } = valuesOf(context);
+  const about = { relationship: params.relationship, session, device };
+  return expires === undefined
+    ? { type: "IncrementCounter", payload: { ...about, previous: first - 1 } }
+    : { type: "ReserveCounterRange", payload: { ...about, start: first, size, expires } };
 }

@@ -6,9 +6,9 @@ import { Rivals } from "../../ballot/rivals.ts";
 import { showVote } from "../../ballot/shown-vote.ts";
 import type { ShownVote } from "../../ballot/shown-vote.ts";
 import type { Proposed } from "../context.ts";
-import { countOf, rowOf } from "../rules.ts";
+import { rowOf } from "../rules.ts";
 import type { Count } from "../rules.ts";
-import { valuesOf } from "./everyone.ts";
+import { countOf, valuesOf } from "./everyone.ts";
 
 interface Claim {
   readonly first: number;

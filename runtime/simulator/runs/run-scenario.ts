@@ -12,7 +12,8 @@ import type { Simulation } from "../world/simulation.ts";
 import { recorded, replayed, strategies } from "../world/strategies.ts";
 import { fingerprintOf, firstDifference, wordsOf } from "./trace.ts";
 import type { TraceStep } from "./trace.ts";
-import type { Begun, End, Setting, Trial } from "../trial.ts";
+import type { End, Setting, Trial } from "../trial.ts";
+import type { Begun } from "../world/begin-trial.ts";
 
 /** A property that does not hold of a run, and why. */
 export interface Broken {

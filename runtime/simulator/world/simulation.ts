@@ -37,8 +37,9 @@ import type { Waiter } from "./role.ts";
 import { SimulatedTimeSource, SimulationScheduler } from "./scheduler.ts";
 import type { Strategy } from "./scheduler.ts";
 import { strategies } from "./strategies.ts";
-import { beginTrial } from "../trial.ts";
-import type { Begun, End, Trial } from "../trial.ts";
+import type { End, Trial } from "../trial.ts";
+import { beginTrial } from "./begin-trial.ts";
+import type { Begun } from "./begin-trial.ts";
 
 export interface SimulationOptions {
   /** Decides what happens first: `in-order` where not given. */

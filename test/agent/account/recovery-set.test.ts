@@ -1,7 +1,7 @@
 /** Whose copies count, and how the relay's copy of the recovery set is kept. */
 import { expect, it } from "vitest";
 import { partsOf } from "../../../agent/account/device.ts";
-import { secretNotes } from "../../../agent/account/secrets/records.ts";
+import { secretNotes } from "../../../agent/account/secret-records.ts";
 import { skipNotes } from "../../../protocols/ballot/high-marks.ts";
 import { changedByHand } from "../../../runtime/index.ts";
 import type { SignedEvent } from "../../../runtime/index.ts";

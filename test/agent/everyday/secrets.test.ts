@@ -3,7 +3,7 @@ import type { AccountDevice } from "../../../agent/index.ts";
 import { Keyring, rewrapProtocol, verifyStatement } from "../../../protocols/index.ts";
 import { memorySecrets } from "../../../runtime/event/erasable.ts";
 import { labelled, toHex, utf8ToBytes } from "../../../runtime/crypto/hash.ts";
-import { SECRETS_SESSION } from "../../../agent/account/secrets/records.ts";
+import { SECRETS_SESSION } from "../../../agent/account/secret-records.ts";
 import { escrowOf } from "../../../agent/account/secrets/escrow.ts";
 import { noteType } from "../../../runtime/ledger/notes.ts";
 import { anything } from "../../../runtime/schema.ts";

@@ -13,8 +13,9 @@ import { seededEntropy } from "../../../runtime/crypto/entropy.ts";
 import { membersOf } from "../../../runtime/event/session.ts";
 import { isSealed } from "../../../runtime/session/sealing/offers.ts";
 import { runScenario, swarm } from "../../../runtime/simulator/index.ts";
-import { beginTrial, participantsOf } from "../../../runtime/simulator/trial.ts";
+import { participantsOf } from "../../../runtime/simulator/trial.ts";
 import type { End, Trial } from "../../../runtime/simulator/trial.ts";
+import { beginTrial } from "../../../runtime/simulator/world/begin-trial.ts";
 import { outcomeOf, sealingKeysOf, stageOf, untilOver, keeperIn } from "../stage.ts";
 
 const trials: Readonly<Record<string, Trial>> = {

@@ -2,11 +2,11 @@
  * Devices tell the account when they lack a share that it counts on, as after restoring a backup. No resharing follows
  * by itself: that would hand a fresh share to the thief of an old backup.
  */
-import { equalBytes } from "../../runtime/crypto/hash.ts";
-import { noteType } from "../../runtime/ledger/notes.ts";
-import { boolean, bytes, record } from "../../runtime/schema.ts";
-import type { KeyContext } from "./key-change/context.ts";
-import type { DueWork } from "./reconcile.ts";
+import { equalBytes } from "../../../runtime/crypto/hash.ts";
+import { noteType } from "../../../runtime/ledger/notes.ts";
+import { boolean, bytes, record } from "../../../runtime/schema.ts";
+import type { KeyContext } from "./context.ts";
+import type { DueWork } from "../reconcile.ts";
 
 interface ShareReport {
   readonly packageHash: Uint8Array;

@@ -1,19 +1,19 @@
 /** Connects the operations on keys: each drafts a plan, and carries it out once the proposer has consent. */
 import { amended } from "../../../runtime/account/constitution.ts";
-import { Entrusting } from "../operations/entrust.ts";
-import { KeyGeneration } from "../operations/keygen.ts";
-import { Removals } from "../operations/remove.ts";
-import { Resharings } from "../operations/reshare.ts";
-import type { Rewrap } from "../operations/rewrap.ts";
+import { Entrusting } from "./entrust.ts";
+import { KeyGeneration } from "./keygen.ts";
+import { Removals } from "./remove.ts";
+import { Resharings } from "./reshare.ts";
+import type { Rewrap } from "./rewrap.ts";
 import type { KeyChangeOptions, NewKey, RemovalOptions, Sharing, SlowSharing } from "../options.ts";
 import { requireMembers } from "../sharing.ts";
-import { Consent } from "./consent.ts";
-import { generatesKey } from "./context.ts";
-import type { KeyContext } from "./context.ts";
-import { recordOwnPackages } from "./drafts.ts";
-import { afterChoosing, beforeForcing } from "./lowered.ts";
-import { Proposer } from "./proposer.ts";
-import type { Draft, Execution, Proposing } from "./proposer.ts";
+import { Consent } from "../key-change/consent.ts";
+import { generatesKey } from "../key-change/context.ts";
+import type { KeyContext } from "../key-change/context.ts";
+import { recordOwnPackages } from "../key-change/drafts.ts";
+import { afterChoosing, beforeForcing } from "../lowered-threshold.ts";
+import { Proposer } from "../key-change/proposer.ts";
+import type { Draft, Execution, Proposing } from "../key-change/proposer.ts";
 
 export class KeyChanges {
   readonly consent: Consent;

@@ -1,9 +1,9 @@
 /** Remembers a threshold that a removal or a recovery has forced down, until the user restores it or accepts the new one. */
-import { keptNotes } from "../../../runtime/ledger/kept-notes.ts";
-import { noteType } from "../../../runtime/ledger/notes.ts";
-import type { NoteType } from "../../../runtime/ledger/notes.ts";
-import { integer, record, text } from "../../../runtime/schema.ts";
-import type { AccountContext } from "../context.ts";
+import { keptNotes } from "../../runtime/ledger/kept-notes.ts";
+import { noteType } from "../../runtime/ledger/notes.ts";
+import type { NoteType } from "../../runtime/ledger/notes.ts";
+import { integer, record, text } from "../../runtime/schema.ts";
+import type { AccountContext } from "./context.ts";
 
 interface IntendedThreshold {
   readonly keyset: string;

@@ -1,11 +1,11 @@
 /** The ledger notes through which devices share secrets. */
-import { SEALING_KEY_BYTES } from "../../../runtime/crypto/hpke.ts";
-import { noteType } from "../../../runtime/ledger/notes.ts";
-import type { NoteType } from "../../../runtime/ledger/notes.ts";
-import { bytes, deviceId, integer, record, text } from "../../../runtime/schema.ts";
-import type { Schema } from "../../../runtime/schema.ts";
-import { voterIds } from "../calls.ts";
-import type { AccountContext } from "../context.ts";
+import { SEALING_KEY_BYTES } from "../../runtime/crypto/hpke.ts";
+import { noteType } from "../../runtime/ledger/notes.ts";
+import type { NoteType } from "../../runtime/ledger/notes.ts";
+import { bytes, deviceId, integer, record, text } from "../../runtime/schema.ts";
+import type { Schema } from "../../runtime/schema.ts";
+import { voterIds } from "./calls.ts";
+import type { AccountContext } from "./context.ts";
 
 export interface SecretRecords {
   /** The author's long-term HPKE public key. */

@@ -1,25 +1,25 @@
 /** What the ledger says about recoveries. Every member reads the same from it, whether or not it took part. */
-import { recoveryProtocol } from "../../../protocols/index.ts";
+import { recoveryProtocol } from "../../protocols/index.ts";
 import type {
   KeyShare,
   RecoveryParams,
   RecoveryRequest,
   ResharingParams,
-} from "../../../protocols/index.ts";
-import { recoveryParams } from "../../../protocols/recovery/context.ts";
-import { proposeResharing } from "../../../protocols/resharing/events.ts";
+} from "../../protocols/index.ts";
+import { recoveryParams } from "../../protocols/recovery/context.ts";
+import { proposeResharing } from "../../protocols/resharing/events.ts";
 
-import { membersOf } from "../../../runtime/event/session.ts";
-import { show } from "../../../runtime/event/show.ts";
-import { changedByHand, codeOf } from "../../../runtime/index.ts";
-import type { AccountRoster, Constitution } from "../../../runtime/index.ts";
-import { fits } from "../../../runtime/schema.ts";
-import type { AccountContext } from "../context.ts";
-import type { Sharing } from "../options.ts";
-import type { Packages } from "../packages.ts";
-import { SessionLog, authorsOf } from "../session-log.ts";
-import type { LoggedSession } from "../session-log.ts";
-import { idsOf, isSameSharing } from "../sharing.ts";
+import { membersOf } from "../../runtime/event/session.ts";
+import { show } from "../../runtime/event/show.ts";
+import { changedByHand, codeOf } from "../../runtime/index.ts";
+import type { AccountRoster, Constitution } from "../../runtime/index.ts";
+import { fits } from "../../runtime/schema.ts";
+import type { AccountContext } from "./context.ts";
+import type { Sharing } from "./options.ts";
+import type { Packages } from "./packages.ts";
+import { SessionLog, authorsOf } from "./session-log.ts";
+import type { LoggedSession } from "./session-log.ts";
+import { idsOf, isSameSharing } from "./sharing.ts";
 
 export type Attempt = LoggedSession<RecoveryParams>;
 

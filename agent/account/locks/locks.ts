@@ -6,9 +6,9 @@ import type { LockParams } from "../../../protocols/index.ts";
 import { Call, voterIds } from "../calls.ts";
 import { respondTo } from "../context.ts";
 import type { AccountContext } from "../context.ts";
-import { AbandonedLocks } from "../locks/abandoned.ts";
-import { OwnLocks } from "../locks/held.ts";
-import { lockRefusal } from "../locks/refusal.ts";
+import { AbandonedLocks } from "./abandoned.ts";
+import { OwnLocks } from "./held.ts";
+import { lockRefusal } from "./refusal.ts";
 import type { OwnLock, OwnLockOptions } from "../options.ts";
 import { upgradedVoters } from "../voting.ts";
 

@@ -1,0 +1,52 @@
+/** Loads the code for sessions with contacts when a device first needs it. */
+import type { GivenParams, Protocol } from "../../dsl/protocol.ts";
+import type { Participants } from "../../dsl/role.ts";
+import type { SessionRun, Starting } from "../../runtime/index.ts";
+import type { Contacts } from "./contacts.ts";
+import { INBOXES_RECORD } from "../parties/contacts/identity.ts";
+import { openWithContacts, pendingRun } from "../parties/contacts/opening.ts";
+import type { OpenDevice } from "./lifecycle.ts";
+import { loadOnDemand } from "./load.ts";
+
+export class LazyContacts {
+  loaded: Contacts | undefined;
+  readonly #open: OpenDevice;
+  readonly #waiting: ((contacts: Contacts) => void)[] = [];
+
+  constructor(open: OpenDevice) {
+    this.#open = open;
+  }
+
+  whenLoaded(use: (contacts: Contacts) => void): void {
+    if (this.loaded === undefined) this.#waiting.push(use);
+    else use(this.loaded);
+  }
+
+  async resume(): Promise<void> {
+    if (this.#open.storage.store.has(INBOXES_RECORD)) await this.load();
+  }
+
+  async load(): Promise<Contacts> {
+    const code = await loadOnDemand();
+    this.#open.requireOpen();
+    if (this.loaded !== undefined) return this.loaded;
+    const contacts = new code.Contacts(this.#open);
+    this.#open.onClose(() => contacts.close());
+    for (const use of this.#waiting.splice(0)) use(contacts);
+    return (this.loaded = contacts);
+  }
+
+  start<Params, Who extends Participants, Inputs, Result, Input>(
+    protocol: Protocol<Params, Who, Inputs, Result, Input>,
+    starting: Starting<GivenParams<Params, Input>, Who, Inputs, Result>,
+  ): SessionRun<Result> {
+    const opening = openWithContacts(protocol, starting, this.#open.device, this.#open.time);
+    return pendingRun(opening.session, async (cancelled) => {
+      const signal = AbortSignal.any([cancelled, starting.signal ?? cancelled]);
+      return (await this.load()).start<Params, Who, Inputs, Result>(protocol, opening, {
+        ...starting,
+        signal,
+      });
+    });
+  }
+}

@@ -1,0 +1,69 @@
+/** Opens the session of a trial in a simulated world. */
+import { ProtocolError } from "../../../dsl/errors.ts";
+import type { Device } from "../../event/device.ts";
+import { openSession } from "../../event/session.ts";
+import type { Session } from "../../event/session.ts";
+import type { Ledger } from "../../ledger/ledger.ts";
+import type { AccountKeeper } from "../../membership/keeper.ts";
+import type { TimeSource } from "../../time/time-source.ts";
+import { isOfGroup } from "../../session/send/group.ts";
+import { requireAccountless } from "../../parties/requirements.ts";
+import { PARTY_KEY } from "../../parties/roster.ts";
+import { isSealed, sealingKeysFor } from "../../session/sealing/offers.ts";
+import { participantsOf } from "../trial.ts";
+import type { Setting, Trial } from "../trial.ts";
+import { simulatedGroupKey } from "./group.ts";
+import { privateRoster } from "./parties.ts";
+import type { PrivateRoster } from "./parties.ts";
+
+export interface Begun {
+  readonly session: Session;
+  /** Present between parties. */
+  readonly between?: PrivateRoster;
+  readonly inputs: (device: Device, time: TimeSource, keeper: AccountKeeper) => unknown;
+  readonly cancels: (device: Device) => number | undefined;
+}
+
+/**
+ * Begins a session of a trial. Each call begins another, for the randomness has gone on.
+ *
+ * @param ledger has the sealing keys that the devices offer, for scripts with sealed steps
+ * @throws ProtocolError `InvalidInput` for a threshold that the devices do not reach, as `openSession`, and what
+ *   the trial itself throws
+ */
+export async function beginTrial(trial: Trial, setting: Setting, ledger?: Ledger): Promise<Begun> {
+  const { scripts, begin } = trial;
+  const { devices, roster, threshold, random } = setting;
+  if (threshold < 1 || threshold > devices.length) {
+    throw new ProtocolError({
+      code: "InvalidInput",
+      what: `the threshold is ${threshold}, and there are ${devices.length} devices`,
+      todo: `Give a threshold from 1 to ${devices.length}`,
+    });
+  }
+  const begun = (await begin?.(setting)) ?? {};
+  const { participants = participantsOf(scripts, setting), params = {} } = begun;
+  const { inputs = () => ({}), cancels = () => undefined } = begun;
+  const [script] = Object.values(scripts);
+  if (script === undefined) throw new TypeError("a trial needs at least one script");
+  if (trial.parties === true) {
+    requireAccountless({ name: script.protocol, scripts });
+    const players = devices.filter(({ id }) => Object.values(participants).flat().includes(id));
+    const between = await privateRoster(players, scripts);
+    const sealingKeys = isSealed(Object.values(scripts))
+      ? Object.fromEntries(players.map(({ id }) => [id, PARTY_KEY]))
+      : undefined;
+    const about = { params, participants, nonce: random(16), sealingKeys };
+    return {
+      session: openSession({ roster: between.roster, script, ...about }),
+      inputs,
+      cancels,
+      between,
+    };
+  }
+  const sealingKeys = ledger && sealingKeysFor(Object.values(scripts), participants, ledger);
+  const groupKey = isOfGroup(Object.values(scripts)) ? simulatedGroupKey : undefined;
+  const about = { params, participants, nonce: random(16), sealingKeys, groupKey };
+  const session = openSession({ roster, script, ...about });
+  return { session, inputs, cancels };
+}
