@@ -8,6 +8,7 @@ import { callerOf } from "../runtime/event/session.ts";
 import { counted, printable } from "../runtime/event/show.ts";
 import { checkReceipt, makeReceipt } from "../runtime/index.ts";
 import type { Ledger, Receipt } from "../runtime/index.ts";
+import { warningsOf } from "../runtime/receipt/warnings.ts";
 import { readWith } from "../runtime/inspect.ts";
 import { nodeFiles } from "../runtime/store/node-files.ts";
 import { forceFlag, writeOutput } from "./output.ts";
@@ -95,7 +96,7 @@ function check(file: string, host: CommandHost): boolean {
 
 function summary(receipt: Receipt): readonly string[] {
   const { protocol, session, calledBy, account, participants } = receipt;
-  const { events, outcome, faults, doubts } = receipt;
+  const { events, outcome, faults } = receipt;
   const roles = Object.entries(participants).map(
     ([role, who]) => `${role} ${[who].flat().join(", ")}`,
   );
@@ -105,9 +106,9 @@ function summary(receipt: Receipt): readonly string[] {
     `of account ${account}`,
     `with ${roles.join("; ")}`,
     `${counted(events.length, "event")}, ${outcome.status}`,
-    ...doubts.map((doubt) => `but ${doubt}`),
+    ...warningsOf(receipt).map((doubt) => `but ${doubt}`),
     ...faults.map(({ device, what, events: shown, saidBy }) => {
-      const source = saidBy.length === 0 ? "it signed both" : `says ${saidBy.join(", ")}`;
+      const source = saidBy.length === 0 ? "it signed both" : `claimed by ${saidBy.join(", ")}`;
       return `at fault: ${device} ${what} (${source}; events ${shown.join(", ")})`;
     }),
   ];

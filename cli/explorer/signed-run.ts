@@ -3,6 +3,7 @@ import { membersOf } from "../../runtime/event/session.ts";
 import { addresseeOf } from "../../runtime/event/addressed.ts";
 import { recordStep } from "../../runtime/event/record.ts";
 import type { Receipt, ReceiptEvent } from "../../runtime/index.ts";
+import { warningsOf } from "../../runtime/receipt/warnings.ts";
 import { inferredWaits } from "./inferred-waits.ts";
 import { flatSteps } from "./model.ts";
 import type { Lane, Moment, ShownRun, ShownStep } from "./model.ts";
@@ -25,7 +26,8 @@ export function runOfReceipt(receipt: Receipt, steps: readonly ShownStep[]): Sho
   );
   const epoch = said.at(-1)?.epoch ?? 0;
   const blamed = faults.map(({ device, what, events: shown, saidBy }): Moment => {
-    const source = saidBy.length === 0 ? "it signed both itself" : `says ${saidBy.join(", ")}`;
+    const source =
+      saidBy.length === 0 ? "it signed both itself" : `claimed by ${saidBy.join(", ")}`;
     return {
       epoch,
       lane: laneOf(device, lanes),
@@ -41,7 +43,7 @@ export function runOfReceipt(receipt: Receipt, steps: readonly ShownStep[]): Sho
     outcome.status === "open" ? wait : { to: said.length - 1, ...wait },
   );
   const title = `session ${session.slice(0, 12)}, as its devices signed it`;
-  const broken = receipt.doubts.map((doubt) => `Not fully verified: ${doubt}`);
+  const broken = warningsOf(receipt).map((doubt) => `Not fully verified: ${doubt}`);
   return { title, lanes, moments, arrows, waits, broken };
 }
 
@@ -73,7 +75,7 @@ function momentOf(event: ReceiptEvent, lanes: Lane[], steps: readonly ShownStep[
   const lane = lanes.some(isOf) ? lanes.findIndex(isOf) : laneOf(author, lanes);
   if (record === undefined && step !== undefined) {
     const to = addresseeOf(event.step);
-    const text = to === undefined ? `says ${label}` : `says ${label} to ${to}`;
+    const text = to === undefined ? `sends ${label}` : `sends ${label} to ${to}`;
     return { epoch, lane, kind: "wrote", step: label, text, more: says, slot: { label, turn } };
   }
   const kind = record === undefined ? "wrote" : record.kind === "aborted" ? "gave up" : "returned";

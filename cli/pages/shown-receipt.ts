@@ -1,9 +1,10 @@
 /** What a receipt says, once it is known to hold. */
 import type { Receipt, ReceiptEvent, ReceiptFault } from "aura-choreography/runtime";
+import { warningsOf } from "../../runtime/receipt/warnings.ts";
 import { element } from "./element.ts";
 
 export function shown(receipt: Receipt): readonly Node[] {
-  const { protocol, params, participants, events, faults, members, doubts } = receipt;
+  const { protocol, params, participants, events, faults, members } = receipt;
   const colours = new Map(members.map(({ id }, at) => [id, `device-${at % 6}`]));
   const name = (id: string): Node => element("b", `device ${colours.get(id) ?? ""}`, id);
   const roles = Object.entries(participants).map(([role, players]) =>
@@ -19,7 +20,7 @@ export function shown(receipt: Receipt): readonly Node[] {
       "",
       `It has ${events.length} events, each signed with the key of the device that it names.`,
     ),
-    ...doubts.map((doubt) => element("p", "warning", `But ${doubt}.`)),
+    ...warningsOf(receipt).map((doubt) => element("p", "warning", `But ${doubt}.`)),
     element("h3", "", `${protocol}, ${ending(receipt)}`),
     element("ul", "roles", ...roles, element("li", "quiet", params), ...caller),
     ...(faults.length > 0 ? [element("h3", "", "Who is at fault")] : []),
@@ -64,7 +65,7 @@ function eventOf(
 ): Node {
   const isEvidence = faults.some(({ events }) => events.includes(number));
   // Steps of the protocol begin with a capital; of a record, its words say all.
-  const label = /^[a-z]/.test(step) ? "" : turn === 0 ? step : `${step}, turn ${turn}`;
+  const label = /^[a-z]/.test(step) ? "" : turn === 0 ? step : `${step}, iteration ${turn}`;
   const seen = after.length === 0 ? "had seen nothing" : `had seen ${after.join(", ")}`;
   return element(
     "li",

@@ -1,4 +1,4 @@
-/** What events say, in words for people. Whatever was sealed stays sealed. */
+/** Summaries of events. The wording is part of the receipt format: `checkReceipt` of every release compares it. */
 import { counted, printable } from "../event/show.ts";
 import { toHex } from "../crypto/hash.ts";
 import type { SignedEvent } from "../event/envelope.ts";

@@ -57,6 +57,10 @@ it("exits with 1 for a receipt that somebody has changed", async () => {
 it("exits with 1 for a receipt with a device that anybody could have made up", async () => {
   const { code, said } = await aura("--check", "unvoted.json");
   expect(code).toBe(1);
+  expect(said).toMatch(
+    /but the receipt has no votes for the change "watch joins", so anybody could/,
+  );
+  expect(said).not.toContain("whoever");
   expect(said).toContain("Unverified signer: confirm that watch has the key");
   expect(said).not.toContain("Valid receipt");
 });

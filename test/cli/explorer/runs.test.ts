@@ -120,7 +120,7 @@ it("shows what devices signed, and for whom an open session waits", async () => 
     step("Approve", "approver", ["clerk", "approver"]),
   ];
   const run = runOfReceipt(receipt, steps);
-  expect(said(run)).toContain("phone says Approve");
+  expect(said(run)).toContain("phone sends Approve");
   expect(run.arrows.every(({ from, to }) => from < to)).toBe(true);
   expect(lacking(run)).toEqual([]);
   expect(run.waits).toContainEqual(
