@@ -28,7 +28,7 @@ export const addNew: AddCommand = (program, host) => {
         throw refused(`aura generate skips folders named ${name}`, "Choose another name");
       }
       if (existsSync(join(host.cwd, folder))) {
-        throw refused(`there is a file or folder ${folder}`, "Choose another name, or remove it");
+        throw refused(`${folder} already exists`, "Choose another name, or remove it");
       }
       const manifest = readManifest(host.cwd);
       const constant = constantOf(name);
@@ -77,14 +77,14 @@ import { abortPayload, boolean, record, text } from "aura-choreography/runtime/s
 
 export const AskQuestion = event("AskQuestion", record({ question: text() }), "device");
 export const GiveAnswer = event("GiveAnswer", record({ yes: boolean() }), "device");
-export const GiveUp = event("GiveUp", abortPayload, "device");
+export const Abort = event("Abort", abortPayload, "device");
 
 export const CONSTANT = choreography("NAME", {
   roles: { host: one, guest: many },
   session: "Ask . Answer* . Count",
   params: record({ question: text() }),
   device: type<{ yes: boolean }>(),
-  abort: GiveUp,
+  abort: Abort,
 })
   .broadcast("Ask", {
     by: "host",

@@ -141,7 +141,7 @@ export class SymbolicScripts {
     throw new ProtocolError({
       code: "InvalidInput",
       what: `the nested choreography ${text} has no role '${role}' that can be read`,
-      todo: "See what aura check says of its file",
+      todo: "Run aura check on its file",
       where: { source: place },
     });
   }

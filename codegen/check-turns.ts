@@ -49,7 +49,7 @@ export function checkTurns({
       if (view === undefined) return [];
       return problem(
         `devices may hold different versions of '${view}', which last names, and everyone computes this from 'last'`,
-        `Let one role broadcast what it makes of '${view}', and name that in last`,
+        `Let one role broadcast a value computed from '${view}', and name that in last`,
       );
     });
   });

@@ -115,7 +115,7 @@ function syntaxErrors(file: SourceFile): readonly ProtocolError[] {
   return compilerObject.getSyntacticDiagnostics(file.compilerNode).map(({ start, messageText }) => {
     const what = ts.flattenDiagnosticMessageText(messageText, " ").replace(/\.$/, "");
     const source = { file: file.getFilePath(), ...file.getLineAndColumnAtPos(start) };
-    const todo = "Correct the syntax: the generator reads what the compiler can";
+    const todo = "Correct the syntax error";
     return new ProtocolError({ code: "NotProjectable", what, todo, where: { source } });
   });
 }

@@ -29,7 +29,7 @@ export function requireApproval(verdict: Verdict, device: string, what: string):
     code: "Rejected",
     reason: "Declined",
     what: `this device does not approve of ${what} (${verdict.reason ?? "it says no"})`,
-    todo: "Go on without this device, or propose what it approves of",
+    todo: "Retry with other devices, or with a request that its policy accepts",
     where: { device },
   });
 }

@@ -34,8 +34,8 @@ interface Spent {
 
 const allSpent = list(record<Spent>({ session: text(), epoch: integer() }));
 const damaged = {
-  what: "what is stored of a budget is damaged, or of another version",
-  todo: "Use the version that wrote it; without it, this device does not know what it has spent",
+  what: "the stored budget is damaged, or from another version",
+  todo: "Use the version that wrote it, or delete it from the store to reset the budget",
 };
 
 export class Budget {

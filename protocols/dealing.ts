@@ -233,7 +233,7 @@ export function requireNoComplaint(
   throw new ProtocolError({
     code: "Rejected",
     what: `${blamed.map(({ device }) => device).join(", ")} dealt what is no share`,
-    todo: "Start a new session, without the devices that are blamed",
+    todo: "Start a new session without the blamed devices",
     blamed,
   });
 }

@@ -100,6 +100,6 @@ export function combine(
   throw new ProtocolError({
     code: "InvalidInput",
     what: `${values.length} values do not join under a threshold of ${threshold}`,
-    todo: "Pass verified values of as many distinct shares as the threshold says",
+    todo: "Pass verified evaluations from a threshold of distinct shares",
   });
 }

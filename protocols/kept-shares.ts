@@ -17,7 +17,7 @@ const file = "key-shares";
 const keyShares = list(keyShare);
 const damaged = {
   what: "this device's shares of the account's keys are damaged",
-  todo: "Share the keys anew, with this device among the members",
+  todo: "Move key-shares.sealed out of the keys folder, then call reshare on another device",
 };
 
 type WithKeys = Pick<Constitution, "keys" | "previous">;
@@ -166,8 +166,8 @@ export class KeptShares {
     if (secret.length <= MAX_KEPT_BYTES) return this.#secrets.save(file, secret);
     throw new ProtocolError({
       code: "Storage",
-      what: "this device has no room for another share of a key",
-      todo: "Find out which device makes so many keys, and remove it",
+      what: "this device's key shares would exceed 1 MiB",
+      todo: "Remove the device that keeps starting key changes; `aura ledger inspect` shows it",
     });
   }
 }

@@ -122,7 +122,7 @@ export function heldKey({ self, params, device }: Holding): KeyShare {
   throw new ProtocolError({
     code: "InvalidInput",
     what: "the session is about another key, threshold or members than this device holds",
-    todo: "Bring this device up to date, or open a session about the account's present key",
+    todo: "Let this device sync, or start a session with the account's current key",
     where: { device: self },
   });
 }

@@ -170,8 +170,8 @@ function valibot<Value>(schema: Schema<Value>): v.GenericSchema<unknown, Value> 
   if (isValibots(schema)) return schema;
   throw new ProtocolError({
     code: "InvalidDeclaration",
-    what: "a schema inside another is not Valibot's",
-    todo: "make it with aura-choreography/runtime/schema, or give it to the event as a whole",
+    what: "a nested schema comes from another library",
+    todo: "write the whole schema with one library",
   });
 }
 

@@ -67,8 +67,8 @@ export class AccountKeys {
     if (this.isOwn(share)) return this.#options.shares.save(share);
     throw new ProtocolError({
       code: "InvalidInput",
-      what: "what was shared is no key of the account",
-      todo: "Share a key that the account has",
+      what: "the reshared key does not belong to this account",
+      todo: "Reshare a key that status().keys lists",
       where: { device: this.#options.device },
     });
   }
@@ -97,13 +97,13 @@ export class AccountKeys {
     if (key !== undefined) return key;
     const names = this.#all.map((one) => one.keyset).join(", ");
     const has = names === "" ? "no keys yet" : `these keys: ${names}`;
-    const todo = "Make it with makeKey, or wait until this device has heard of it";
+    const todo = "Generate it with makeKey, or wait for this device to sync";
     throw this.refused(`the account has no ${keyset} key; it has ${has}`, todo);
   }
 
   /** Another device was first. */
   outdone(keyset: string): ProtocolError {
-    const todo = "Use that one; replace it only if it was stolen, too";
+    const todo = "Use that key, or call replaceKey if it was stolen too";
     return this.refused(`another device has made a new ${keyset} key meanwhile`, todo);
   }
 
@@ -117,7 +117,7 @@ export class AccountKeys {
     const share = await this.usable(keyset);
     if (share !== undefined) return share;
     const todo =
-      "Have a device that has one share the key anew, with this one among the members. If there is none, have a guardian call recover";
+      "Call reshare on a device that has a share, and list this one in members. If none has, have a guardian call recover";
     throw this.refused(`this device has no share of the account's ${keyset} key`, todo);
   }
 
@@ -180,8 +180,8 @@ export class AccountKeys {
     const { device } = this.#options;
     const able = members.filter((id) => devices.includes(id));
     if (able.length >= threshold && able.includes(device)) return;
-    const has = `${members.join(", ")} have shares, and it takes ${threshold} of them`;
-    const todo = "Name that many of them, this device among them; reshare gives others a share";
-    throw this.refused(`${devices.join(", ")} cannot use the key from here: ${has}`, todo);
+    const has = `${members.join(", ")} have shares, and ${threshold} are needed`;
+    const todo = "List that many, including this device, or give others a share with reshare";
+    throw this.refused(`${devices.join(", ")} cannot use the key: ${has}`, todo);
   }
 }

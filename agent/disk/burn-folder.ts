@@ -19,7 +19,7 @@ export class BurnFolder {
    */
   constructor(folder: string, files: Files = nodeFiles) {
     [this.#folder, this.#files] = [folder, files];
-    stored(`no mark can be kept in ${folder}`, () => {
+    stored(`cannot record used nonces in ${folder}`, () => {
       files.makeFolder(folder);
       // Marks in another layout would look unset, and a nonce would be used twice.
       refuseNewerFolder(files, folder);
@@ -34,8 +34,8 @@ export class BurnFolder {
    * @throws ProtocolError `Storage` where it cannot be set
    */
   burn(mark: string): boolean {
-    if (!/^[0-9a-f]{1,200}$/.test(mark)) throw new TypeError("a mark is hexadecimal");
-    return stored(`a mark is not kept in ${this.#folder}`, () => {
+    if (!/^[0-9a-f]{1,200}$/.test(mark)) throw new TypeError("a mark must be hexadecimal");
+    return stored(`cannot record used nonces in ${this.#folder}`, () => {
       const isNew = this.#create(mark);
       if (isNew) this.#files.syncFolder(this.#folder);
       return isNew;

@@ -38,8 +38,8 @@ export function keptDevice(
     return deviceOf(id, stored, store.erasable, random);
   throw new ProtocolError({
     code: "Storage",
-    what: `what is stored are not the secrets of ${id}`,
-    todo: "Use the version and the name that they were made with, or another folder",
+    what: `the key store does not hold valid keys for ${id}`,
+    todo: "Use the device id that it was created with, or another folder",
     where: { device: id },
   });
 }

@@ -90,7 +90,7 @@ export class KeyStore {
       throw new ProtocolError({
         code: "Storage",
         what: `there is no file ${path}`,
-        todo: "Restore it from a backup, or use another folder to start afresh",
+        todo: "Restore it from a backup, or start over in another folder",
       });
     }
     const key = this.#vaultKey();
@@ -153,7 +153,7 @@ export class KeyStore {
 
   #remove(name: string, isGoing: (file: string) => boolean): void {
     const { folder } = this.#options;
-    this.#do(`${name} is not erased from ${folder}`, () => {
+    this.#do(`cannot erase ${name} from ${folder}`, () => {
       const found = this.#files.list(folder).filter(isGoing);
       for (const each of found) this.#files.remove(`${folder}/${each}`);
       if (found.length > 0) this.#files.syncFolder(folder);
@@ -166,7 +166,7 @@ export class KeyStore {
       load: (name) => {
         const secret = this.has(name) ? this.load(name) : undefined;
         if (secret === undefined || secret instanceof Uint8Array) return secret;
-        throw new TypeError(`${name} is no secret of a session`);
+        throw new TypeError(`${name} is not a session secret`);
       },
       save: (name, secret) => {
         const file = fileOf(name);
@@ -185,7 +185,7 @@ export class KeyStore {
     decode(plain, limits);
     const sealed = sealAtRest(plain, this.#vaultKey(), aadOf(name), random);
     const writer = `.${toHex(random(8))}`;
-    this.#do(`${name} is not saved in ${folder}`, () =>
+    this.#do(`cannot save ${name} in ${folder}`, () =>
       write(this.#files, folder, file, sealed, writer),
     );
   }
@@ -212,7 +212,7 @@ export class KeyStore {
 /** @throws TypeError for a name that would be another folder's */
 function fileOf(name: string): string {
   if (!NAME.test(name)) {
-    throw new TypeError("a secret's name is of letters, digits and hyphens");
+    throw new TypeError("a secret's name takes only letters, digits and hyphens");
   }
   return `${name}${SEALED}`;
 }

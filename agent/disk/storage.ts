@@ -15,7 +15,7 @@ export function stored<T>(what: string, use: () => T): T {
     throw new ProtocolError({
       code: "Storage",
       what,
-      todo: "Make room, or let this process write there: nothing was done that rests on it",
+      todo: "Check the free space and the folder's permissions, then try again",
       cause,
     });
   }

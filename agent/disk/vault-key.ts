@@ -51,7 +51,8 @@ export function vaultKey(files: Files, options: Protected): Uint8Array {
   if (!files.list(folder).includes(FILE)) {
     const old = format0Key(files, folder, passphrase);
     if (old !== undefined) return old;
-    if (isUsed) throw refused(options, "is missing", "Put it back: nothing opens without it");
+    if (isUsed)
+      throw refused(options, "is missing", "Restore it from a backup: it unlocks all keys");
     // Where another process was faster, its key is the one.
     createWhole(
       files,
@@ -132,10 +133,10 @@ function checkedKey(record: Record, options: Protected): Uint8Array {
   const { passphrase } = options;
   if (record.by === "machine" && passphrase !== undefined) {
     const todo = "Open it without one, then call setPassphrase";
-    throw refused(options, "holds a key, and a passphrase was given", todo);
+    throw refused(options, "has no passphrase, but one was given", todo);
   }
   if (record.by === "passphrase" && passphrase === undefined) {
-    throw refused(options, "asks for a passphrase, and none was given", "Give the passphrase");
+    throw refused(options, "needs a passphrase, but none was given", "Give the passphrase");
   }
   const key = keyOf(record, passphrase);
   try {
@@ -144,7 +145,7 @@ function checkedKey(record: Record, options: Protected): Uint8Array {
   } catch (error) {
     if (!(error instanceof ProtocolError)) throw error;
     throw record.by === "passphrase"
-      ? refused(options, "is of another passphrase", "Check the passphrase")
+      ? refused(options, "does not open with this passphrase", "Check the passphrase")
       : refused(options, "is damaged", "Restore it from a backup");
   }
 }

@@ -53,8 +53,8 @@ export function readAccount(store: KeyStore, folder: string): Belonging & { read
   if (!keepsAccount(store)) {
     throw new ProtocolError({
       code: "Storage",
-      what: `${folder} has no device of an account`,
-      todo: "Create an account there or join one first, or name the folder in which that was done",
+      what: `${folder} holds no account`,
+      todo: "Check the folder, or call createAccount or joinAccount first",
     });
   }
   const kept = store.load(NAME);
@@ -65,8 +65,8 @@ export function readAccount(store: KeyStore, folder: string): Belonging & { read
   }
   throw new ProtocolError({
     code: "Storage",
-    what: `what ${folder} has is no account of this version`,
-    todo: "Use the version that wrote it",
+    what: `the account record in ${folder} is invalid`,
+    todo: "Restore the folder from a backup",
   });
 }
 
@@ -94,7 +94,7 @@ export function requireEmpty(store: KeyStore, { folder }: HomeFolder): void {
   if (!keepsAccount(store)) return;
   throw new ProtocolError({
     code: "InvalidState",
-    what: `${folder} has a device of an account already`,
-    todo: "Open that one, or use another folder",
+    what: `${folder} already holds an account`,
+    todo: "Open it with Home.open, or use another folder",
   });
 }

@@ -67,7 +67,7 @@ function faultOf(
   { account, constitution: next }: AccountRoster,
 ): string | undefined {
   const { constitution: current } = ledger.state;
-  if (account !== ledger.account) return "is of another account";
+  if (account !== ledger.account) return "belongs to another account";
   if (next.members.every(({ id }) => id !== device.id)) return "does not include this device";
   if (current.former.some(({ id }) => next.former.every((one) => one.id !== id)))
     return "undoes a removal";

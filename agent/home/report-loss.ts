@@ -56,7 +56,7 @@ export class LossReporter {
     throw this.#open.error(
       "InvalidState",
       what,
-      `Have a guardian call recover(["${id}"]), or give these keys up with abandonKeys`,
+      `Have a guardian call recover(["${id}"]), or pass abandonKeys: true to discard them`,
     );
   }
 

@@ -140,7 +140,7 @@ function noWay(): ProtocolError {
   return new ProtocolError({
     code: "Aborted",
     reason: "Disconnected",
-    what: "there is no direct way to the other device",
-    todo: "Nothing: what the two say goes by the relay",
+    what: "no direct connection to the other device",
+    todo: "No action is needed: the relay is used",
   });
 }

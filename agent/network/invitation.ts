@@ -228,7 +228,7 @@ async function receive(channel: Channel, receiving: Receiving): Promise<string> 
   const sealed = { info: INFO, aad: key, sealed: await answerTo(hello, { channel, inbox, time }) };
   const { card, secret, signature } = read(await open(opening, sealed), request);
   if (!signatures.verify(card.signingKey, signed(key, { card, secret }), signature))
-    throw refused(`${card.id} comes with the keys of another device`);
+    throw refused(`${card.id} sent an invalid signature for its keys`);
   const say = (message: Answer): void => {
     const answered = new Room(secret, device.random).seal(encode(message));
     channel.send(answered);
@@ -349,7 +349,7 @@ async function answerTo(said: Uint8Array, { channel, inbox, time }: End): Promis
 
 async function ask({ first, ...end }: Spoken & End, name: Uint8Array, device: Device) {
   const { height, key } = read(first, welcome);
-  if (!equalBytes(nameOf(key), name)) throw refused("somebody else answers to its invitation");
+  if (!equalBytes(nameOf(key), name)) throw refused("the inviter's key does not match the code");
   const { random, signing } = device;
   const { id, signingKey, votingKey } = await memberAgain(device, height);
   const asked = { card: { id, signingKey, votingKey }, secret: random(ROOM_KEY_BYTES) };

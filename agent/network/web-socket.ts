@@ -42,7 +42,7 @@ export async function listenForDevices(
   found: (channel: Channel) => void,
 ): Promise<Listening> {
   const http = nodeModule("node:http")?.createServer(({ socket }) => socket.destroy());
-  if (http === undefined) throw unreachable("cannot be reached in a browser", host);
+  if (http === undefined) throw unreachable("cannot listen in a browser", host);
   // Those that never become WebSockets count, too.
   http.maxConnections = MOST_CONNECTIONS;
   http.timeout = OPEN_WITHIN_MS;
@@ -72,7 +72,7 @@ export async function listenForDevices(
  * @throws ProtocolError `InvalidInput` where nobody answers there
  */
 export async function dialDevice(url: string): Promise<Channel> {
-  if (!/^wss?:\/\//.test(url)) throw unreachable("cannot connect to what is no address", url);
+  if (!/^wss?:\/\//.test(url)) throw unreachable("needs a ws:// or wss:// URL", url);
   const socket = new WebSocket(url, [], SOCKET_OPTIONS);
   // What the other end says comes as soon as it is open.
   const channel = channelOf(socket);
@@ -119,11 +119,11 @@ function channelOf(socket: WebSocket): Channel {
 }
 
 function unreachable(what: string, cause: unknown): ProtocolError {
-  const why = cause instanceof Error ? cause.message : "unknown";
+  const why = cause instanceof Error ? ` (${cause.message})` : "";
   return new ProtocolError({
     code: "InvalidInput",
-    what: `this device ${what} (${why})`,
-    todo: "Give an address where the other device listens, or a port that is free",
+    what: `this device ${what}${why}`,
+    todo: "Check `listen` on the listening device: it needs Node and a free port",
     cause,
   });
 }

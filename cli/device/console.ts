@@ -94,7 +94,7 @@ export class DeviceConsole {
     };
     const onError = (error: unknown): void => host.error(messageOf(error));
     const home = await Home.open({ ...options, policy, observe, onError });
-    host.out(`${home.id} is on. Type help to see what it can do.`);
+    host.out(`${home.id} is running. Type help to list the commands.`);
     opened = new DeviceConsole(host, home, questions);
     return opened;
   }

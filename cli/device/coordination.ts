@@ -23,7 +23,7 @@ export function lockCommands({ home, print }: CommandContext): Commands {
             print(`The ${operation} lock has ended.`);
         });
         print(
-          `Only ${home.id} may ${operation}, until it says unlock ${operation}: for ${LEASE_SECONDS} seconds at most.`,
+          `${home.id} holds the ${operation} lock for up to ${LEASE_SECONDS} seconds. Type unlock ${operation} to release it.`,
         );
       },
     },
@@ -32,7 +32,7 @@ export function lockCommands({ home, print }: CommandContext): Commands {
       summary: "release a lock",
       run: ({ words: [operation = ""] }) => {
         locks.get(operation)?.release();
-        print(locks.delete(operation) ? "Another may do it now." : "This device has no such lock.");
+        print(locks.delete(operation) ? "The lock is released." : "This device has no such lock.");
       },
     },
     count: {

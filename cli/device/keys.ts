@@ -75,7 +75,7 @@ export function keyCommands({ home, print, warn }: CommandContext): Commands {
         const until = wallClock({ epochMs: 1000 }).epoch() + SIGNATURE_SECONDS;
         const signed = await home.sign({ purpose, message, until }, { signal });
         print(`${toHex(signed.signature)} by the account's key ${toHex(signed.publicKey)}`);
-        print(`It is of account ${signed.statement.account}, and good until ${until}.`);
+        print(`Signed for account ${signed.statement.account}, valid until ${until}.`);
       },
     },
     encrypt: {

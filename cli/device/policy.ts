@@ -49,7 +49,7 @@ export function askedPolicy(ask: Ask, own: () => string, cooldown: number = COOL
       if (proposer === own()) return accepted;
       const who = `any ${threshold} of ${members.join(", ")}`;
       const key = replaces
-        ? `another ${keyset} key: what was derived from the present one cannot be derived again`
+        ? `a new ${keyset} key, so that keys derived from the old one are lost`
         : `the ${keyset} key`;
       return verdict(`${proposer} wants ${who} to use ${key}.`, asking);
     },

@@ -34,7 +34,7 @@ export class Questions {
   answer(isYes: boolean): void {
     const isDoubtful = isYes && this.#time.epoch() < this.#doubtfulUntil;
     this.#doubtfulUntil = -Infinity;
-    if (this.#open.length === 0) this.#say("Nobody has asked anything.");
+    if (this.#open.length === 0) this.#say("No question is pending.");
     else if (isDoubtful) this.#say("The question has changed just now. Read it, and answer again.");
     else this.#open.shift()?.answer(isYes);
     this.#show();
@@ -47,7 +47,7 @@ export class Questions {
     question.answer(false);
     if (at > 0) return;
     this.#doubtfulUntil = this.#time.epoch() + TYPING;
-    this.#say("That question is over: it needs no answer any more.");
+    this.#say("That question no longer needs an answer.");
     this.#show();
   }
 

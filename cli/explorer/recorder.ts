@@ -78,7 +78,7 @@ export class Recorder implements Onlooker {
     this.#end(lane);
     const at = this.#moments.length;
     const words = written === undefined ? (said.more ?? "") : eventInWords(written);
-    const more = words === "nothing more" ? "" : words;
+    const more = words === "no payload" ? "" : words;
     const moment = { epoch, lane, step: part.step ?? step, ...said, more };
     if (notice.kind === "wrote") {
       const turn = written?.iteration ?? 0;

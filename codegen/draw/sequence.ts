@@ -44,15 +44,15 @@ function drawStep<Code>(step: GlobalStep<Code>, kinds: Kinds): readonly string[]
     case "check":
       return [noteOver(at(step.at, roles), `${step.label} (is ${step.of} there?)`)];
     case "choice": {
-      const who = step.by === everyone ? "everyone decides alike" : `${step.by} decides`;
+      const who = step.by === everyone ? "everyone decides" : `${step.by} decides`;
       return drawParts("alt", "else", step.branches, `(${who})`, kinds);
     }
     case "rec": {
-      const turns = `${step.label}, up to ${amountText(step.atMost)} turns`;
+      const turns = `${step.label}, up to ${amountText(step.atMost)} iterations`;
       return [`loop ${escaped(turns)}`, ...nested(drawSteps(step.steps, kinds)), "end"];
     }
     case "again":
-      return [noteOver(roles, `${step.label} once more`)];
+      return [noteOver(roles, `repeat ${step.label}`)];
     case "parallel":
       return drawParts("par", "and", step.blocks, "", kinds);
     case "call":
@@ -61,11 +61,11 @@ function drawStep<Code>(step: GlobalStep<Code>, kinds: Kinds): readonly string[]
       ];
     case "acquire":
       return [
-        noteOver(playing(step, roles), `${step.label} = take ${step.lock} by ${running(step)}`),
+        noteOver(playing(step, roles), `${step.label} = acquire ${step.lock} by ${running(step)}`),
       ];
     case "release":
       return [
-        noteOver(playing(step, roles), `${step.label} = give ${step.lock} by ${running(step)}`),
+        noteOver(playing(step, roles), `${step.label} = release ${step.lock} by ${running(step)}`),
       ];
     case "abort":
       return arrows(step.by, roles, `abort, ${step.reason}`, undefined, "-x");

@@ -86,7 +86,7 @@ class NondeterminismSearch {
     const isSticky =
       value !== undefined && ts.isRegularExpressionLiteral(value) && /[gy]\w*$/.test(value.text);
     if (isSticky && /^(?:test|exec)$/.test(accessOn(target.use)?.key ?? "")) {
-      return `'${name}', which goes on from where it last found something`;
+      return `'${name}', which keeps its position between matches (lastIndex)`;
     }
     return mutationsIn(this.#graph).isState(target)
       ? `'${name}', which its module changes`

@@ -125,8 +125,8 @@ function readStep(call: CallExpression, reading: Reading): GlobalStep<SourceCode
     case "abort":
       return readAbort(call);
     case "returns": {
-      const todo = "Leave it out: the choreography returns, and not a part of it";
-      throw refuse(verbNode(call), "returns stands inside the choreography", todo);
+      const todo = "Remove it: returns goes once, at the end of the outermost chain";
+      throw refuse(verbNode(call), "returns is used inside a branch, loop or block", todo);
     }
     default:
       throw refuse(verbNode(call), `'${verb}' is not a verb of the language`, `Use ${verbs}`);

@@ -254,7 +254,7 @@ function boundRoles(
       throw refuseAt(
         call.place,
         `no argument is given for the role '${text}' of '${protocol.name.text}'`,
-        `Say who it is: '… as ${text}'`,
+        `Pass it: '… as ${text}'`,
       );
     }),
   );

@@ -151,7 +151,11 @@ function unfoldInteraction(
       const target = scope.loops.get(text);
       if (target !== undefined) return [{ kind: "again", target, name: text, place }];
       if (call.parent !== undefined) {
-        throw refuseAt(place, `no 'rec ${text}' is around this 'continue'`, "Name one that is");
+        throw refuseAt(
+          place,
+          `this 'continue' is not inside a 'rec ${text}'`,
+          "Name an enclosing rec",
+        );
       }
       return [{ kind: "again", name: text, place }];
     }

@@ -58,7 +58,7 @@ function opaqueTypes(
     const schema = names.give(`${uncapitalized(type)}Schema`);
     const origin = value.external === undefined ? "" : `, ${JSON.stringify(value.external)}`;
     const declaration = [
-      comment(`What Scribble calls ${value.name}${origin}: fill in its fields, and their schema.`),
+      comment(`The Scribble type ${value.name}${origin}: fill in its fields, and their schema.`),
       `export interface ${type} {`,
       "  readonly [field: string]: unknown;",
       "}",
@@ -106,7 +106,7 @@ function writePayload(
   const fields = fieldsOf(payload, opaque);
   const type = names.give(`${name}Payload`);
   const declaration = [
-    comment(`What ${name} carries.`),
+    comment(`The payload of ${name}.`),
     `export interface ${type} {`,
     ...fields.map((field) => `  readonly ${field.name}: ${field.type};`),
     "}",
@@ -164,7 +164,7 @@ function openedObject(schema: string): string {
 }
 
 function writeAbort(name: string): string {
-  return `/** What a device writes when it gives the session up. */
+  return `/** The event that a device writes when it aborts the session. */
 ${writeEvent(name, "abortPayload")}`;
 }
 
@@ -179,19 +179,19 @@ function writeAnswers(
     if (answer === undefined || seen.has(answer)) return [];
     seen.add(answer);
     return [
-      `  ${comment(`What ${by} says as ${name}.`)}`,
+      `  ${comment(`Returns the payload that ${by} sends as ${name}.`)}`,
       `  readonly ${answer}: () => ${payloads[index]?.type ?? "object"};`,
     ];
   });
   const choiceAnswers = choices.flatMap(({ answer, by, labels }) => [
-    `  ${comment(`How ${by} goes on.`)}`,
+    `  ${comment(`Returns the branch that ${by} chooses.`)}`,
     `  readonly ${answer}: () =>${union(answer, labels)};`,
   ]);
   const fields = [...payloadAnswers, ...choiceAnswers];
   if (fields.length === 0) return [];
   return [
     [
-      "/** What each device brings: every function here is the author's to write. */",
+      "/** The private inputs of each device. Implement these functions. */",
       "export interface Answers {",
       ...fields,
       "}",

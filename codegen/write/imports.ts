@@ -150,7 +150,7 @@ export function refuseClashes(script: ProjectedRole<SourceChoreography>): void {
   const clash = (what: string, todo = "Rename one of the two") =>
     new ProtocolError({ code: "NotProjectable", what, todo, where });
   if (reservedWords.has(role)) {
-    throw clash(`the role '${role}' is named like a word of JavaScript`, "Rename the role");
+    throw clash(`the role '${role}' is a reserved word in JavaScript`, "Rename the role");
   }
   if (role === exportName) {
     throw clash(`'${role}' is the name of a role and of the choreography`);

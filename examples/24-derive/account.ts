@@ -17,7 +17,7 @@ function loadShare(store: KeyStore): KeyShare {
   if (fits(keyShare, stored)) return stored;
   throw new ProtocolError({
     code: "Storage",
-    what: `what is stored as ${shareName} is not of this version`,
+    what: `the stored ${shareName} is from another version`,
     todo: "Use the version that wrote it, or another --account",
   });
 }

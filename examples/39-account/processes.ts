@@ -19,14 +19,14 @@ export async function liveApart(print: Print): Promise<readonly string[]> {
   try {
     const address = await start("relay", "relay", "--port", "0").says(/ws:\S+/);
     const laptop = device("laptop", "create", "--relay", address);
-    await laptop.says(/is on/);
+    await laptop.says(/is running/);
     for (const name of ["phone", "tablet"]) {
       laptop.type("invite");
       device(name, "join", await laptop.says(/join <its name> (\S+)/));
       await laptop.says(/has joined/);
     }
     const [, , phone] = programs;
-    await phone?.says(/is on/);
+    await phone?.says(/is running/);
     laptop.type("share 2");
     await laptop.says(/can use the dkd key/);
     laptop.type("derive mail ada@example.org");
@@ -35,7 +35,7 @@ export async function liveApart(print: Print): Promise<readonly string[]> {
     print("\nThe phone's power goes, in the midst of it all, and comes back.\n");
     await phone?.kill();
     const again = device("phone", "open");
-    await again.says(/is on/);
+    await again.says(/is running/);
     again.type("derive mail ada@example.org");
     return [before, await again.says(/: ([0-9a-f]{64})$/)];
   } finally {

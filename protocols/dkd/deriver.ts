@@ -173,7 +173,7 @@ export class Deriver {
     return new ProtocolError({
       code: "InvalidState",
       what: "this device has no share of the key",
-      todo: "Have the key shared anew, with this device among its members",
+      todo: "Call reshare on a device that has one, and list this one in members",
       where: { device: this.#options.agent.device.id },
     });
   }

@@ -78,7 +78,7 @@ export function linkKey(context: Pick<LinkContext, "self" | "params" | "device">
   throw new ProtocolError({
     code: "InvalidInput",
     what: `the key set '${keyset}' is not there for links`,
-    todo: "Make a key for the key set 'link', and use it for nothing else",
+    todo: "Generate a key with makeKey('link', …), and use it only for links",
     where: { device: context.self },
   });
 }

@@ -77,7 +77,7 @@ export function readOffer(encoded: Uint8Array): SignedOffer {
   refuseNewerMessage("the link offer", encoded);
   throw new ProtocolError({
     code: "NotAdmitted",
-    what: "these bytes are no offer of a link",
+    what: "the link offer is invalid",
     todo: "Have the other side send it again",
   });
 }

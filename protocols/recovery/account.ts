@@ -63,11 +63,11 @@ export function isRecovering({ state }: Ledger, { add }: AccountRecovery): boole
 export function newMember({ state }: Ledger, id: string): DeviceMember {
   const member = state.member(id);
   if (member?.kind === "device") return member;
-  throw misplaced(`${id} is no device of the account`);
+  throw misplaced(`${id} is not a device of the account`);
 }
 
 function misplaced(what: string): ProtocolError {
-  const todo = "Put each guardian and new device on the account with the new devices, once";
+  const todo = "Call recoveringRoster once per guardian, with only the new devices";
   return new ProtocolError({ code: "InvalidInput", what, todo });
 }
 

@@ -39,7 +39,7 @@ export function requirePresent({ account, params, self }: RewrapContext, to = se
     throw new ProtocolError({
       code: "Outdated",
       what: "the session is for other members than the account has, as far as this device has heard",
-      todo: "Start another one, for the constitution that holds",
+      todo: "Start a new session with the current constitution",
       where: { device: self },
     });
   }
@@ -48,7 +48,7 @@ export function requirePresent({ account, params, self }: RewrapContext, to = se
   throw new ProtocolError({
     code: "InvalidInput",
     what: `${to} is no device of the account`,
-    todo: "Name devices of the account as members: guardians have no part in its secrets",
+    todo: "List only devices as members: guardians do not receive these keys",
     where: { device: self },
   });
 }

@@ -22,8 +22,8 @@ const FILE = "member-keys";
 const OVERFLOW = "member-keys-overflow";
 const NAME_BYTES = 16;
 const damaged = {
-  what: "what is stored as this device's keys is damaged, or of another version",
-  todo: "Remove it, and run rewrap with a device that has them",
+  what: "the stored keyring is damaged, or from another version",
+  todo: "Delete member-keys from the store, and run rewrap with another device",
 };
 
 export class Keyring {
@@ -95,7 +95,7 @@ function lacking(what: string): ProtocolError {
   return new ProtocolError({
     code: "InvalidState",
     what: `this device does not have ${what}`,
-    todo: "Run rewrap with a device that has been there for longer",
+    todo: "Run rewrap with a device that joined earlier",
   });
 }
 

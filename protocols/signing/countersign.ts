@@ -260,7 +260,7 @@ function refused(what: string, { author: device, step }: GroupEvent): ProtocolEr
   return new ProtocolError({
     code: "InvalidState",
     what: `the group cannot be asked to sign: ${what}`,
-    todo: "Start the session with enough devices that have a share of the account's present key",
+    todo: "Start the session with enough devices that hold a share of the account's current key",
     where: { step, device },
   });
 }

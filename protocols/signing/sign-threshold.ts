@@ -40,7 +40,7 @@ export function signingSession(spec: SigningSpec): Session {
   if (key.threshold === 1) {
     throw new ProtocolError({
       code: "InvalidInput",
-      what: "one device is enough to sign with this key, and a session takes two",
+      what: "a signing session needs a threshold of at least 2",
       todo: "Sign with signByOne",
     });
   }

@@ -76,8 +76,8 @@ export class LawTrial {
   broken(what: string, cause?: unknown): ProtocolError {
     return new NonConformance({
       code: "InvalidInput",
-      what: `this is no ledger, since "${this.#law}" does not hold${this.#run}: ${what}`,
-      todo: `mend the ledger, then run this law again with the seed ${this.#options.seed}`,
+      what: `the ledger violates "${this.#law}"${this.#run}: ${what}`,
+      todo: `fix the ledger, then run this case again with the seed ${this.#options.seed}`,
       ...(cause === undefined ? {} : { cause }),
     });
   }

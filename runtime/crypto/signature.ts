@@ -224,7 +224,7 @@ export function checkPublicKey(publicKey: Uint8Array): void {
     throw new ProtocolError({
       code: "NotAdmitted",
       what: "a public key is not the canonical encoding of an Ed25519 point of prime order",
-      todo: "register the key that keyPair gives",
+      todo: "use the keys that deviceOf generates",
     });
   }
 }

@@ -120,7 +120,7 @@ export function heightKey(secret: VotingSecret, height: number) {
     throw new ProtocolError({
       code: "InvalidState",
       what: `this device has no voting key for height ${height} of the account`,
-      todo: "let the other devices decide, or have this one admitted anew with a new voting key",
+      todo: "let the other devices vote, or remove this one and join again under a new name",
     });
   }
   const path: readonly Uint8Array[] = [

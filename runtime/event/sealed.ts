@@ -80,7 +80,7 @@ export async function openPayload(
       code: "InvalidState",
       reason: "StaleKey",
       what: "the session names no sealing key that this device has",
-      todo: "Open sessions that have sealed steps with the keys that their devices offer",
+      todo: "Call agent.offerSealingKey() on each device, then start a new session",
       where: { step: place.step, device: device.id },
     });
   }

@@ -49,7 +49,7 @@ export function amountsOf(
           : ` from ${from} to ${most}, or name more ${family} devices than ${most}`;
       return {
         code: "Infeasible",
-        what: `${name} is ${value ?? "no number"}${reasonFor(amount, turn)}`,
+        what: `${name} is ${value ?? "not a number"}${reasonFor(amount, turn)}`,
         todo: `Give a whole number${range}`,
         cause,
       };
@@ -98,8 +98,8 @@ function numberIn(value: unknown): number | undefined {
 
 function reasonFor(amount: AnyAmount, turn: number): string {
   if (typeof amount === "number" || amount === "all" || secondsOf(amount) !== undefined) return "";
-  if (typeof amount === "string") return `, as the parameter '${amount}' says`;
-  return turn === 0 ? ", as its function says" : `, as its function says of turn ${turn}`;
+  if (typeof amount === "string") return ` (from the parameter '${amount}')`;
+  return turn === 0 ? " (from its function)" : ` (from its function, in iteration ${turn})`;
 }
 
 /** Whether a span or a count of the script can depend on the session's params. */

@@ -44,7 +44,7 @@ export function start(given: Script, session: ScriptSession): Step {
 export function proceed(state: InterpreterState, result: InstructionResult): Step {
   const { pending } = state;
   if (pending === undefined || isEnding(pending)) {
-    throw misused(state, `the script has ended, and an answer '${result.kind}' came`);
+    throw misused(state, `'${result.kind}' was answered after the script ended`);
   }
   if (result.kind === "Failed") return pend(state, { kind: "Abort", error: result.error });
   const isOvertaken =
@@ -105,7 +105,7 @@ function arrive(state: InterpreterState): Step {
     if (node === undefined) {
       if (at.frames.length > 1) at = { ...at, frames: leave(at.frames) };
       else if (at.outer.length > 0) return pend(at, { kind: "EndOfBlock" });
-      else throw misused(at, "the script has no node here: it lacks its Return");
+      else throw misused(at, "the script ends without a Return");
     } else if (node.instruction === "Loop") {
       if (at.script.recursions === undefined) return pend(at, failed(at, outdated(node.label)));
       at = { ...at, frames: enter(at.frames, node.steps, node.label) };
@@ -127,8 +127,8 @@ function outdated(loop: string) {
 
 function lost(loop: string, isIdle: boolean) {
   const what = isIdle
-    ? `the loop '${loop}' takes no step in a turn`
-    : `the script goes back to the loop '${loop}', which is not around it`;
+    ? `the loop '${loop}' has an iteration without steps`
+    : `the script repeats the loop '${loop}' from outside it`;
   return { code: "InvalidState", what, todo: "Run aura generate" } as const;
 }
 
@@ -179,12 +179,12 @@ function named(
   value: unknown,
 ): Step {
   if (node.instruction !== "WriteToLedger" && node.instruction !== "AwaitEvent") {
-    throw misused(state, `'${node.instruction}' is of nobody in particular`);
+    throw misused(state, `'${node.instruction}' does not take 'only'`);
   }
   const member = names.find((name) => name === value);
   if (member === undefined) {
     const what = `'only' names ${typeof value === "string" ? `'${value}'` : "nobody"}, and the step is for one of ${names.join(", ")}`;
-    const todo = "Let it return the device id of a member, as participants and author have it";
+    const todo = "Return the device id of a member, as in participants";
     return pend(state, failed(state, { code: "ActionFailed", what, todo }));
   }
   const next = partFor(node, state, member);

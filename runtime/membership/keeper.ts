@@ -130,7 +130,7 @@ export class AccountKeeper {
       what: isDecided()
         ? "the account's devices have agreed on another change first"
         : "this device's keeper was closed before the account's devices had agreed",
-      todo: "Look at the account as it is now, and propose the change again if it is still wanted",
+      todo: "Check the current membership, and propose the change again if needed",
     });
   }
 
@@ -416,6 +416,6 @@ function voteless(): ProtocolError {
   return new ProtocolError({
     code: "NotAdmitted",
     what: "no device of the account has a vote",
-    todo: "Make the account of devices that have one, as makeMember(device, 0) gives them",
+    todo: "Create the roster with accountRoster([await makeMember(device, 0)])",
   });
 }

@@ -83,9 +83,9 @@ function bodyOf(
   payload: unknown,
 ) {
   const fact = readFact(type, payload);
-  if (typeof fact === "string") throw unfit(type, `its payload is not one of ${type} (${fact})`);
+  if (typeof fact === "string") throw unfit(type, `invalid payload for ${type} (${fact})`);
   if (authorizationOf(type) !== kind)
-    throw unfit(type, `${type} is for a ${authorizationOf(type)}`);
+    throw unfit(type, `${type} needs ${authorizationOf(type)} authorization`);
   const [step, iteration] = slotOf(fact);
   return { version: 1, account, session: account, step, iteration, type, payload } as const;
 }
@@ -94,7 +94,7 @@ function unfit(step: string, what: string): ProtocolError {
   return new ProtocolError({
     code: "InvalidInput",
     what,
-    todo: "see the table of account events for its fields and its signer",
+    todo: "see the account events in docs/ledger.md",
     where: { step },
   });
 }

@@ -42,7 +42,7 @@ const kept = record<Kept>({
 });
 const damaged = {
   what: "this device's voting key is damaged",
-  todo: "have the other devices admit this one with a new voting key",
+  todo: "remove this device, and join again under a new name",
 };
 
 /**

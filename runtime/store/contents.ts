@@ -94,7 +94,7 @@ export function readFolder(
     problems.push({
       file,
       fault: "Missing",
-      detail: "the file was there when the ledger was open",
+      detail: "the file existed when the ledger was last open",
     });
   }
   for (const { file, bytes } of events) {
@@ -114,7 +114,7 @@ export function readFolder(
   return { state, events, documents, problems, incarnation };
 }
 
-const FAILED_WRITE = { fault: "Torn", detail: "a write failed, and nothing counts of it" } as const;
+const FAILED_WRITE = { fault: "Torn", detail: "a failed write, which is ignored" } as const;
 
 /** A state is written whenever files of events are. */
 function missing(
@@ -138,7 +138,7 @@ function readFile(
 ): FileReading {
   const kind = kindOf(file);
   if (kind === "passed over") return {};
-  if (kind === "stray") return { problem: { fault: "Stray", detail: "no file of a ledger" } };
+  if (kind === "stray") return { problem: { fault: "Stray", detail: "not a ledger file" } };
   let bytes: Uint8Array;
   try {
     bytes = files.read(`${folder}/${file}`).subarray(0, most);
@@ -202,7 +202,7 @@ function documentIn(file: string, bytes: Uint8Array): FileReading {
   const document = { file, account, events };
   if (damaged > 0) return { document, problem: { fault: "Damaged", detail: `${damaged} bytes` } };
   if (session === sessionOf(file)) return { document };
-  return { document, problem: { fault: "Misplaced", detail: `this is of session ${session}` } };
+  return { document, problem: { fault: "Misplaced", detail: `it belongs to session ${session}` } };
 }
 
 /** A file holds one thing, the one that its name says. */
@@ -214,8 +214,7 @@ function misplacementOf(file: string, { state, events }: FileReading) {
       : [eventsFile(events.origin.incarnation, events.origin.part)]),
   ];
   if (names.length === 1 && names[0] === file) return undefined;
-  if (names.length === 0)
-    return { fault: "Damaged", detail: "nothing in it says what it is" } as const;
+  if (names.length === 0) return { fault: "Damaged", detail: "it has no readable header" } as const;
   return { fault: "Misplaced", detail: `this is ${names.join(" and ")}` } as const;
 }
 

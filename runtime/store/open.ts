@@ -99,8 +99,8 @@ export function openFolder(
   if (!DEVICE_ID.test(device)) {
     throw new ProtocolError({
       code: "InvalidInput",
-      what: "the device's id is malformed",
-      todo: "open the ledger as one of the account's devices",
+      what: `${JSON.stringify(device)} is not a valid device id`,
+      todo: "use up to 32 lower-case letters, digits and hyphens, and no hyphen first",
       where: { device },
     });
   }

@@ -17,7 +17,7 @@ const kept = list(record<FilePart>({ path: text(), number: integer(), bytes: byt
 
 /** Until the function that it returns is called, or the tab is closed. */
 export function lock(name: string): Promise<() => Promise<void>> {
-  if (!isSecureContext) throw unkept("the page did not come over https");
+  if (!isSecureContext) throw unkept("the page is not on https or localhost");
   return new Promise((resolve, reject) => {
     const held: Promise<void> = navigator.locks.request(name, { ifAvailable: true }, (got) => {
       if (got === null) throw unkept("another tab has this device open");
@@ -73,8 +73,8 @@ export function unkept(cause: unknown): ProtocolError {
   const why = cause instanceof Error ? cause.message : String(cause);
   return new ProtocolError({
     code: "Storage",
-    what: `this tab cannot keep a device (${why})`,
-    todo: "Close the other tab, or let this page store data",
+    what: `this tab cannot store a device (${why})`,
+    todo: "Use one tab, over https, and allow site data",
     cause,
   });
 }

@@ -58,7 +58,7 @@ export function socketChannel(socket: ByteSocket): Channel {
 function tooLong(length: number): ProtocolError {
   return new ProtocolError({
     code: "InvalidInput",
-    what: `the other end of the socket announces a message of ${length} bytes; at most ${MAX_FRAME_BYTES} are taken`,
+    what: `the other end of the socket announces a message of ${length} bytes; the limit is ${MAX_FRAME_BYTES}`,
     todo: "Connect this socket to another device's `socketChannel` and to nothing else",
   });
 }

@@ -30,8 +30,8 @@ export function wallClock({ epochMs }: WallClockOptions): TimeSource {
   if (!Number.isSafeInteger(epochMs) || epochMs < 1) {
     throw new ProtocolError({
       code: "InvalidInput",
-      what: `an epoch of ${epochMs} ms`,
-      todo: "give the length of an epoch as a whole number of milliseconds, at least 1",
+      what: `epochMs cannot be ${epochMs}`,
+      todo: "pass a whole number of milliseconds, at least 1",
     });
   }
   let [latest, read] = [Date.now(), performance.now()];

@@ -42,7 +42,7 @@ export interface Verification {
   /** Whether that was all of them. */
   readonly isExhaustive: boolean;
   readonly counterexamples: readonly Counterexample[];
-  /** What never happens though it should be possible: a branch, or an end at which all are done. */
+  /** What never happens though it should be possible: a branch, or a run in which every device completes. */
   readonly unreached: readonly string[];
   /** The ways in which runs end. */
   readonly outcomes: readonly string[];
@@ -68,7 +68,7 @@ export function verify(
   const expected = branchesOf(Object.values(scripts));
   const unreached = [
     ...expected.filter((branch) => !search.branches.has(branch)),
-    ...([...search.outcomes].some(isGood) ? [] : ["an end at which all are done"]),
+    ...([...search.outcomes].some(isGood) ? [] : ["a run in which every device completes"]),
   ];
   return {
     holds: counterexamples.length === 0 && (unreached.length === 0 || !isExhaustive),

@@ -202,7 +202,7 @@ it("what cannot be is said before anybody does anything", async () => {
   const { account } = found(members[0]);
   const sharing = { members: names, threshold: 2 };
   const request = { application: "mail", context: "" };
-  const none = /alice: the account has no dkd key; it has no keys yet. Make it with makeKey/;
+  const none = /alice: the account has no dkd key; it has no keys yet. Generate it with makeKey/;
   await expect(account.derive(request, names)).rejects.toThrow(none);
   await expect(account.reshare("dkd", sharing, names)).rejects.toThrow(none);
   await until(account.makeKey("sig", sharing));
@@ -210,9 +210,11 @@ it("what cannot be is said before anybody does anything", async () => {
   await expect(account.makeKey("sig", sharing)).rejects.toThrow(/has a sig key already. Use that/);
   await until(account.makeKey("dkd", sharing));
   await expect(account.derive(request, [...names, "bab"])).rejects.toThrow(/has no device 'bab'/);
-  const few = /alice cannot use the key from here: alice, bob, mallory have shares, and it takes 2/;
+  const few = /alice cannot use the key: alice, bob, mallory have shares, and 2 are needed/;
   await expect(account.derive(request, ["alice"])).rejects.toThrow(few);
-  await expect(account.derive(request, ["bob", "mallory"])).rejects.toThrow(/this device among/);
+  await expect(account.derive(request, ["bob", "mallory"])).rejects.toThrow(
+    /including this device/,
+  );
   await expect(account.change({ remove: ["bab"] })).rejects.toThrow(
     /'bab' cannot be removed because it is not a member/,
   );

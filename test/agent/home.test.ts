@@ -71,7 +71,7 @@ it("two of three go on without a device that is lost, on their holder's word", a
   const roster = changedByHand(laptop.account.agent.ledger, { remove: ["tablet"] });
   const { roster: old } = phone.account.agent.ledger.state;
   const foreign = { ...roster, account: "0".repeat(64) };
-  await expect(phone.adopt(foreign)).rejects.toThrow(/of another account/);
+  await expect(phone.adopt(foreign)).rejects.toThrow(/belongs to another account/);
   for (const home of [laptop, phone]) await home.adopt(roster);
   await expect(phone.adopt(old)).rejects.toThrow(/undoes a removal/);
   // They leave the room that the lost device knows.
@@ -88,7 +88,7 @@ it("a name that no device can have is refused, and the folder stays empty", asyn
   expect(existsSync(home.folder)).toBe(false);
   expect(await hasAccount(home)).toBe(false);
   expect(await hasAccount({ folder: `${root}/tablet` })).toBe(true);
-  await expect(open("ada")).rejects.toThrow(/has no device of an account. Create/);
+  await expect(open("ada")).rejects.toThrow(/holds no account. Check the folder/);
 });
 
 it("a part that fails to close keeps no other open", async () => {

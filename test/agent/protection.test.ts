@@ -19,8 +19,14 @@ const open = (passphrase?: string) =>
 
 const ways = [
   ["a passphrase", "none", "correct horse", undefined, "none was given"],
-  ["none", "a passphrase", undefined, "correct horse", "a passphrase was given"],
-  ["a passphrase", "another", "correct horse", "battery staple", "of another passphrase"],
+  ["none", "a passphrase", undefined, "correct horse", "has no passphrase, but one was given"],
+  [
+    "a passphrase",
+    "another",
+    "correct horse",
+    "battery staple",
+    "does not open with this passphrase",
+  ],
 ] as const;
 
 test.each(ways)(

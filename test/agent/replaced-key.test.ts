@@ -112,6 +112,6 @@ it("the group signs with the key that took the place of another", async () => {
 
 it("there is nothing to replace where the account has no such key", async () => {
   const { members } = await teamOf(names);
-  const none = /the account has no dkd key; it has no keys yet. Make it with makeKey/;
+  const none = /the account has no dkd key; it has no keys yet. Generate it with makeKey/;
   await expect(found(members[0]).account.replaceKey("dkd", sharing)).rejects.toThrow(none);
 });

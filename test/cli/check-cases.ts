@@ -88,7 +88,7 @@ export const fileCases: readonly FileCase[] = [
     path: "poll.ts",
     text: edited(["abort: AbortPoll", "abort: "]),
     exit: 1,
-    says: "poll.ts:8:10: Expression expected. Correct the syntax: the generator reads what the compiler can. (AURA1801)",
+    says: "poll.ts:8:10: Expression expected. Correct the syntax error. (AURA1801)",
   },
   {
     code: "AURA1802",
@@ -136,7 +136,7 @@ export const fileCases: readonly FileCase[] = [
     path: "poll.ts",
     text: reading("Answer", "everyone"),
     exit: 1,
-    says: "poll.ts:15:48: step Count: devices may hold different versions of 'Answer', which last names, and everyone computes this from 'last'. Let one role broadcast what it makes of 'Answer', and name that in last. (AURA1808)",
+    says: "poll.ts:15:48: step Count: devices may hold different versions of 'Answer', which last names, and everyone computes this from 'last'. Let one role broadcast a value computed from 'Answer', and name that in last. (AURA1808)",
   },
   {
     code: "AURA1808",

@@ -101,7 +101,7 @@ it("a laptop invites a phone, and the two derive a key when both say yes", async
   const [unwanted] = (await laptop.hears(/dkd +\w+: waits for phone/)).trim().split(" ");
   laptop.type("watch");
   laptop.type(`cancel ${unwanted}`);
-  await phone.hears(/^That question is over/);
+  await phone.hears(/^That question no longer needs/);
   laptop.type("derive mail ada@example.org");
   await phone.hears(
     /laptop wants to derive the key of mail ada@example.org. This device will learn the key, as will laptop/,
@@ -112,7 +112,7 @@ it("a laptop invites a phone, and the two derive a key when both say yes", async
   expect(await laptop.hears(/mail ada@example.org: [0-9a-f]{64}$/)).toBeDefined();
 
   phone.type("lock backup");
-  await phone.hears(/Only phone may backup/);
+  await phone.hears(/phone holds the backup lock/);
   await laptop.answers("lock backup", /phone.*lock|lock.*phone/);
   laptop.type("derive mail again");
   await phone.hears(/mail again/);
@@ -167,11 +167,11 @@ it("who leaves something out is told what to type", async () => {
   desktop.type("sessions");
   await desktop.hears(/No running sessions/);
   desktop.type("yes");
-  await desktop.hears(/Nobody has asked/);
+  await desktop.hears(/No question is pending/);
 });
 
 it("a relay's address that is none is refused, and nothing is made of it", async () => {
   await expect(create("tablet", "--yes")).rejects.toThrow(/invalid relay URL/);
   await create("tablet");
-  await expect(create("tablet")).rejects.toThrow(/has a device .* already/);
+  await expect(create("tablet")).rejects.toThrow(/already holds an account/);
 });

@@ -133,7 +133,7 @@ describe("a diagram", () => {
   par_->>end_: Note* (all)
   par_->>par_: Note* (all)
   par_->>off_: Note* (all)
-  alt Else (everyone decides alike)
+  alt Else (everyone decides)
     end_->>off_: Else
   else Loop
     Note over end_,off_: Loop (sleep)

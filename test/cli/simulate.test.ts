@@ -42,7 +42,7 @@ describe("a protocol that breaks", () => {
       broken: [
         {
           property: "progress",
-          what: "alice, as member, waits for Vote since epoch 0: 1 of 2 came, not heard from: bob",
+          what: "alice, as member, waits for Vote since epoch 0: 1 of 2 received, missing: bob",
           again: expect.stringContaining(word),
         },
       ],

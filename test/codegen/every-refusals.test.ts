@@ -99,7 +99,7 @@ const cases: readonly Refused[] = [
     from: '.again("Haggle")',
     to: '.returns("Haggle")',
     at: 'returns("Haggle")',
-    says: "returns stands inside the choreography. Leave it out: the choreography returns, and not a part of it.",
+    says: "returns is used inside a branch, loop or block. Remove it: returns goes once, at the end of the outermost chain.",
   },
   {
     name: "another word for absence",

@@ -50,7 +50,7 @@ const wrong: readonly (readonly [string, string, string])[] = [
     "count.ts:1:51",
     "getDay, which follows the device's time",
   ],
-  ["() => all.test('a'); const all = /a/g", "count.ts:1:28", "'all', which goes on from where it"],
+  ["() => all.test('a'); const all = /a/g", "count.ts:1:28", "'all', which keeps its position"],
   ["() => (A.n += 1); class A { static n = 0 }", "count.ts:1:29", "'A', which its module changes"],
   ["() => drawn; const drawn = Math.random()", "count.ts:1:49", "'drawn' uses Math.random"],
   [

@@ -266,7 +266,7 @@ export const unreadable: readonly Wrong[] = [
       ['by: "chair"', 'by: "class"'],
     ],
     says: [
-      "poll.ts:4:21, protocol poll, role class: the role 'class' is named like a word of JavaScript. Rename the role.",
+      "poll.ts:4:21, protocol poll, role class: the role 'class' is a reserved word in JavaScript. Rename the role.",
     ],
   },
   {
@@ -276,7 +276,7 @@ export const unreadable: readonly Wrong[] = [
       ['by: "chair"', 'by: "await"'],
     ],
     says: [
-      "poll.ts:4:21, protocol poll, role await: the role 'await' is named like a word of JavaScript. Rename the role.",
+      "poll.ts:4:21, protocol poll, role await: the role 'await' is a reserved word in JavaScript. Rename the role.",
     ],
   },
   {
@@ -293,8 +293,8 @@ export const unreadable: readonly Wrong[] = [
     name: "a syntax error",
     edits: [["session: ", "session "]],
     says: [
-      "poll.ts:6:11: ',' expected. Correct the syntax: the generator reads what the compiler can.",
-      "poll.ts:6:34: ':' expected. Correct the syntax: the generator reads what the compiler can.",
+      "poll.ts:6:11: ',' expected. Correct the syntax error.",
+      "poll.ts:6:34: ':' expected. Correct the syntax error.",
     ],
   },
 ];

@@ -113,7 +113,7 @@ test("secrets at rest need the passphrase that they were sealed under", async ()
   expect(kept.toSorted()).toEqual(["device.sealed", "dkd-share.sealed", "vault.key"]);
   const wrong = await derive(account, { AURA_PASSPHRASE: "battery staple" });
   expect(wrong.code).toBe(2);
-  expect(wrong.error).toContain("vault.key is of another passphrase");
+  expect(wrong.error).toContain("vault.key does not open with this passphrase");
   const right = await derive(account, { AURA_PASSPHRASE: "correct horse" });
   expect(keysIn(right.out)).toEqual(keysIn(made.out));
   const sealed = readFileSync(join(home, "locked", device, "device.sealed"));

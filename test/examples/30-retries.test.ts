@@ -22,5 +22,5 @@ it.each([
 
 it("does not begin with no tries at all", async () => {
   const { error } = await perform(play(0, 0));
-  expect(error("alice").what).toBe("atMost is 0, as the parameter 'tries' says");
+  expect(error("alice").what).toBe("atMost is 0 (from the parameter 'tries')");
 });

@@ -103,6 +103,8 @@ describe("a schema", () => {
 
   it("refuses one of another library inside, when it is declared", () => {
     const { "~standard": standard } = text();
-    expect(() => list({ async: false, "~standard": standard })).toThrow("not Valibot's");
+    expect(() => list({ async: false, "~standard": standard })).toThrow(
+      "comes from another library",
+    );
   });
 });

@@ -21,8 +21,8 @@ export class Room {
     if (key.length !== ROOM_KEY_BYTES) {
       throw new ProtocolError({
         code: "InvalidInput",
-        what: `the secret of an account's room has ${key.length} bytes`,
-        todo: `Draw ${ROOM_KEY_BYTES} random bytes once, and give them to each device of the account`,
+        what: `the relay channel's key has ${key.length} bytes`,
+        todo: `Use the same ${ROOM_KEY_BYTES} random bytes on every device of the account`,
       });
     }
     this.#key = key;

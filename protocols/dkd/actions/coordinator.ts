@@ -17,7 +17,7 @@ export function describe({ device, entropy, self }: DkdContext): DescribeDkdSess
   throw new ProtocolError({
     code: "InvalidInput",
     what: "the coordinator does not say what the key is for",
-    todo: "Give it a request, with application and context, among its inputs",
+    todo: "Pass request: { application, context } in its inputs",
     where: { device: self },
   });
 }

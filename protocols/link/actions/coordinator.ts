@@ -57,7 +57,7 @@ function unusable({ self }: LinkContext, what: string): ProtocolError {
   return new ProtocolError({
     code: "InvalidInput",
     what,
-    todo: "Give it a request among its inputs, with the offer that the other account has signed",
+    todo: "Pass a request with the other account's signed offer in its inputs",
     where: { device: self },
   });
 }

@@ -52,7 +52,7 @@ function refused(device: string, why: string): ProtocolError {
   return new ProtocolError({
     code: "Rejected",
     what: `this guardian takes no part in the recovery: ${why}`,
-    todo: "Call the other guardians, and start another recovery if this one comes to nothing",
+    todo: "Contact the other guardians, and call recover again if this attempt fails",
     where: { device },
   });
 }

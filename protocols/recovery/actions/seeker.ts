@@ -15,7 +15,7 @@ export function claim({ self, device, params }: RecoveryContext): true {
   throw new ProtocolError({
     code: "Rejected",
     what: "this device's vote is to go to another voting key than it has",
-    todo: "Start another recovery, with a guardian who takes the key from this device",
+    todo: "Start another recovery, and give the sponsor this device's voting key",
     where: { device: self },
   });
 }

@@ -17,7 +17,7 @@ export async function join(context: Proposed): Promise<JoinResharing> {
   throw new ProtocolError({
     code: "InvalidInput",
     what: "the session is about a key of another account",
-    todo: "Open a session about a key that the account has",
+    todo: "Reshare one of this account's keys",
     where: { device: self },
   });
 }

@@ -51,7 +51,7 @@ export function finalize({ Aggregate }: Ended): FinalizeSignature {
   throw new ProtocolError({
     code: "InvalidState",
     what: "this device ended the attempt with a signature, and does not have its shares any more",
-    todo: "Read the signature from the ledger, or start a new session",
+    todo: "Sign again, in a new session",
   });
 }
 

@@ -41,7 +41,7 @@ export function commit(context: Attempting): CommitNonces {
       code: "Aborted",
       reason: "Failed",
       what: "the next attempt is made without this device",
-      todo: "Read the signature from the ledger when the session is over",
+      todo: "No action is needed: the coordinator receives the signature",
       where: { device: self },
     });
   }

@@ -90,7 +90,7 @@ export function format0LedgerIn(folder: string, files: Files): Format0Ledger | u
       problems.push({
         file,
         fault: "Missing",
-        detail: "the file was there when the ledger was open",
+        detail: "the file existed when the ledger was last open",
       });
   }
   const lost = Math.max(0, (state?.events ?? 0) - events.length);

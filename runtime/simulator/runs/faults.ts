@@ -69,7 +69,7 @@ const effects: Readonly<Record<FaultKind, Effect>> = {
     },
   },
   full: {
-    words: ["has a full disk", "has room on its disk again"],
+    words: ["has a full disk", "has free disk space again"],
     begin: (world, { devices }) => {
       const disks = devices.flatMap((device) => world.device(device).disk ?? []);
       for (const disk of disks) disk.isFull = true;

@@ -88,7 +88,7 @@ export const properties = Object.freeze({
   secrecy: ({ secrets, events, ends }) => {
     const texts = [
       ...events.map(({ author, step, bytes }) => ({
-        place: `what ${author} wrote in ${step}`,
+        place: `the ${step} event of ${author}`,
         text: toHex(bytes),
       })),
       ...ends.flatMap(({ device, error }) =>
@@ -107,8 +107,8 @@ export const properties = Object.freeze({
   progress: ({ stuck }) =>
     stuck.map(
       ({ device, role, step, from, have, need, since }) =>
-        `${device}, as ${role}, waits for ${step} since epoch ${since}: ${have} of ${need} came, ` +
-        `not heard from: ${from.join(", ")}`,
+        `${device}, as ${role}, waits for ${step} since epoch ${since}: ${have} of ${need} received, ` +
+        `missing: ${from.join(", ")}`,
     ),
 
   /** A role gives up for a reason of the protocol, and not since its code failed, or lacks what it needs. */

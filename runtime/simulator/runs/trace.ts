@@ -17,7 +17,7 @@ export function wordsOf(notice: Notice): string | undefined {
     case "wrote":
       return `writes ${step}`;
     case "received":
-      return `has ${step} of ${notice.from.join(", ") || "nobody"}`;
+      return `receives ${step} from ${notice.from.join(", ") || "nobody"}`;
     case "slept":
       return `slept for ${notice.epochs} epochs`;
     case "blamed":

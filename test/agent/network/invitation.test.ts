@@ -158,7 +158,7 @@ it("nobody comes back in the place of a device whose keys it does not have", asy
   const { publicKey } = laptop.account.agent.device.signing;
   const impostor = { ...eve, id: "laptop", signing: { ...signing, publicKey } };
   await expect(join(code, impostor, time)).rejects.toMatchObject({ code: "Aborted" });
-  expect(String(errors.splice(0))).toMatch(/laptop comes with the keys of another device/);
+  expect(String(errors.splice(0))).toMatch(/laptop sent an invalid signature for its keys/);
   await withdraw();
 });
 
@@ -171,7 +171,7 @@ it("whoever answers in the place of the device that invites is found out", async
   const found = (channel: Channel): void => channel.send(encode({ height: 1, key }));
   closers.push(await meetAtRelay(placeOf(code), { time, random, found, onError }));
   const joining = join(code, keptDevice(storeOf("eve"), "eve"), time);
-  await expect(joining).rejects.toThrow(/somebody else answers to its invitation/);
+  await expect(joining).rejects.toThrow(/the inviter's key does not match the code/);
 });
 
 it("what was lost on the way is said again", async () => {

@@ -142,7 +142,7 @@ describe("a call that does not fit", () => {
       refusalOf(main("rec X { do Q(A, B); }", `aux protocol Q(role A, role B) { ${body} }`));
     expect(callee("m() from A to C;")).toContain("'C' is not a role of the protocol 'Q'");
     expect(callee("m() from A to B; continue X;")).toContain(
-      "no 'rec X' is around this 'continue'",
+      "this 'continue' is not inside a 'rec X'",
     );
   });
 

@@ -83,7 +83,7 @@ describe("a written choreography", () => {
         `type <x> "a */ evil() /*" from "f" as T; protocol P(role A, role B) { m(T) from A to B; }`,
       ),
     );
-    expect(text).toContain('/** What Scribble calls T, "a * / evil() /*": fill in its fields');
+    expect(text).toContain('/** The Scribble type T, "a * / evil() /*": fill in its fields');
   });
 
   it("type-checks as it is", () => {

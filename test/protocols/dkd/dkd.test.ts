@@ -140,7 +140,7 @@ describe("silent devices", () => {
     const endings = await deriveAll(stage, session, shares, ["alice", "bob"]);
     expect(errorOf(endings[0])).toMatchObject({
       code: "Infeasible",
-      what: "atLeast is 3, as the parameter 'threshold' says",
+      what: "atLeast is 3 (from the parameter 'threshold')",
     });
     expect(stage.clock.epoch()).toBe(0);
   });

@@ -111,7 +111,7 @@ it("makes the old shares useless to those who go by the account", async () => {
 
 describe("what cannot be is said before the first step", () => {
   it.each<[string, Partial<Plan>, RegExp]>([
-    ["too few dealers", { dealers: names(0) }, /atLeast is 2, as the parameter 'threshold' says/],
+    ["too few dealers", { dealers: names(0) }, /atLeast is 2 \(from the parameter 'threshold'\)/],
     ["a dealer without a share", { dealers: names(0, 3) }, /dave has no share of it/],
     ["a threshold above all members", { threshold: 4 }, /cannot be for 4 of 3 members/],
     ["one of several", { threshold: 1 }, /cannot be for 1 of 3 members/],

@@ -60,7 +60,7 @@ describe("a key that takes one device", () => {
     };
     const open = () =>
       signingSession({ ...spec, roster: scene().stage.roster, nonce: new Uint8Array(16) });
-    expect(open).toThrow("one device is enough to sign with this key");
+    expect(open).toThrow("a signing session needs a threshold of at least 2");
   });
 });
 

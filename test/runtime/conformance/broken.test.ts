@@ -212,7 +212,7 @@ describe("the suite finds out a ledger with", () => {
   test("what was asked, what was expected and what came instead", async () => {
     const error = await verdict((roster) => new SeesNoForks(roster), /^a nonce used twice/);
     expect(String(error)).toMatch(
-      /^ProtocolError: this is no ledger, since "a nonce used twice is evidence, and both events stay" does not hold: forks\(…\): expected \[\{author: "alice", hashes: \["[0-9a-f]{64}", "[0-9a-f]{64}"\], nonce: 0\}\], got \[\]\. Mend the ledger, then run this law again with the seed 7\.$/,
+      /^ProtocolError: the ledger violates "a nonce used twice is evidence, and both events stay": forks\(…\): expected \[\{author: "alice", hashes: \["[0-9a-f]{64}", "[0-9a-f]{64}"\], nonce: 0\}\], got \[\]\. Fix the ledger, then run this case again with the seed 7\.$/,
     );
   });
 });

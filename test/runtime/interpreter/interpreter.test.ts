@@ -234,7 +234,7 @@ describe("an answer that does not fit is the driver's mistake", () => {
     const cut = { ...script, steps: steps.slice(0, 1) };
     const step = start(cut, session);
     expect(failure(() => proceed(step.state, answer.CurrentEpoch)).what).toContain(
-      "lacks its Return",
+      "ends without a Return",
     );
   });
 });
@@ -273,13 +273,13 @@ describe("how many a threshold waits for", () => {
     [-1, 3, "atLeast is -1"],
     [1.5, 3, "atLeast is 1.5"],
     [Number.NaN, 3, "atLeast is NaN"],
-    ["quorum", 1, "atLeast is 2, as the parameter 'quorum' says"],
-    ["half", 3, "atLeast is 1.5, as the parameter 'half' says"],
-    ["text", 3, "atLeast is no number, as the parameter 'text' says"],
-    ["missing", 3, "atLeast is no number, as the parameter 'missing' says"],
-    ["toString", 3, "atLeast is no number, as the parameter 'toString' says"],
+    ["quorum", 1, "atLeast is 2 (from the parameter 'quorum')"],
+    ["half", 3, "atLeast is 1.5 (from the parameter 'half')"],
+    ["text", 3, "atLeast is not a number (from the parameter 'text')"],
+    ["missing", 3, "atLeast is not a number (from the parameter 'missing')"],
+    ["toString", 3, "atLeast is not a number (from the parameter 'toString')"],
     ["all", 0, "atLeast is 0"],
-    [() => 4, 3, "atLeast is 4, as its function says"],
+    [() => 4, 3, "atLeast is 4 (from its function)"],
   ])("%s of %i fails at once", (atLeast, size, what) => {
     const script = scriptOf("leader", gather("Votes", "crowd", atLeast));
     const { instruction } = start(script, { ...session, participants: participantsOf(size) });
@@ -311,7 +311,7 @@ describe("how long a sleep is", () => {
   });
 
   it.each(["half", "text", "missing", "toString"])("%s is none, and ends the script", (span) => {
-    const what = `epochs is ${span === "half" ? 1.5 : "no number"}, as the parameter '${span}' says`;
+    const what = `epochs is ${span === "half" ? 1.5 : "not a number"} (from the parameter '${span}')`;
     const error = { code: "Infeasible", what, where: { step: "Nap" } };
     expect(nap(span)).toMatchObject({ kind: "Abort", error });
   });
@@ -337,7 +337,7 @@ describe("how long a sleep is", () => {
     const epochs = (): number => {
       throw cause;
     };
-    const error = { what: "epochs is no number, as its function says", cause };
+    const error = { what: "epochs is not a number (from its function)", cause };
     expect(nap(epochs)).toMatchObject({ kind: "Abort", error });
   });
 });

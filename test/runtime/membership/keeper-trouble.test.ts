@@ -117,5 +117,7 @@ test("where no device has a vote, nobody waits for one", async () => {
   const time = virtualClock();
   const keeper = new AccountKeeper({ device, ledger, time, approve: () => true, onError });
   const change = keeper.change({ add: [await new Phone("bob").member(1)] });
-  await expect(change).rejects.toThrow(/no device of the account has a vote. Make the account of/);
+  await expect(change).rejects.toThrow(
+    /no device of the account has a vote. Create the roster with/,
+  );
 });

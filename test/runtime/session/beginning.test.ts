@@ -37,18 +37,18 @@ const loop = (atMost: number | string, ...steps: readonly ScriptNode[]): ScriptN
 it("a quorum larger than its family", async () => {
   const error = await refusal({ quorum: 3 }, gather("Votes", "crowd", "quorum"));
   expect(error.message).toBe(
-    "protocol test, step Votes, role leader: atLeast is 3, as the parameter 'quorum' says. " +
+    "protocol test, step Votes, role leader: atLeast is 3 (from the parameter 'quorum'). " +
       "Give a whole number from 1 to 2, or name more crowd devices than 2.",
   );
 });
 
 it("no turns, and a span before now", async () => {
   const turns = await refusal({ tries: 0 }, loop("tries", sleep("Nap", 1)));
-  expect(turns.what).toBe("atMost is 0, as the parameter 'tries' says");
+  expect(turns.what).toBe("atMost is 0 (from the parameter 'tries')");
   const wait = { label: "Votes", from: "crowd", event: Said, within: "patience" };
   const gathering: ScriptNode = { instruction: "AwaitThreshold", ...wait, atLeast: "all" };
   const span = await refusal({ patience: -1 }, gathering);
-  expect(span.what).toBe("within is -1, as the parameter 'patience' says");
+  expect(span.what).toBe("within is -1 (from the parameter 'patience')");
 });
 
 it("a function that fails in a later turn only, of the loop around it", async () => {
@@ -56,7 +56,7 @@ it("a function that fails in a later turn only, of the loop around it", async ()
   const inner = loop(2, sleep("Nap", shorter));
   const error = await refusal({ tries: 5 }, loop("tries", inner, sleep("Rest", shorter)));
   expect(error).toMatchObject({
-    what: "epochs is -1, as its function says of turn 4",
+    what: "epochs is -1 (from its function, in iteration 4)",
     where: { step: "Rest" },
   });
 });

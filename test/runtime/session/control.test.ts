@@ -203,9 +203,9 @@ describe("a loop", () => {
     [-1, "atMost is -1"],
     [1.5, "atMost is 1.5"],
     [Number.NaN, "atMost is NaN"],
-    ["half", "atMost is 1.5, as the parameter 'half' says"],
-    ["missing", "atMost is no number, as the parameter 'missing' says"],
-    ["toString", "atMost is no number, as the parameter 'toString' says"],
+    ["half", "atMost is 1.5 (from the parameter 'half')"],
+    ["missing", "atMost is not a number (from the parameter 'missing')"],
+    ["toString", "atMost is not a number (from the parameter 'toString')"],
   ] as const)("of %s turns ends the script at once", (atMost, what) => {
     const { instruction } = begin(
       loop(

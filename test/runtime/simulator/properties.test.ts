@@ -41,7 +41,7 @@ describe("what is found", () => {
       text: `my key is ${toHex(device.key)}`,
     }));
     const told = await brokenBy(member(tell, gather("Tell", "member", "all")));
-    expect(told.join("\n")).toMatch(/secrecy: a secret of alice appears in what \w+ wrote in Tell/);
+    expect(told.join("\n")).toMatch(/secrecy: a secret of alice appears in the Tell event of \w+/);
   });
 
   it("blame of an honest device", async () => {
