@@ -38,11 +38,13 @@ export { groupKeyFor } from "./session/send/group.ts";
 export type { Group } from "./session/send/group.ts";
 export type { GroupEvent, GroupSigned } from "./event/group-signed.ts";
 export { sealingKeysFor } from "./session/sealing/offers.ts";
-export { runScript } from "./session/run/driver.ts";
+export { runScript } from "./session/run/context.ts";
 
 export { childSession, openSession } from "./deprecated/open-session.ts";
 export type { Participants } from "../dsl/role.ts";
-export type { Calling, Session, SessionOrigin, SessionSpec } from "./event/session.ts";
+export type { Calling } from "./origin/child-session.ts";
+export type { Session, SessionOrigin } from "./event/session.ts";
+export type { SessionSpec } from "./origin/open-session.ts";
 export { sessionOutcome } from "./account/outcome.ts";
 export { outcomeOf } from "./monitor/outcome.ts";
 export type { SessionOutcome } from "./account/outcome.ts";
@@ -62,12 +64,12 @@ export type { AccountRoster } from "./account/authority.ts";
 export type {
   Constitution,
   ConstitutionChange,
-  DeviceMember,
   FormerMember,
   GroupKey,
   GuardianMember,
   Member,
 } from "./account/constitution.ts";
+export type { DeviceMember } from "./event/device.ts";
 export { accountSays } from "./membership/account-says.ts";
 export {
   changedBack,

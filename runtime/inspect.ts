@@ -1,73 +1,20 @@
 /** What a folder holds, for people and programs to look at. Nothing in it is changed. */
 
 import { ProtocolError } from "../dsl/errors.ts";
-import type { SessionStatus } from "./account/sessions.ts";
-import { toHex } from "./crypto/hash.ts";
-import type { UnclosedSession } from "./ledger/closing.ts";
-import type { MemoryLedger } from "./ledger/memory.ts";
-import type { Fork } from "./ledger/session-index.ts";
-import type { Quarantined } from "./ledger/quarantine.ts";
-import { constitutionOf } from "./account/constitution.ts";
 import type { AccountRoster } from "./account/authority.ts";
-import { type FileProblem, type FolderContents, readFolder } from "./store/contents.ts";
-import type { Files } from "./store/files.ts";
-import { nodeFiles } from "./store/node-files.ts";
-import { ArchiveFiles } from "./store/archive-files.ts";
-import { type LedgerKeys, RecordCodec } from "./store/codec.ts";
-import { loadLedger } from "./store/stored-ledger.ts";
-import type { Origin } from "./store/schema.ts";
+import { constitutionOf } from "./account/constitution.ts";
 import { withFormat0Events } from "./compat/format0/inspection.ts";
 import { format0LedgerIn, replayFormat0 } from "./compat/format0/ledger.ts";
-
-/** Two events that fill one place with different content. */
-export interface Equivocation {
-  readonly author: string;
-  readonly step: string;
-  readonly iteration: number;
-  readonly hashes: readonly string[];
-}
-
-export interface SessionInspection {
-  readonly session: string;
-  /** The account's own session, or one of a protocol. */
-  readonly isAccount: boolean;
-  /** Where it stands by its records; nothing where none says what it is. */
-  readonly status?: SessionStatus;
-  readonly events: readonly EventInspection[];
-  readonly heads: readonly string[];
-  readonly equivocations: readonly Equivocation[];
-  readonly forks: readonly Fork[];
-}
-
-export interface EventInspection {
-  readonly hash: string;
-  readonly author: string;
-  readonly step: string;
-  readonly iteration: number;
-  readonly type: string;
-  readonly nonce: number;
-  readonly epoch: number;
-}
-
-export interface LedgerInspection {
-  readonly account: string;
-  readonly device: string;
-  readonly devices: readonly string[];
-  readonly incarnation: number;
-  readonly epoch: number;
-  /** Hash of the account's state: equal on two devices that hold the same events. */
-  readonly stateHash: string;
-  readonly events: number;
-  /** Events that are in documents only, because the file that they were stored in is damaged. */
-  readonly recovered: number;
-  /** Events fewer than there were when the ledger was last closed or flushed. */
-  readonly lost: number;
-  readonly sessions: readonly SessionInspection[];
-  readonly quarantine: readonly Quarantined[];
-  /** Sessions that the account has closed, and of which other events are here than it says. */
-  readonly unclosed: readonly UnclosedSession[];
-  readonly problems: readonly FileProblem[];
-}
+import { toHex } from "./crypto/hash.ts";
+import type { MemoryLedger } from "./ledger/memory.ts";
+import { ArchiveFiles } from "./store/archive-files.ts";
+import { RecordCodec, type LedgerKeys } from "./store/codec.ts";
+import { readFolder, type FolderContents } from "./store/contents.ts";
+import type { Files } from "./store/files.ts";
+import type { Equivocation, LedgerInspection, SessionInspection } from "./store/inspection.ts";
+import { nodeFiles } from "./store/node-files.ts";
+import type { Origin } from "./store/schema.ts";
+import { loadLedger } from "./store/stored-ledger.ts";
 
 /**
  * Reads the ledger in a folder. Signatures are checked against the roster that the folder itself

@@ -6,7 +6,7 @@ export type {
   EventInspection,
   LedgerInspection,
   SessionInspection,
-} from "./inspect.ts";
+} from "./store/inspection.ts";
 export { openLedger } from "./store/node-files.ts";
 export { socketChannel } from "./sync/socket.ts";
 export type { ByteSocket } from "./sync/socket.ts";

@@ -1,7 +1,7 @@
 /** What the ledger says of an account that is to be recovered, and what it is afterwards. */
 import { ProtocolError } from "../../dsl/index.ts";
 import type { AccountRoster } from "../../runtime/account/authority.ts";
-import type { DeviceMember } from "../../runtime/account/constitution.ts";
+import type { DeviceMember } from "../../runtime/event/device.ts";
 import { isOver } from "../../runtime/account/sessions.ts";
 import { equalBytes } from "../../runtime/crypto/hash.ts";
 import { abortedStep, readRecord } from "../../runtime/event/record.ts";

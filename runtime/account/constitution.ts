@@ -6,20 +6,11 @@ import { ProtocolError } from "../../dsl/errors.ts";
 import { labelled, toHex } from "../crypto/hash.ts";
 import { checkPublicKey } from "../crypto/signature.ts";
 import type { VotingKey } from "../crypto/voting-key.ts";
-import { encode } from "../value/cbor.ts";
 import { detached } from "../event/detached.ts";
+import type { DeviceMember } from "../event/device.ts";
 import { show } from "../event/show.ts";
+import { encode } from "../value/cbor.ts";
 import { MAX_ENDS, MAX_FORMER, misshapen } from "./constitution-schema.ts";
-
-/** A device that belongs to the account. */
-export interface DeviceMember {
-  readonly id: string;
-  readonly kind: "device";
-  /** Ed25519 public key, 32 bytes. */
-  readonly signingKey: Uint8Array;
-  /** Without one, the device has no say in what becomes of the account. */
-  readonly votingKey?: VotingKey;
-}
 
 /** Whoever helps to get the account back when its devices are lost. It votes on nothing. */
 export interface GuardianMember {

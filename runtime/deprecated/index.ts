@@ -9,7 +9,7 @@ export type {
 export type {
   /** @deprecated Use `DeviceMember`. */
   DeviceMember as RosterDevice,
-} from "../account/constitution.ts";
+} from "../event/device.ts";
 export type {
   /** @deprecated Use `StackFrame`. */
   StackFrame as Frame,

@@ -5,7 +5,7 @@ import type { SignatureKeyPair } from "../crypto/signature.ts";
 import { systemEntropy } from "../crypto/system-entropy.ts";
 import { memorySecrets } from "./erasable.ts";
 import type { ErasableSecrets } from "./erasable.ts";
-import type { DeviceMember } from "../account/constitution.ts";
+import type { VotingKey } from "../crypto/voting-key.ts";
 
 export interface Device {
   /** Device id, as in the roster. */
@@ -44,6 +44,16 @@ export function deviceOf(
     erasable,
     random,
   });
+}
+
+/** A device that belongs to the account. */
+export interface DeviceMember {
+  readonly id: string;
+  readonly kind: "device";
+  /** Ed25519 public key, 32 bytes. */
+  readonly signingKey: Uint8Array;
+  /** Without one, the device has no say in what becomes of the account. */
+  readonly votingKey?: VotingKey;
 }
 
 /** What the account's roster says of a device. */

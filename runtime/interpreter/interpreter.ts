@@ -8,13 +8,11 @@
  */
 import { present } from "../../dsl/present.ts";
 import type { Script, ScriptNode } from "../../dsl/projection/script.ts";
-import { fromFormat0, latestAfterAgain } from "../compat/format0/script.ts";
+import { fromFormat0 } from "../compat/format0/script.ts";
 import { detached } from "../event/detached.ts";
 import { membersOf } from "../event/session.ts";
 import { iterationOf, performance } from "./counts.ts";
-import { arrival, arrivalAt, overrun } from "./turns.ts";
 import { advance, backTo, enter, frameOf, leave, nodeOf } from "./frames.ts";
-import { failed, instructionOf, misused, partFor, pinnableAt } from "./request.ts";
 import type {
   Ending,
   Facts,
@@ -25,6 +23,8 @@ import type {
   ScriptSession,
   Step,
 } from "./instruction.ts";
+import { failed, instructionOf, misused, partFor, pinnableAt } from "./request.ts";
+import { arrival, arrivalAt, latestAfterAgain, overrun } from "./turns.ts";
 
 /** Starts `script`: its first instruction. */
 export function start(given: Script, session: ScriptSession): Step {

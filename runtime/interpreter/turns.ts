@@ -1,7 +1,6 @@
 /** In which turn of which recursion a role is: told by its steps, as the choreography is written. */
 import type { Recursion, Script, ScriptNode } from "../../dsl/projection/script.ts";
 import { isStep } from "../../dsl/projection/turns.ts";
-import { isFormat0Loop } from "../compat/format0/script.ts";
 import { amountsOf } from "./amount.ts";
 import type { AmountFault } from "./amount.ts";
 import { iterationOf } from "./counts.ts";
@@ -35,12 +34,31 @@ export function arrivalAt(state: InterpreterState, step: string): Arrival {
       // The recursions in it begin anew, and what the old turn made known ends with it.
       isNew = true;
       now.push(turnOf(recursion, before.turn + 1, facts));
-      if (!isFormat0Loop(recursion)) known = without(known, recursion.steps);
+      if (againOf(recursion) === undefined) known = without(known, recursion.steps);
     } else {
       now.push(before);
     }
   }
   return { facts: known, turns: now, latest: Object.freeze({ step, turns: Object.freeze(now) }) };
+}
+
+/**
+ * A converted script can name a pseudo-step for a loop's `Again`. An iteration of such a loop ends there, and its
+ * values stay known in the next one.
+ */
+function againOf(
+  recursion: (Recursion & { readonly again?: string }) | undefined,
+): string | undefined {
+  return recursion?.again;
+}
+
+/** The role's latest step once it has gone back to the start of `loop`. */
+export function latestAfterAgain(
+  { script, latest }: InterpreterState,
+  loop: string,
+): InterpreterState["latest"] {
+  const step = againOf(script.recursions?.find(({ label }) => label === loop));
+  return step === undefined ? latest : latest && { ...latest, step };
 }
 
 /** Whether a part of the step is done: it was written to some, or is still to be waited for. */

@@ -5,7 +5,7 @@
  */
 import type { Awaitable } from "../../dsl/action.ts";
 import { ProtocolError } from "../../dsl/errors.ts";
-import type { DeviceMember } from "../account/constitution.ts";
+import type { DeviceMember } from "../event/device.ts";
 import { forgetBelow, makeVotingSecret, votingKeyOf } from "../crypto/voting-key.ts";
 import type { VotingKey, VotingSecret } from "../crypto/voting-key.ts";
 import { fromHex, toHex } from "../crypto/hash.ts";

@@ -9,17 +9,25 @@ import { formatOf } from "../ledger/format-support.ts";
 import { FORMAT, newerFormat } from "../format.ts";
 import { objectionTo } from "../ledger/admission.ts";
 import type { Ledger } from "../ledger/ledger.ts";
-import { readFormat0Origin } from "../compat/format0/schema.ts";
+import { readCbor } from "../value/cbor.ts";
+import { isPlainObject } from "../value/plain.ts";
 
 /** The error for a record whose checksum is right and whose fields are unknown: another release wrote it that way. */
 export function unknownRecord(path: string, payload: Uint8Array): ProtocolError {
-  if (readFormat0Origin(payload) === undefined)
-    return newerMessage(path, payload) ?? newerFormat(path);
+  const newer = newerMessage(path, payload);
+  if (newer !== undefined || !listsDevices(payload)) return newer ?? newerFormat(path);
   return new ProtocolError({
     code: "Outdated",
     what: `${path} belongs to a format 0 ledger, which is read-only because its membership rules were insecure`,
     todo: "Read it with readFormat0Ledger or `aura ledger inspect`, and use a new folder for new sessions. See docs/upgrading.md",
   });
+}
+
+/** The first record of a format 0 log lists the account's devices, where later formats have a constitution. */
+function listsDevices(payload: Uint8Array): boolean {
+  const reading = readCbor(payload, { maxBytes: payload.length, maxDepth: 16 });
+  if (!reading.ok || !isPlainObject(reading.value)) return false;
+  return "devices" in reading.value && !("constitution" in reading.value);
 }
 
 /** Only admitted events are logged. So a logged event with unknown fields or an unknown type was admitted by newer rules. */

@@ -1,40 +1,40 @@
 /**
- * The answer of an action of the author's. It can take long, for the action may ask a person: meanwhile the role
- * hears the others, and goes on without it where it is not wanted any more.
+ * Waits for a user's function. That can take long, for example if it prompts a person, so the role keeps receiving
+ * meanwhile and stops waiting once the answer is no longer needed.
  */
 import type { Awaitable } from "../../dsl/action.ts";
 import { aMoment, isPromise, settled } from "../task.ts";
 import type { Task } from "../task.ts";
-import { lookUntil } from "../session/receive/quorum.ts";
-import type { Looking } from "../session/receive/quorum.ts";
+import { waitFor } from "./watch.ts";
+import type { Watch } from "./watch.ts";
 
-/** Runs an action, which can ask for its signal. */
+/** Calls the function. Its signal is created on first use. */
 type Run<Value> = (signal: () => AbortSignal) => Awaitable<Value>;
 
 /**
- * Runs the action with a signal of its own, which fires once the answer is there, or not wanted any more. What the
- * action does after that is nobody's business.
+ * The function's signal fires when it has answered or is no longer needed. Anything that it returns or throws after
+ * that is ignored.
  *
- * @param wanting until when the answer is wanted
- * @returns the answer, or why it is not wanted
- * @throws what the action throws while it is wanted
+ * @param needed ends when the answer is no longer needed
+ * @returns the answer, or the result of `needed`
+ * @throws what the function throws while it is needed
  */
 export function* answerOf<Value, Over>(
   run: Run<Value>,
-  wanting: Looking<Over, Over>,
+  needed: Watch<Over, Over>,
 ): Task<{ readonly answer: Value } | { readonly over: Over }> {
   let controller: AbortController | undefined;
-  let onAsked = (): void => undefined;
-  const given = run(() => {
+  let onChange = (): void => undefined;
+  const returned = run(() => {
     if (controller === undefined) {
       controller = new AbortController();
-      onAsked();
+      onChange();
     }
     return controller.signal;
   });
-  if (!isPromise(given)) {
+  if (!isPromise(returned)) {
     controller?.abort();
-    return { answer: given };
+    return { answer: returned };
   }
   let answer: { readonly take: () => Value } | undefined;
   const fail = (error: unknown): void => {
@@ -43,22 +43,23 @@ export function* answerOf<Value, Over>(
     };
     answer = { take };
   };
-  const done = given.then((value) => void (answer = { take: () => value }), fail);
-  // An answer that is at hand is given, though the step be over.
+  const done = returned.then((value) => void (answer = { take: () => value }), fail);
+  // An immediate answer is used even if the step is already over.
   yield* settled(Promise.race([done, aMoment()]));
-  const end = yield* lookUntil({
-    ...wanting,
-    look: () => {
+  const end = yield* waitFor({
+    ...needed,
+    check: () => {
       if (answer !== undefined) return answer;
-      const over = wanting.look();
+      const over = needed.check();
       return over === undefined ? undefined : { over };
     },
-    late: () => ({ over: wanting.late() }),
-    listen: (hear) => {
-      onAsked = hear;
-      void done.then(hear);
+    atDeadline: () => ({ over: needed.atDeadline() }),
+    listen: (wake) => {
+      onChange = wake;
+      void done.then(wake);
+      return () => undefined;
     },
-    // Where it has not asked for its signal it works, and does not wait for the world.
+    // A function that has not read its signal is taken to be computing, not waiting for input.
     isBusy: () => controller === undefined,
   });
   controller?.abort();

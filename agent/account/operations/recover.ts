@@ -13,7 +13,7 @@ import {
 import type { KeyShare, RecoveryDevice } from "../../../protocols/index.ts";
 import { membersOf } from "../../../runtime/event/session.ts";
 import { amended } from "../../../runtime/account/constitution.ts";
-import { votedConstitutions } from "../../../runtime/ledger/voted.ts";
+import { votedConstitutions } from "../../../runtime/membership/voted.ts";
 import { changedBack, votingKeyMade } from "../../../runtime/index.ts";
 import type { AccountRoster, Invitation, SessionRun } from "../../../runtime/index.ts";
 import { askWhileWanted } from "../asking.ts";

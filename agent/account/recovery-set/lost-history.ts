@@ -28,7 +28,7 @@ import type { AccountContext } from "../context.ts";
 import type { DueWork } from "../reconcile.ts";
 import { secretNotes } from "../secret-records.ts";
 import { idsOf } from "../sharing.ts";
-import { votedConstitutions } from "../../../runtime/ledger/voted.ts";
+import { votedConstitutions } from "../../../runtime/membership/voted.ts";
 
 type Author = Pick<AccountContext, "ledger" | "device" | "time">;
 

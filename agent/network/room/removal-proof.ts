@@ -2,7 +2,7 @@
 import { EVENT_HASH } from "../../../runtime/event/envelope.ts";
 import type { SignedEvent } from "../../../runtime/event/envelope.ts";
 import type { MemoryLedger } from "../../../runtime/ledger/memory.ts";
-import { votedConstitutions } from "../../../runtime/ledger/voted.ts";
+import { votedConstitutions } from "../../../runtime/membership/voted.ts";
 
 const PROTOCOLS = new Set(["recovery", "resharing", "protected-resharing"]);
 

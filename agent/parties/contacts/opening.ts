@@ -3,15 +3,15 @@ import { ProtocolError } from "../../../dsl/errors.ts";
 import { present } from "../../../dsl/present.ts";
 import type { Participants } from "../../../dsl/role.ts";
 import type { Device } from "../../../runtime/event/device.ts";
-import { openSession } from "../../../runtime/event/session.ts";
+import { openSession } from "../../../runtime/origin/open-session.ts";
 import type { Session } from "../../../runtime/event/session.ts";
 import type { SessionRun } from "../../../runtime/session/open/agent.ts";
 import {
   openingParams,
-  requireBeginning,
   requirePace,
   requireRoles,
 } from "../../../runtime/session/open/arguments.ts";
+import { requireRunnable } from "../../../runtime/session/run/preconditions.ts";
 import { isSealed } from "../../../runtime/session/sealing/offers.ts";
 import type { TimeSource } from "../../../runtime/time/time-source.ts";
 import { PARTY_KEY, rosterOf } from "../../../runtime/parties/roster.ts";
@@ -91,7 +91,7 @@ export function openWithContacts(
       ? Object.fromEntries(parties.map(({ id }) => [id, PARTY_KEY]))
       : undefined,
   });
-  requireBeginning(scripts, session);
+  requireRunnable(scripts, session);
   return { session, others: [...others.values()] };
 }
 

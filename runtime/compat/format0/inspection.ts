@@ -1,6 +1,6 @@
 /** Completes the inspection of a format 0 ledger with the events that today's rules do not admit. */
+import type { LedgerInspection, SessionInspection } from "../../store/inspection.ts";
 import type { Format0Ledger } from "./ledger.ts";
-import type { LedgerInspection, SessionInspection } from "../../inspect.ts";
 
 export function withFormat0Events(
   inspection: LedgerInspection,

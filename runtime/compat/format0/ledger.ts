@@ -5,6 +5,11 @@ import { eventHash } from "../../event/envelope.ts";
 import { MemoryLedger } from "../../ledger/memory.ts";
 import type { FileProblem, FolderContents } from "../../store/contents.ts";
 import type { Files } from "../../store/files.ts";
+import { kindOf } from "../../store/names.ts";
+import { nodeFiles } from "../../store/node-files.ts";
+import { readRecords } from "../../store/record.ts";
+import type { StoredRecord } from "../../store/record.ts";
+import type { Recovered } from "../../store/recover.ts";
 import {
   readFormat0Body,
   readFormat0Closed,
@@ -12,11 +17,6 @@ import {
   readFormat0State,
 } from "./schema.ts";
 import type { Format0Body, Format0Closed, Format0Origin } from "./schema.ts";
-import { kindOf } from "../../store/names.ts";
-import { nodeFiles } from "../../store/node-files.ts";
-import { readRecords } from "../../store/record.ts";
-import type { StoredRecord } from "../../store/record.ts";
-import type { Recovered } from "../../store/recover.ts";
 
 export interface Format0Event extends Format0Body {
   readonly hash: string;

@@ -1,8 +1,8 @@
 /** The records of a format 0 ledger folder. */
 import * as v from "valibot";
 import { labelled, toHex } from "../../crypto/hash.ts";
-import { encode, readCbor } from "../../value/cbor.ts";
 import type { SignedEvent } from "../../event/envelope.ts";
+import { encode, readCbor } from "../../value/cbor.ts";
 
 export interface Format0Device {
   readonly id: string;

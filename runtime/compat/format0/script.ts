@@ -5,7 +5,6 @@
 import { allNodes, changedBody } from "../../../dsl/projection/script.ts";
 import type { Recursion, Script, ScriptNode } from "../../../dsl/projection/script.ts";
 import { isStep } from "../../../dsl/projection/turns.ts";
-import type { InterpreterState } from "../../interpreter/instruction.ts";
 
 /** The script in the current layout. A script of a later format is returned as it is. */
 export function fromFormat0<S extends Script>(script: S): S {
@@ -13,10 +12,10 @@ export function fromFormat0<S extends Script>(script: S): S {
   const nodes = allNodes(script.steps);
   const loops = nodes.filter((node) => node.instruction === "Loop");
   if (loops.length === 0 && !nodes.some((node) => "cast" in node)) return script;
-  const recursions = loops.map((loop): Recursion => {
+  const recursions = loops.map((loop): Recursion & { readonly again: string } => {
     const { label, atMost } = loop;
     const steps = allNodes<ScriptNode>([loop]).flatMap(labelsOf);
-    return { label, atMost, steps, begins: steps, ends: [endOf(label)] };
+    return { label, atMost, steps, begins: steps, ends: [endOf(label)], again: endOf(label) };
   });
   // A step both inside and outside a loop: roles would count iterations differently. The interpreter refuses the loop.
   const isUnrolled = recursions.some(
@@ -25,21 +24,6 @@ export function fromFormat0<S extends Script>(script: S): S {
   );
   const steps = changedBody(script.steps, (body) => body.map(withRoles));
   return { ...script, steps, ...(!isUnrolled && { recursions }) };
-}
-
-/** In a format 0 loop, a label keeps its value into the next iteration. Later formats have `last` for that. */
-export function isFormat0Loop({ label, ends }: Recursion): boolean {
-  return ends[0] === endOf(label);
-}
-
-/** The role's latest step once it has gone back to the start of `loop`. */
-export function latestAfterAgain(
-  { script, latest }: InterpreterState,
-  loop: string,
-): InterpreterState["latest"] {
-  return script.recursions?.some(isFormat0Loop) === true
-    ? latest && { ...latest, step: endOf(loop) }
-    : latest;
 }
 
 /** Stands for a loop's `Again`. No step has such a label. */

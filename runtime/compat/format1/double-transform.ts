@@ -1,21 +1,20 @@
 /** A format 1 author sends its schema's output, which receivers transform a second time. */
-import { ProtocolError } from "../../../dsl/errors.ts";
 import type { Contribution } from "../../../dsl/action.ts";
-import { isFormat1 } from "./script.ts";
+import { ProtocolError } from "../../../dsl/errors.ts";
+import type { AnyEvent } from "../../../dsl/event.ts";
+import type { Device } from "../../event/device.ts";
 import { formatOf } from "../../ledger/format-support.ts";
-import type { Wanted } from "../../interpreter/instruction.ts";
+import type { Ledger } from "../../ledger/ledger.ts";
 import { sameValue } from "../../value/canonical.ts";
 import { parse } from "../../value/parse.ts";
 import { mutableCopy } from "../../value/plain.ts";
-import type { Acting } from "../../session/actions/action-context.ts";
 
 /** @throws ProtocolError `Outdated`, without blame, if this device would continue with another value than the author */
 export function refuseDoubleTransform(
   events: readonly Contribution<unknown>[],
-  { event }: Wanted,
-  { script, ledger, device }: Acting,
+  event: AnyEvent,
+  { ledger, device }: { readonly ledger: Ledger; readonly device: Device },
 ): void {
-  if (!isFormat1(script)) return;
   for (const { author, payload } of events) {
     if (author === device.id || formatOf(ledger, author) > 1) continue;
     const again = parse(event.schema, mutableCopy(payload));

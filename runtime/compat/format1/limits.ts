@@ -1,8 +1,8 @@
 /** Lifetime limits of format 1. Its devices reject events beyond them, so nobody writes one until all have upgraded. */
-import { MAX_TREE_PATH } from "../../crypto/voting-key.ts";
-import type { Ledger } from "../../ledger/ledger.ts";
-import { requireFormat } from "../../ledger/format-support.ts";
 import type { SuccessorPayload } from "../../account/successor.ts";
+import { MAX_TREE_PATH } from "../../crypto/voting-key.ts";
+import { requireFormat } from "../../ledger/format-support.ts";
+import type { Ledger } from "../../ledger/ledger.ts";
 
 const ACCOUNT_EVENTS = 65_536;
 /** Kept for membership changes, so that a device that cannot upgrade can still be removed. */

@@ -3,8 +3,10 @@ import { openedStep } from "../../event/record.ts";
 import type { Session } from "../../event/session.ts";
 import { FORMAT_SESSION, supportsFormat } from "../../ledger/format-support.ts";
 import type { Task } from "../../task.ts";
-import { lookUntil, lookingForAbort } from "../../session/receive/quorum.ts";
-import type { SessionWait } from "../../session/receive/quorum.ts";
+import { abortWatch } from "../../wait/aborts.ts";
+import type { SessionWait } from "../../wait/aborts.ts";
+import { waitFor } from "../../wait/watch.ts";
+import type { CalleeForms } from "../format-rules.ts";
 
 /**
  * Picks the form of a call's session that the other players use. This device never publishes the
@@ -13,24 +15,23 @@ import type { SessionWait } from "../../session/receive/quorum.ts";
  * @param patience epochs to wait for a player whose format is unknown
  */
 export function* sessionOfPeers(
-  forms: { readonly withheld: Session; readonly published: Session },
+  { withheld, published }: CalleeForms,
   self: string,
   wait: SessionWait,
   patience: number,
 ): Task<Session> {
-  const { withheld, published } = forms;
   const { ledger, time } = wait;
   const players = Object.values(withheld.participants).flat();
   const peers = players.filter((id) => id !== self);
   const isOpened = ({ id }: Session): boolean =>
     ledger.events({ session: id, step: openedStep, authors: players }).length > 0;
   const isSettled = (): boolean => supportsFormat(ledger, peers, 2) || wait.aborts().decided;
-  return yield* lookUntil({
-    ...lookingForAbort(wait),
+  return yield* waitFor({
+    ...abortWatch(wait),
     sessions: [...wait.sessions, withheld.id, published.id, FORMAT_SESSION],
-    look: () => [withheld, published].find(isOpened) ?? (isSettled() ? withheld : undefined),
+    check: () => [withheld, published].find(isOpened) ?? (isSettled() ? withheld : undefined),
     deadline: time.epoch() + patience,
-    late: () => withheld,
+    atDeadline: () => withheld,
     missing: () => peers,
   });
 }

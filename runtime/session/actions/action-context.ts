@@ -1,41 +1,29 @@
-/** What the author's functions are given: what their types name, and nothing else; and it is theirs alone. */
+/**
+ * Builds the context that a user's function receives. It holds exactly the fields that its type lists, frozen or
+ * copied.
+ */
 import type { ActionContext } from "../../../dsl/action.ts";
-import type { Script } from "../../../dsl/projection/script.ts";
 import { accountAt } from "../../account/summary.ts";
 import { labelled, toHex } from "../../crypto/hash.ts";
 import { detached } from "../../event/detached.ts";
-import type { Device } from "../../event/device.ts";
 import type { Session } from "../../event/session.ts";
 import type { Facts, Knowledge } from "../../interpreter/instruction.ts";
-import type { Ledger } from "../../ledger/ledger.ts";
-import type { TimeSource } from "../../time/time-source.ts";
-import type { RoleSecret } from "../journal/secret.ts";
-
-/** What the author's functions work with. */
-export interface Acting {
-  readonly session: Session;
-  readonly script: Script;
-  readonly device: Device;
-  readonly inputs: unknown;
-  readonly ledger: Ledger;
-  readonly time: TimeSource;
-  readonly secret: RoleSecret;
-}
+import type { RoleEnv } from "../role/role-env.ts";
 
 interface Call extends Knowledge {
   /** Unique within the role's session, and the same in every replay. */
   readonly call: string;
 }
 
-/** Of a role: the fields of `ActionContext`, and the facts that it knows, by label. */
+/** For a role's function: the fields of `ActionContext`, and the role's values by label. */
 export function actionContext(
-  acting: Acting,
+  env: RoleEnv,
   { facts, turns, call }: Call,
   signal: () => AbortSignal,
-  beside: Facts = {},
+  extra: Facts = {},
 ): Facts {
-  const { session, script, device, inputs, ledger, time, secret } = acting;
-  // Every turn has streams of its own, the first too: a nonce drawn in one is never drawn again.
+  const { session, script, device, inputs, ledger, time, secret } = env;
+  // Each iteration has its own streams, so that no nonce is drawn twice.
   const path = pathOf(turns);
   const stream =
     path === ""
@@ -48,7 +36,7 @@ export function actionContext(
     device: inputs,
     self: device.id,
     entropy,
-    ...beside,
+    ...extra,
     get idempotencyKey() {
       return uuidOf(session.id, call, script.role, device.id);
     },
@@ -64,8 +52,8 @@ export function actionContext(
   };
 }
 
-/** Of everyone: the fields of `CommonContext`, and the facts that all agree on, by label. */
-export function commonContext({ session }: Pick<Acting, "session">, known: Call): Facts {
+/** For a shared computation: the fields of `CommonContext`, and the agreed values by label. */
+export function commonContext({ session }: Pick<RoleEnv, "session">, known: Call): Facts {
   return Object.freeze({
     ...knownValues(session, known),
     get idempotencyKey() {
@@ -88,24 +76,24 @@ function knownValues(session: Session, { facts, turns }: Knowledge): Facts {
     session: id,
     participants,
     cast: participants,
-    ...turnContext(turns),
+    ...iterationContext(turns),
   });
 }
 
-/** The turn of the innermost recursion, and what the turns before made known; nothing outside of recursions. */
-function turnContext(turns: Knowledge["turns"]): Facts {
+/** `turn` and `last` of the innermost loop. Empty outside loops. */
+function iterationContext(turns: Knowledge["turns"]): Facts {
   const innermost = turns.at(-1);
-  // A role that is not told of each turn cannot count them.
+  // A role that is not notified of each iteration cannot count them.
   if (innermost?.atMost === undefined) return {};
   const kept = turns.map(({ last }) => last).filter((last) => last !== undefined);
   if (kept.length === 0) return { turn: innermost.turn };
-  // Of two recursions that keep one step, the inner one's counts.
+  // If nested loops keep the same step, the inner loop wins.
   const all = new Map(kept.flatMap((facts) => Object.entries(facts)));
   const last = Object.fromEntries([...all].filter(([, value]) => value !== undefined));
   return { turn: innermost.turn, last: Object.freeze(last) };
 }
 
-/** Labels of loops hold neither a blank nor a slash. */
+/** Unambiguous, because loop labels contain neither spaces nor slashes. */
 function pathOf(turns: Knowledge["turns"]): string {
   const repeated = turns.filter(({ isOnce }) => isOnce === undefined);
   return repeated.map(({ loop, turn }) => `${loop} ${turn}`).join("/");

@@ -5,30 +5,36 @@
  * again, which FROST relies on: a commitment must not outlive its nonces, and those stay in memory.
  */
 import { ProtocolError } from "../../../dsl/errors.ts";
-import type { ErrorPlace } from "../../../dsl/errors.ts";
 import { labelled, toHex } from "../../crypto/hash.ts";
 import { addressedStep } from "../../event/addressed.ts";
 import { callAuthor } from "../../interpreter/instruction.ts";
-import type { Instruction, InstructionResult } from "../../interpreter/instruction.ts";
+import type { Instruction, InstructionResult, OpenStep } from "../../interpreter/instruction.ts";
+import type { Task } from "../../task.ts";
 import { canonicalText } from "../../value/canonical.ts";
 import { restore, snapshotOf } from "../../value/snapshot.ts";
-import { actionContext, commonContext } from "./action-context.ts";
-import type { Acting } from "./action-context.ts";
 import { answerOf } from "../../wait/answer.ts";
-import type { ResultCheck } from "../finish/result-check.ts";
+import type { Watch } from "../../wait/watch.ts";
 import type { Notices } from "../observe/notices.ts";
-import { EncodedPayload, wirePayloadTask } from "../send/payload.ts";
-import type { Task } from "../../task.ts";
-import type { Waits } from "../receive/step-waits.ts";
-import { branchWritten, standingOf } from "../send/write.ts";
+import { branchWritten, contributionState } from "../role/own-events.ts";
+import { placeOf } from "../role/role-env.ts";
+import type { RoleEnv } from "../role/role-env.ts";
+import { EncodedPayload, encodePayload } from "../send/payload.ts";
+import { actionContext, commonContext } from "./action-context.ts";
 
 type Compute = Extract<Instruction, { readonly kind: "Compute" }>;
 
-interface ActionsOptions extends Acting {
-  readonly waits: Waits;
+interface ActionsHooks {
   readonly notices: Notices;
-  readonly results: ResultCheck;
-  readonly place: (label: string) => ErrorPlace;
+  readonly waits: {
+    /** Ends when the answer is no longer needed. */
+    answerWatch(
+      label: string,
+      open: OpenStep | undefined,
+      isWritten: boolean,
+    ): Watch<unknown, unknown>;
+  };
+  /** The action computed a value that all devices must agree on. */
+  readonly onAgreed: (call: string, value: unknown) => void;
 }
 
 interface Answer {
@@ -41,24 +47,26 @@ interface Answer {
 const OPAQUE = "#";
 
 export class Actions {
-  readonly #options: ActionsOptions;
+  readonly #env: RoleEnv;
+  readonly #hooks: ActionsHooks;
   readonly #counts = new Map<string, number>();
 
-  constructor(options: ActionsOptions) {
-    this.#options = options;
+  constructor(env: RoleEnv, hooks: ActionsHooks) {
+    this.#env = env;
+    this.#hooks = hooks;
   }
 
   *run(step: Compute): Task<InstructionResult> {
-    const { notices, results } = this.#options;
+    const { notices, onAgreed } = this.#hooks;
     const { label, firsts, isAgreed } = step;
     const call = this.#nameCall(step);
     // In a choice by everyone, this role's first write may also follow another branch.
     const decided =
-      firsts === undefined || isAgreed === true ? undefined : branchWritten(this.#options, firsts);
+      firsts === undefined || isAgreed === true ? undefined : branchWritten(this.#env, firsts);
     const answer = decided === undefined ? yield* this.#answer(step, call) : { value: decided };
     if (answer === undefined) return { kind: "Overtaken" };
     const { value, diverged }: Answer = answer;
-    if (isAgreed === true) results.note(call, value);
+    if (isAgreed === true) onAgreed(call, value);
     if (decided === undefined)
       notices.tell(label, { kind: "computed", ...(diverged !== undefined && { diverged }) });
     return { kind: "Computed", value };
@@ -75,10 +83,10 @@ export class Actions {
 
   /** `undefined` if the step ended without this device's part. */
   *#answer(step: Compute, call: string): Task<Answer | undefined> {
-    const { session, secret } = this.#options;
+    const { session, secret } = this.#env;
     const { open, once, writes, purpose } = step;
-    const standing = open === undefined ? "open" : standingOf(this.#options, open);
-    if (standing === "passed") return undefined;
+    const state = open === undefined ? "open" : contributionState(this.#env, open);
+    if (state === "passed") return undefined;
     const key = `action ${session.id} ${call}`;
     const entry = secret.journal.recovered(key);
     const earlier = this.#earlier(step, entry);
@@ -87,13 +95,12 @@ export class Actions {
       secret.requireJournal();
       yield* secret.journal.flush();
     }
-    const answer = yield* this.#call(step, call, standing);
+    const answer = yield* this.#call(step, call, state === "written");
     if (earlier !== undefined || answer === undefined) return earlier;
     if (!isJournalled(step)) return answer;
     if (writes === undefined) return yield* this.#record(step, key, answer.value);
     // The wire form, which fixes the defaults that the schema chose.
-    const sender = { ...this.#options, ...writes, place: this.#options.place(step.label) };
-    const wire = yield* wirePayloadTask(writes.event, answer.value, sender);
+    const wire = yield* encodePayload({ ...writes, label: step.label }, answer.value, this.#env);
     yield* this.#record(step, key, wire);
     return { value: new EncodedPayload(wire) };
   }
@@ -103,14 +110,14 @@ export class Actions {
     if (entry !== undefined && !entry.startsWith(OPAQUE))
       return { value: writes === undefined ? restore(entry) : new EncodedPayload(restore(entry)) };
     if (writes === undefined || writes.isSealed) return undefined;
-    const { ledger, session, device } = this.#options;
+    const { ledger, session, device } = this.#env;
     const step = to === undefined ? label : addressedStep(label, to);
     const slot = { session: session.id, step, iteration: writes.iteration, authors: [device.id] };
     const [written] = ledger.events(slot);
     return written && { value: new EncodedPayload(written.payload) };
   }
 
-  *#call(step: Compute, call: string, standing: "open" | "written"): Task<Answer | undefined> {
+  *#call(step: Compute, call: string, isWritten: boolean): Task<Answer | undefined> {
     const { label, action, to, open, isCommon, facts, turns } = step;
     const known = { facts, turns, call };
     const receiver = to === undefined ? {} : { to };
@@ -118,17 +125,17 @@ export class Actions {
       callAuthor(
         action,
         isCommon === true
-          ? commonContext(this.#options, known)
-          : actionContext(this.#options, known, signal, receiver),
+          ? commonContext(this.#env, known)
+          : actionContext(this.#env, known, signal, receiver),
       );
-    const end = yield* answerOf(run, this.#options.waits.wanting(label, open, standing));
+    const end = yield* answerOf(run, this.#hooks.waits.answerWatch(label, open, isWritten));
     if ("answer" in end) return { value: end.answer };
     if (end.over instanceof ProtocolError) throw end.over;
     return undefined;
   }
 
   *#record({ label, once }: Compute, key: string, value: unknown): Task<Answer> {
-    const { journal } = this.#options.secret;
+    const { journal } = this.#env.secret;
     const snapshot = snapshotOf(value);
     const isPlain = typeof snapshot === "string";
     if (!isPlain && once === true) {
@@ -136,7 +143,7 @@ export class Actions {
         code: "ActionFailed",
         what: `the answer of a step with once: true cannot be journalled: ${snapshot.message}`,
         todo: "Return plain data, without functions or class instances",
-        where: this.#options.place(label),
+        where: placeOf(this.#env, label),
       });
     }
     const entry = isPlain

@@ -3,10 +3,10 @@
  * hold different values of these, so a rejection based on one proves nothing about the event's author.
  */
 import type { AnyAccept, Awaitable, Uncounted, Verdict } from "../../../dsl/action.ts";
-import { membersOf } from "../../event/session.ts";
 import { nodeOf } from "../../interpreter/frames.ts";
 import { callAuthor } from "../../interpreter/instruction.ts";
 import type { Action, Facts, Step } from "../../interpreter/instruction.ts";
+import { dependsOnTiming, quorumOf } from "../../interpreter/wait-rule.ts";
 import { isPromise } from "../../task.ts";
 import { watchReads } from "./reads.ts";
 
@@ -21,7 +21,7 @@ export class Views {
   /** Call after each instruction. */
   record(step: Step): void {
     const label = nodeOf(step.state.frames)?.label;
-    if (label !== undefined && dependsOnTiming(step)) this.#labels.add(label);
+    if (label !== undefined && givesView(step)) this.#labels.add(label);
   }
 
   /** Wraps a role's local action, so that its result counts as a View if it reads one. */
@@ -51,14 +51,11 @@ export class Views {
   }
 }
 
-function dependsOnTiming({ instruction, state }: Step): boolean {
+function givesView({ instruction, state }: Step): boolean {
   switch (instruction.kind) {
     case "AwaitEvent":
-      return instruction.onTimeout !== undefined;
-    case "AwaitThreshold": {
-      const { length } = membersOf(state.session.participants, instruction.wanted.from);
-      return instruction.onTimeout !== undefined || instruction.count < length;
-    }
+    case "AwaitThreshold":
+      return dependsOnTiming(quorumOf(instruction, state.session.participants));
     case "Compute":
     case "WriteToLedger": {
       // The author of an optional event knows it, but its receivers may have timed out.

@@ -1,23 +1,29 @@
 /**
- * Scripts generated before rule AURA1515 can have a role outside an `acquire` that writes or calls
- * inside the critical section. The lock players' scripts show such steps, so the role waits for the lock.
+ * Makes a role that takes no part in an acquire wait for the lock before it writes or calls inside the critical
+ * section. Rule AURA1515 orders such steps for `acquire`, but not for a plain `call` of `takeLock`, or in scripts
+ * generated before the rule. The scripts of the lock's players show which steps they are.
  */
 import { ProtocolError } from "../../../dsl/errors.ts";
 import { allNodes, bodiesIn } from "../../../dsl/projection/script.ts";
 import type { Script, ScriptNode } from "../../../dsl/projection/script.ts";
 import { completedStep, openedStep, readRecord } from "../../event/record.ts";
-import { childSession, membersOf } from "../../event/session.ts";
-import type { ContextOptions } from "../run/context.ts";
-import type { Task } from "../../task.ts";
-import { lookUntil, lookingForAbort, startAgain } from "../receive/quorum.ts";
-import type { SessionWait } from "../receive/quorum.ts";
-import { sessionDuration } from "../role/duration.ts";
-import { GIVE_LOCK, TAKE_LOCK } from "./session-locks.ts";
+import { membersOf } from "../../event/session.ts";
+import { iterationOf } from "../../interpreter/counts.ts";
+import { nodeOf } from "../../interpreter/frames.ts";
+import type { InterpreterState } from "../../interpreter/instruction.ts";
 import { recentSessions } from "../../ledger/live.ts";
+import { childSession } from "../../origin/child-session.ts";
+import type { Task } from "../../task.ts";
+import { abortWatch, startAgain } from "../../wait/aborts.ts";
+import type { SessionWait } from "../../wait/aborts.ts";
+import { waitFor } from "../../wait/watch.ts";
+import { sessionDuration } from "../role/duration.ts";
+import type { RoleEnv } from "../role/role-env.ts";
+import { GIVE_LOCK, TAKE_LOCK } from "./session-locks.ts";
 
 type CallNode = Extract<ScriptNode, { readonly instruction: "RunSubProtocol" }>;
 
-export interface CriticalSection {
+interface CriticalSection {
   readonly acquire: CallNode;
   /** Steps that occur only after the acquire. */
   readonly labels: ReadonlySet<string>;
@@ -25,14 +31,33 @@ export interface CriticalSection {
   readonly unrepeated: ReadonlySet<string>;
 }
 
-/** The critical sections whose acquire this role takes no part in. */
-export function foreignSections({
-  script,
-  scripts = {},
-}: ContextOptions): readonly CriticalSection[] {
-  return Object.values(scripts)
+/** Waits before the step's action until the locks around it are held. Returns the error if they are not acquired. */
+export type LockGate = (state: InterpreterState, label: string) => Task<ProtocolError | undefined>;
+
+/** `undefined` if the role takes part in every acquire, which is the usual case. */
+export function lockGate(
+  env: RoleEnv,
+  waitAt: (label: string) => SessionWait,
+): LockGate | undefined {
+  const sections = Object.values(env.scripts)
     .flatMap(sectionsOf)
-    .filter(({ acquire }) => !Object.values(acquire.roles).includes(script.role));
+    .filter(({ acquire }) => !Object.values(acquire.roles).includes(env.script.role));
+  if (sections.length === 0) return undefined;
+  return function* ({ frames, performed }, label) {
+    const node = nodeOf(frames)?.instruction;
+    if (node !== "WriteToLedger" && node !== "RunSubProtocol") return undefined;
+    const done = iterationOf(performed, node === "WriteToLedger" ? "write" : "call", label);
+    for (const section of sections.filter(({ labels }) => labels.has(label))) {
+      const error = yield* awaitLock(
+        section,
+        section.unrepeated.has(label) ? done : 0,
+        env,
+        waitAt(label),
+      );
+      if (error !== undefined) return error;
+    }
+    return undefined;
+  };
 }
 
 function sectionsOf({ steps }: Script): readonly CriticalSection[] {
@@ -61,46 +86,41 @@ function isCallOf(protocol: string, node: ScriptNode): node is CallNode {
 }
 
 /** Waits until this iteration of the section's acquire has succeeded; otherwise returns why not. */
-export function* awaitLock(
+function* awaitLock(
   section: CriticalSection,
   iteration: number,
-  options: ContextOptions,
+  env: RoleEnv,
   wait: SessionWait,
 ): Task<ProtocolError | undefined> {
-  const { ledger, session, time } = options;
+  const { ledger, session, time } = env;
   const { label, roles } = section.acquire;
   const missing = membersOf(session.participants, roles["holder"] ?? "");
-  const aborted = lookingForAbort(wait);
-  let stop = (): void => undefined;
-  try {
-    const end = yield* lookUntil({
-      ...aborted,
-      // The nested session's id depends on params that this role may not know.
-      listen: (hear) => void (stop = ledger.subscribe(hear)),
-      look: () => (isAcquired(section, iteration, options) ? "held" : aborted.look()),
-      deadline: time.epoch() + sessionDuration(options),
-      late: () => {
-        const what = `this step needs the lock of '${label}', which was not acquired in time`;
-        return new ProtocolError({
-          code: "Timeout",
-          what,
-          todo: startAgain,
-          where: wait.place,
-          missing,
-        });
-      },
-      missing: () => missing,
-    });
-    return end === "held" ? undefined : end;
-  } finally {
-    stop();
-  }
+  const aborted = abortWatch(wait);
+  const end = yield* waitFor({
+    ...aborted,
+    // The nested session's id depends on params that this role may not know.
+    listen: (wake) => ledger.subscribe(wake),
+    check: () => (isAcquired(section, iteration, env) ? "held" : aborted.check()),
+    deadline: time.epoch() + sessionDuration(env),
+    atDeadline: () => {
+      const what = `this step needs the lock of '${label}', which was not acquired in time`;
+      return new ProtocolError({
+        code: "Timeout",
+        what,
+        todo: startAgain,
+        where: wait.place,
+        missing,
+      });
+    },
+    missing: () => missing,
+  });
+  return end === "held" ? undefined : end;
 }
 
 function isAcquired(
   { acquire, labels }: CriticalSection,
   iteration: number,
-  { ledger, session, device }: ContextOptions,
+  { ledger, session, device }: RoleEnv,
 ): boolean {
   const players = Object.values(acquire.roles).flatMap((role) =>
     membersOf(session.participants, role),

@@ -1,13 +1,17 @@
 /** Devices that compute different parameters for one call wait for each other in two sessions. */
 import { ProtocolError } from "../../../dsl/errors.ts";
 import { openedStep, readRecord } from "../../event/record.ts";
-import { childSession } from "../../event/session.ts";
-import type { Calling, Session } from "../../event/session.ts";
+import type { Session } from "../../event/session.ts";
 import type { Ledger } from "../../ledger/ledger.ts";
 import { recentSessions } from "../../ledger/live.ts";
+import { childSession } from "../../origin/child-session.ts";
+import type { Calling } from "../../origin/child-session.ts";
 
-/** `error`, or, where others have made the same call with other parameters, an error that says so. */
-export function explained(
+/**
+ * If the call timed out because a peer made it with different params, an error that names that cause; otherwise
+ * `error`.
+ */
+export function explainTimeout(
   error: ProtocolError,
   call: Calling,
   { session, ledger }: { readonly session: Session; readonly ledger: Ledger },
@@ -21,8 +25,8 @@ export function explained(
       const record = readRecord(event);
       if (record.kind !== "opened" || record.session.protocol !== call.script.protocol)
         return false;
-      // The id of a session is made of its parameters and its place: with those it is the same.
-      // Without the schema: these params are as they were sent.
+      // It is the same call if its params give its session id at this step. They are in wire form, so no schema
+      // applies.
       const script = {
         protocol: call.script.protocol,
         digest: call.script.digest,

@@ -2,7 +2,7 @@
 import { ProtocolError } from "../../../dsl/errors.ts";
 import { openedStep } from "../../event/record.ts";
 import type { Session } from "../../event/session.ts";
-import type { ContextOptions } from "../run/context.ts";
+import type { RoleEnv } from "../role/role-env.ts";
 
 /** Names of the protocols that take and release the account's operation locks. */
 export const TAKE_LOCK = "take-lock";
@@ -17,7 +17,7 @@ interface Lock {
 const fields = ["operation", "holder", "token"] as const;
 
 /** The locks of one role, shared with its nested sessions. */
-export class HeldLocks {
+export class SessionLocks {
   #held: readonly Lock[] = [];
 
   /** Call when a nested session has returned. */
@@ -29,7 +29,7 @@ export class HeldLocks {
   }
 
   /** @throws ProtocolError `InvalidInput` on the releasing device if `callee` would release nothing */
-  requireMatch(callee: Session, step: string, caller: ContextOptions): void {
+  requireMatch(callee: Session, step: string, caller: RoleEnv): void {
     if (callee.protocol !== GIVE_LOCK) return;
     const { device, script, ledger } = caller;
     const released = lockOf(callee, callee.params);
@@ -52,7 +52,7 @@ export class HeldLocks {
 }
 
 /** Hand-over-hand locking: the device holds the lock already, or released it before a restart. */
-function isFromEarlierSession(lock: Lock, callee: Session, caller: ContextOptions): boolean {
+function isFromEarlierSession(lock: Lock, callee: Session, caller: RoleEnv): boolean {
   const { ledger, device } = caller;
   const granted = ledger.state.lock(String(lock.operation));
   const isOwn = granted?.holder === device.id && granted.token === lock.token;

@@ -9,16 +9,13 @@ import { event } from "../../../dsl/event.ts";
 import { allNodes } from "../../../dsl/projection/script.ts";
 import type { Script, ScriptNode } from "../../../dsl/projection/script.ts";
 import type { SignedEvent } from "../../event/envelope.ts";
-import { SessionConfirmed, isConfirmation, confirmedStep } from "../../event/record.ts";
+import { SessionConfirmed, confirmedStep, isConfirmation } from "../../event/record.ts";
 import type { Commitment } from "../../event/record.ts";
 import { openPayload, sealPayload } from "../../event/sealed.ts";
-import type { Acting } from "../actions/action-context.ts";
-import { offeredBy } from "../sealing/offers.ts";
 import { settled } from "../../task.ts";
 import type { Task } from "../../task.ts";
-
-/** The fields that the record gains. */
-export type { Commitment };
+import type { RoleEnv } from "../role/role-env.ts";
+import { offeredBy } from "../sealing/offers.ts";
 
 /** A sealed hash takes 1.2 kB of the event's 64. */
 const MAX_RECEIVERS = 40;
@@ -26,12 +23,9 @@ const MAX_RECEIVERS = 40;
 const SealedHash = event(SessionConfirmed.name, v.instance(Uint8Array), "device");
 
 /** If the hash must be sealed and the session has no keys for that, it is sealed to nobody. */
-export function* commitmentTo(
-  hash: Uint8Array,
-  acting: Acting & { readonly hasSealedParams: boolean },
-): Task<Commitment> {
-  const { script, session, ledger, device, secret } = acting;
-  if (!acting.hasSealedParams && !agreesOnSecrets(script)) return { result: hash };
+export function* commitmentTo(hash: Uint8Array, env: RoleEnv): Task<Commitment> {
+  const { script, session, ledger, device, secret } = env;
+  if (env.call?.hasSealedParams !== true && !agreesOnSecrets(script)) return { result: hash };
   const others = new Set(Object.values(session.participants).flat());
   others.delete(device.id);
   if (session.sealingKeys === undefined || others.size > MAX_RECEIVERS) return { sealed: {} };
@@ -49,7 +43,7 @@ export function* commitmentTo(
 /** The hash that a peer committed to; `"none"` if it made no commitment, `"unreadable"` if none for this device. */
 export function* committedHash(
   { payload, step, author: from }: SignedEvent,
-  { session, device }: Acting,
+  { session, device }: RoleEnv,
 ): Task<Uint8Array | "none" | "unreadable"> {
   if (!isConfirmation(payload)) return "unreadable";
   if (payload.sealed === undefined) return payload.result ?? "none";

@@ -1,64 +1,51 @@
-/** How a session ends: the records on the ledger, as one role of one device looks at them. */
+/** Reads a session's abort and completion records, and decides what they mean for one role. */
 import { ProtocolError } from "../../../dsl/errors.ts";
 import type { ErrorPlace } from "../../../dsl/errors.ts";
-import type { Script } from "../../../dsl/projection/script.ts";
-import type { Device } from "../../event/device.ts";
 import type { SignedEvent } from "../../event/envelope.ts";
-import type { Ledger } from "../../ledger/ledger.ts";
-import type { SessionMonitor } from "../../monitor/monitor.ts";
-import type { Agreement } from "./confirmation.ts";
-import type { CausalPast } from "../role/causal-past.ts";
 import { SessionCompleted, abortedStep, completedStep, recordStep } from "../../event/record.ts";
-import type { Session } from "../../event/session.ts";
 import { isUnknownVersionRecord } from "../../event/unknown-version.ts";
 import { abortPayload, fits } from "../../schema.ts";
-import { restart } from "../receive/quorum.ts";
-import type { Aborts } from "../receive/quorum.ts";
+import { startWithoutBlamed } from "../../wait/aborts.ts";
+import type { Aborts } from "../../wait/aborts.ts";
+import type { RoleEnv } from "../role/role-env.ts";
+import type { Confirmation } from "./confirmation.ts";
 
-export interface EndRecordsOptions {
-  readonly ledger: Ledger;
-  readonly session: Session;
-  readonly script: Script;
-  readonly device: Device;
-  readonly monitor: SessionMonitor;
-  readonly past: CausalPast;
-}
+type Env = Pick<RoleEnv, "ledger" | "session" | "script" | "device" | "monitor" | "past">;
 
 export class EndRecords {
-  readonly #options: EndRecordsOptions;
+  readonly #env: Env;
   readonly #players: ReadonlySet<string>;
-  /** The aborts that count; to be found out anew where absent. Every wait asks at every event. */
-  #counting: readonly SignedEvent[] | undefined;
+  /** Cached, because every wait asks after every event. */
+  #aborts: readonly SignedEvent[] | undefined;
 
-  constructor(options: EndRecordsOptions) {
-    this.#options = options;
-    const { participants } = options.session;
+  constructor(env: Env) {
+    this.#env = env;
+    const { participants } = env.session;
     this.#players = new Set(Object.values(participants).flat());
   }
 
-  /** An event of the session is here. */
+  /** Call for each admitted event of the session. */
   take({ type, step }: SignedEvent): void {
-    const isAbort =
-      type === this.#options.script.abort.name || recordStep(step)?.kind === "aborted";
-    if (isAbort || type === SessionCompleted.name) this.rebuild();
+    const isAbort = type === this.#env.script.abort.name || recordStep(step)?.kind === "aborted";
+    if (isAbort || type === SessionCompleted.name) this.invalidate();
   }
 
-  /** Which aborts count is to be found out anew, from the ledger. */
-  rebuild(): void {
-    this.#counting = undefined;
+  /** Drops the cached aborts. */
+  invalidate(): void {
+    this.#aborts = undefined;
   }
 
   /**
-   * Who gave the session up, and whether that ends it for this role. Whoever plays a `one` role
-   * decides for all: its abort ends the session. The abort of a family's member means that the member
-   * is gone, and the others go on while they are enough. What ends the session around ends this one.
+   * The devices that have aborted, and whether that ends the session for this role. The abort of a single-device role
+   * ends it for all. A family member's abort only removes that member. A caller's abort ends its callees.
    *
-   * @param from the role that is waited for
-   * @param isOptional whether one can go on without it
+   * @param outer the aborts of the calling session
+   * @param from the role that is awaited
+   * @param isOptional whether the wait can continue without that role
    */
-  aborts(outer = nobody, from = "", isOptional = false): Aborts {
-    const events = this.#given();
-    if (events.length === 0) return outer.decided ? outer : nobody;
+  aborts(outer = NO_ABORTS, from = "", isOptional = false): Aborts {
+    const events = this.#validAborts();
+    if (events.length === 0) return outer.decided ? outer : NO_ABORTS;
     const authorsOf = (some: readonly SignedEvent[]) => some.map(({ author }) => author);
     const by = [...new Set([...authorsOf(events), ...(outer.decided ? outer.by : [])])].sort();
     const ofRole = events.filter(({ step }) => step === abortedStep(from));
@@ -74,72 +61,71 @@ export class EndRecords {
   }
 
   /**
-   * The same, and whether it ends the session for good: others have ended with it, so that a device that comes late
-   * ends so, too, though it lacks nothing. What this role said itself before is no reason.
+   * The aborts, decided only if a required peer has ended the session. A device that joins late then fails too, even if
+   * it has every event that it needs. This role's own abort does not count.
    */
-  ending(agreement: Pick<Agreement, "isOptional">): Aborts {
+  finalAborts(confirmation: Pick<Confirmation, "isOptional">): Aborts {
     const isEnd = (event: SignedEvent): boolean =>
-      this.#isDecisive(event) && !this.#isOwn(event) && !agreement.isOptional(roleOf(event));
-    return { ...this.aborts(), decided: this.#given().some(isEnd) && !this.isCompleted() };
+      this.#isDecisive(event) && !this.#isOwn(event) && !confirmation.isOptional(roleOf(event));
+    return { ...this.aborts(), decided: this.#validAborts().some(isEnd) && !this.isCompleted() };
   }
 
-  #given(): readonly SignedEvent[] {
-    const { ledger, session, script } = this.#options;
-    this.#counting ??= ledger
+  #validAborts(): readonly SignedEvent[] {
+    const { ledger, session, script } = this.#env;
+    this.#aborts ??= ledger
       .events({ session: session.id })
       .filter((event) => event.type === script.abort.name || isUnknownVersionRecord(event))
       .filter((event) => this.#players.has(event.author) && this.#counts(event));
-    return this.#counting;
+    return this.#aborts;
   }
 
   #isOwn({ author, step }: SignedEvent): boolean {
-    const { device, script } = this.#options;
+    const { device, script } = this.#env;
     return author === device.id && step === abortedStep(script.role);
   }
 
-  /** Whether it is the word of a role that one device plays, which is the whole session's. */
+  /** Whether the abort is of a single-device role. */
   #isDecisive(event: SignedEvent): boolean {
-    return this.#options.session.participants[roleOf(event)] === event.author;
+    return this.#env.session.participants[roleOf(event)] === event.author;
   }
 
-  /** Whether this role of this device has said that it is done. */
+  /** Whether this device has written the completion of this role. */
   isCompleted(): boolean {
-    return this.#hasWritten(completedStep(this.#options.script.role));
+    return this.#hasWritten(completedStep(this.#env.script.role));
   }
 
   /**
-   * Nothing new can follow the record that this role of this device has ended, well or not.
+   * No new event may follow a role's completion or abort.
    *
-   * @throws ProtocolError `Aborted` where the slot is not filled, and the record is there
+   * @throws ProtocolError `Aborted` if the role has ended and the slot is empty
    */
   requireOpen(step: string, iteration: number, where: ErrorPlace): void {
-    const isOver = this.isCompleted() || this.#hasWritten(abortedStep(this.#options.script.role));
+    const isOver = this.isCompleted() || this.#hasWritten(abortedStep(this.#env.script.role));
     if (!isOver || this.#hasWritten(step, iteration)) return;
     throw new ProtocolError({
       code: "Aborted",
       what: "this device has already recorded the end of its role",
-      todo: restart,
+      todo: startWithoutBlamed,
       where,
     });
   }
 
-  /** Whether this device has filled the slot. */
+  /** Whether this device has written an event in the slot. */
   #hasWritten(step: string, iteration = 0): boolean {
-    const { ledger, session, device } = this.#options;
+    const { ledger, session, device } = this.#env;
     const slot = { session: session.id, step, iteration, authors: [device.id] };
     return ledger.events(slot).length > 0;
   }
 
   /**
-   * A completion of the same role by the same device beats its abort, whichever came first. And what
-   * a device acts on must be in the past of what it writes next, so that others can tell why: an
-   * abort whose own past is not here cannot be.
+   * A completion overrides an abort of the same role and device, whichever came first. An abort counts only once its
+   * past is complete: this device's next event must be able to name it, so that peers can see why it acted.
    */
   #counts(abort: SignedEvent): boolean {
-    const { ledger, session, monitor, past } = this.#options;
+    const { ledger, session, monitor, past } = this.#env;
     const isKnown = (event: SignedEvent): boolean => {
       if (monitor.judge(event).status !== "waiting") return true;
-      past.whenWhole(event, () => this.rebuild());
+      past.whenComplete(event, () => this.invalidate());
       return false;
     };
     if (!isKnown(abort)) return false;
@@ -151,9 +137,9 @@ export class EndRecords {
   }
 }
 
-/** The role that a record of its end is of. */
+/** The role that an end record belongs to. */
 function roleOf({ step }: SignedEvent): string {
   return recordStep(step)?.role ?? "";
 }
 
-const nobody: Aborts = Object.freeze({ by: [], left: [], decided: false });
+const NO_ABORTS: Aborts = Object.freeze({ by: [], left: [], decided: false });

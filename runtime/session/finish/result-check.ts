@@ -1,6 +1,6 @@
 /**
- * Compares what the devices of a session computed alike, before any of them returns. No static analysis sees every
- * source of difference: a library's version, a locale, a time zone.
+ * Compares the devices' agreed values before any of them returns. No static analysis sees every source of difference: a
+ * library's version, a locale, a time zone.
  *
  * A false commitment cannot be proved false, so it gets no more power than an abort. Only devices that the session
  * cannot do without can fail the others; any other device that differs fails alone.
@@ -12,20 +12,16 @@ import { equalBytes, labelled, toHex } from "../../crypto/hash.ts";
 import type { SignedEvent } from "../../event/envelope.ts";
 import { saidIn } from "../../event/group-signed.ts";
 import { abortedStep, completedStep, confirmedStep, openedStep } from "../../event/record.ts";
+import type { Commitment } from "../../event/record.ts";
 import { membersOf } from "../../event/session.ts";
-import { isFormat1 } from "../../compat/format1/script.ts";
-import type { ScriptsByRole } from "../../monitor/local-types.ts";
-import type { SessionMonitor } from "../../monitor/monitor.ts";
+import type { Task } from "../../task.ts";
 import { canonicalText, sameValue } from "../../value/canonical.ts";
 import { isPlainObject } from "../../value/plain.ts";
 import { fromWire } from "../../value/wire.ts";
-import type { Acting } from "../actions/action-context.ts";
-import type { Agreement } from "./confirmation.ts";
-import type { CausalPast } from "../role/causal-past.ts";
 import type { Notices } from "../observe/notices.ts";
-import type { Task } from "../../task.ts";
+import type { RoleEnv } from "../role/role-env.ts";
 import { commitmentTo, committedHash } from "./commitment.ts";
-import type { Commitment } from "./commitment.ts";
+import type { Confirmation } from "./confirmation.ts";
 
 /** Epochs that a role waits for commitments. A peer that finishes later makes the comparison itself. */
 export const COMPARE_WITHIN = 10;
@@ -33,12 +29,8 @@ export const COMPARE_WITHIN = 10;
 /** A longer line is kept as its hash. */
 const MAX_LINE = 128;
 
-interface ResultCheckOptions extends Acting {
-  readonly scripts: ScriptsByRole;
-  readonly hasSealedParams: boolean;
-  readonly past: CausalPast;
-  readonly monitor: Pick<SessionMonitor, "judge">;
-  readonly agreement: Pick<Agreement, "isOptional">;
+interface ResultCheckHooks {
+  readonly confirmation: Pick<Confirmation, "isOptional">;
   readonly notices: Pick<Notices, "blamed">;
 }
 
@@ -51,19 +43,21 @@ interface Peer {
 }
 
 export class ResultCheck {
-  readonly #options: ResultCheckOptions;
+  readonly #env: RoleEnv;
+  readonly #hooks: ResultCheckHooks;
   /** A line for each value that everyone computed. */
   readonly #computed: string[] = [];
   #hash: Uint8Array = new Uint8Array();
   #peers: readonly Peer[] = [];
 
-  constructor(options: ResultCheckOptions) {
-    this.#options = options;
+  constructor(env: RoleEnv, hooks: ResultCheckHooks) {
+    this.#env = env;
+    this.#hooks = hooks;
   }
 
   /** Everyone computes this value, or takes this branch. */
   note(call: string, value: unknown): void {
-    if (isFormat1(this.#options.script)) return;
+    if (!this.#env.rules.comparesResults) return;
     const line = `${call} = ${canonicalText(value)}`;
     this.#computed.push(
       line.length <= MAX_LINE ? line : toHex(labelled("aura/session/agreed/v1", line)),
@@ -72,13 +66,13 @@ export class ResultCheck {
 
   /** Starts the comparison. `undefined` if nothing was computed, so that the signed events already settle the result. */
   *commit(result: unknown, label: string | undefined): Task<Commitment | undefined> {
-    const { script, session, device: self } = this.#options;
-    if (isFormat1(script)) return undefined;
+    const { rules, script, session, device: self } = this.#env;
+    if (!rules.comparesResults) return undefined;
     if (this.#computed.length === 0 && this.#isOnLedger(result, label)) return undefined;
     // Sorted, because parallel blocks finish in any order.
     const computed = this.#computed.toSorted().join("\n");
     this.#hash = labelled("aura/session/result/v1", session.id, computed, canonicalText(result));
-    const commitment = yield* commitmentTo(this.#hash, this.#options);
+    const commitment = yield* commitmentTo(this.#hash, this.#env);
     if (commitment.sealed !== undefined && Object.keys(commitment.sealed).length === 0)
       return commitment;
     this.#peers = Object.keys(session.participants).flatMap((role) => {
@@ -97,14 +91,11 @@ export class ResultCheck {
   }
 
   /** Devices whose commitments could still change the verdict. */
-  unheard(): readonly string[] {
+  missing(): readonly string[] {
     const pending = this.#with("pending");
     if (pending.length === 0 || this.#with("differs").some(({ isRequired }) => isRequired))
       return [];
-    if (
-      this.#isRequired(this.#options.script.role) ||
-      this.#peers.some(({ isRequired }) => isRequired)
-    )
+    if (this.#isRequired(this.#env.script.role) || this.#peers.some(({ isRequired }) => isRequired))
       return devicesOf(pending.filter(({ isRequired }) => isRequired));
     const hasMajority = 2 * (this.#with("same").length + 1) > this.#peers.length + 1;
     return hasMajority ? [] : devicesOf(pending).filter((device) => this.#hasTakenPart(device));
@@ -115,67 +106,67 @@ export class ResultCheck {
     const [same, differing] = [this.#with("same"), this.#with("differs")];
     if (differing.length === 0) return undefined;
     const isBacked =
-      this.#isRequired(this.#options.script.role) ||
+      this.#isRequired(this.#env.script.role) ||
       same.some(({ isRequired }) => isRequired) ||
       same.length + 1 > differing.length;
     if (isBacked && !differing.some(({ isRequired }) => isRequired)) return undefined;
-    return disagreement(this.#options.device.id, devicesOf(differing), where);
+    return disagreement(this.#env.device.id, devicesOf(differing), where);
   }
 
   *#statusOf({ device, role }: Peer): Task<Peer["status"]> {
-    const { ledger, session, past, monitor } = this.#options;
+    const { ledger, session, past, monitor } = this.#env;
     // Only with its causal past, which shows whether an equivocation caused the difference.
     const record = (step: string): SignedEvent | undefined =>
       ledger
         .events({ session: session.id, step, iteration: 0, authors: [device] })
-        .find((event) => past.isWhole(event));
+        .find((event) => past.isComplete(event));
     const confirmed = record(confirmedStep(role));
     const end = confirmed ?? record(completedStep(role));
     if (end === undefined) return record(abortedStep(role)) === undefined ? "pending" : "unknown";
     // A record that breaks the protocol is evidence against its author, not against this result.
     if ("violation" in monitor.judge(end)) return "unknown";
-    const hash = confirmed === undefined ? "none" : yield* committedHash(confirmed, this.#options);
+    const hash = confirmed === undefined ? "none" : yield* committedHash(confirmed, this.#env);
     if (typeof hash !== "string") return equalBytes(hash, this.#hash) ? "same" : "differs";
     // The peer's schema left the payload as it was, and this device's did not.
     return hash === "none" && this.#computed.length === 0 ? "differs" : "unknown";
   }
 
   #with(status: Peer["status"]): readonly Peer[] {
-    const blamed = new Set(this.#options.notices.blamed().map(({ device }) => device));
+    const blamed = new Set(this.#hooks.notices.blamed().map(({ device }) => device));
     return this.#peers.filter((peer) => peer.status === status && !blamed.has(peer.device));
   }
 
   /** Whether each device of the role could end the session anyway, by aborting or by staying silent. */
   #isRequired(role: string): boolean {
-    const { agreement, session, scripts } = this.#options;
-    if (agreement.isOptional(role)) return false;
+    const { session, scripts } = this.#env;
+    if (this.#hooks.confirmation.isOptional(role)) return false;
     if (typeof session.participants[role] === "string") return true;
     const nodes = Object.values(scripts).flatMap(({ steps }) => allNodes(steps));
     return nodes.some((node) => isEventWait(node) && node.from === role);
   }
 
   #hasTakenPart(device: string): boolean {
-    const { ledger, session } = this.#options;
+    const { ledger, session } = this.#env;
     const events = ledger.events({ session: session.id, authors: [device] });
     return events.some(({ step }) => step !== openedStep);
   }
 
   /** Whether the result is a payload or a collect exactly as signed, or comes from a call, which compares its own. */
   #isOnLedger(result: unknown, label: string | undefined): boolean {
-    const { ledger, session, script } = this.#options;
+    const { ledger, session, script } = this.#env;
     if (label === undefined) return true;
     const nodes = allNodes(script.steps).filter((node) => node.label === label);
     if (nodes.some(({ instruction }) => instruction === "RunSubProtocol")) return true;
-    const says = (event: SignedEvent | undefined, value: unknown): boolean =>
+    const hasPayload = (event: SignedEvent | undefined, value: unknown): boolean =>
       event !== undefined && sameValue(fromWire(saidIn(event.payload)), value);
     const isSigned = (item: unknown): boolean =>
       isPlainObject(item) &&
       typeof item["hash"] === "string" &&
-      says(ledger.get(item["hash"]), item["payload"]);
+      hasPayload(ledger.get(item["hash"]), item["payload"]);
     if (nodes.some((node) => node.instruction === "AwaitThreshold" || "pins" in node))
       return Array.isArray(result) && result.every(isSigned);
     const events = ledger.events({ session: session.id, step: label });
-    return events.toReversed().some((event) => says(event, result));
+    return events.toReversed().some((event) => hasPayload(event, result));
   }
 }
 

@@ -10,37 +10,42 @@ import { membersOf } from "../../event/session.ts";
 import { amountsOf } from "../../interpreter/amount.ts";
 import { reachable } from "../../interpreter/frames.ts";
 import type { Frames } from "../../interpreter/frames.ts";
-import type { ProtocolContext } from "../run/context.ts";
 import type { Task } from "../../task.ts";
-import { lookUntil, lookingForAbort, vetoed } from "../receive/quorum.ts";
-import type { Aborts, SessionWait } from "../receive/quorum.ts";
+import { abortWatch, vetoError } from "../../wait/aborts.ts";
+import type { Aborts, SessionWait } from "../../wait/aborts.ts";
+import { waitFor } from "../../wait/watch.ts";
 import { sessionDuration } from "../role/duration.ts";
+import type { RoleAbort } from "./abort.ts";
 
 /** How long a silent sleeper can be vetoed in a session without `expires`: a week of one-second epochs. */
 const MAX_STAY = 7 * 24 * 60 * 60;
 
 /** The vetoes against this role's cooldown. One that it passed before a restart stays passed. */
-export function vetoesAgainst(label: string, context: ProtocolContext, family: string): Aborts {
-  const vetoes = vetoesIn(context, family);
+export function vetoesAgainst(label: string, level: RoleAbort, family: string): Aborts {
+  const vetoes = vetoesIn(level, family);
   if (vetoes.left.length === 0) return vetoes;
-  const { script, device } = context.options;
-  const isOver = hasPassed({ context, device: device.id, laterSteps: stepsAfter(label, script) });
+  const { script, device } = level.env;
+  const isOver = hasPassed({ level, device: device.id, laterSteps: stepsAfter(label, script) });
   return isOver ? { ...vetoes, left: [] } : vetoes;
 }
 
 /** Aborts by members of `family`, including those who finished this call and cancelled in a caller. */
-function vetoesIn(context: ProtocolContext, family: string): Aborts {
-  const own = context.aborts(family);
-  const { around, call } = context.options;
+function vetoesIn(level: RoleAbort, family: string): Aborts {
+  const own = level.aborts(family);
+  const {
+    caller,
+    env: { call },
+  } = level;
   const outerFamily = call?.roles[family];
-  if (around === undefined || outerFamily === undefined) return own;
-  const outer = vetoesIn(around, outerFamily);
+  if (caller === undefined || outerFamily === undefined) return own;
+  const outer = vetoesIn(caller, outerFamily);
   return outer.left.length === 0 ? own : { ...outer, ...own, left: [...own.left, ...outer.left] };
 }
 
 /** One device's cooldown, which this role may veto. */
 interface Cooldown {
-  readonly context: ProtocolContext;
+  /** This role, in the session or call that has the cooldown. */
+  readonly level: RoleAbort;
   readonly node: ScriptNode;
   readonly device: string;
   readonly role: string;
@@ -51,20 +56,21 @@ interface Cooldown {
 /**
  * Waits until no other role's cooldown can be vetoed by this one.
  *
- * @param contexts the root session and its finished calls
+ * @param levels the root session and its finished calls
  * @param failure why the session has ended, if it has
  * @returns the reason if the session was cancelled or vetoed meanwhile
  */
 export function* stayForVetoes(
-  contexts: readonly ProtocolContext[],
+  levels: readonly RoleAbort[],
   wait: SessionWait,
   failure: () => ProtocolError | undefined,
+  maxVetoStay: number = MAX_STAY,
 ): Task<ProtocolError | undefined> {
-  const cooldowns = contexts.flatMap(cooldownsIn);
+  const cooldowns = levels.flatMap(cooldownsIn);
   if (cooldowns.length === 0) return undefined;
   const veto = (): ProtocolError | undefined =>
     cooldowns.flatMap((cooldown) => vetoOf(cooldown, wait) ?? [])[0];
-  const duration = contexts.reduce((sum, { options }) => sum + sessionDuration(options), 0);
+  const duration = levels.reduce((sum, { env }) => sum + sessionDuration(env), 0);
   const stay = (
     awaited: () => readonly Cooldown[],
     deadline: number,
@@ -73,15 +79,15 @@ export function* stayForVetoes(
       awaited()
         .filter(isPending)
         .map(({ device }) => device);
-    return lookUntil({
-      ...lookingForAbort(wait),
+    return waitFor({
+      ...abortWatch(wait),
       kind: "EpochReached",
-      sessions: contexts.map(({ options }) => options.session.id),
-      look: () => failure() ?? veto() ?? (missing().length === 0 ? "over" : undefined),
+      sessions: levels.map(({ env }) => env.session.id),
+      check: () => failure() ?? veto() ?? (missing().length === 0 ? "over" : undefined),
       deadline,
-      late: () => "over" as const,
+      atDeadline: () => "over" as const,
       onWaiting: wait.onWaiting,
-      count: missing().length,
+      need: missing().length,
       missing,
     });
   };
@@ -91,16 +97,16 @@ export function* stayForVetoes(
   const notPassed = (): readonly Cooldown[] => {
     const passed = cooldowns.filter(hasPassed);
     return cooldowns.filter(
-      ({ context, node }) => !passed.some((each) => each.context === context && each.node === node),
+      ({ level, node }) => !passed.some((each) => each.level === level && each.node === node),
     );
   };
-  const { session, maxVetoStay = MAX_STAY } = contexts[0]?.options ?? {};
-  const end = yield* stay(notPassed, session?.expires ?? wait.time.epoch() + maxVetoStay);
+  const expires = levels[0]?.env.session.expires;
+  const end = yield* stay(notPassed, expires ?? wait.time.epoch() + maxVetoStay);
   return end === "over" ? undefined : end;
 }
 
-function cooldownsIn(context: ProtocolContext): readonly Cooldown[] {
-  const { script, scripts = {}, session } = context.options;
+function cooldownsIn(level: RoleAbort): readonly Cooldown[] {
+  const { script, scripts, session } = level.env;
   if (typeof session.participants[script.role] === "string") return [];
   return Object.values(scripts).flatMap(({ role, steps }) =>
     allNodes(steps).flatMap((node) => {
@@ -108,7 +114,7 @@ function cooldownsIn(context: ProtocolContext): readonly Cooldown[] {
       if (contains(script.steps, node.label)) return [];
       const laterSteps = stepsAfter(node.label, { role, steps });
       const sleepers = membersOf(session.participants, role);
-      return sleepers.map((device) => ({ context, node, device, role, laterSteps }));
+      return sleepers.map((device) => ({ level, node, device, role, laterSteps }));
     }),
   );
 }
@@ -151,8 +157,8 @@ function isPending(cooldown: Cooldown): boolean {
   );
 }
 
-function hasPassed({ context, device, laterSteps }: Omit<Cooldown, "node" | "role">): boolean {
-  const { ledger, session } = context.options;
+function hasPassed({ level, device, laterSteps }: Omit<Cooldown, "node" | "role">): boolean {
+  const { ledger, session } = level.env;
   return ledger
     .events({ session: session.id, authors: [device] })
     .some(({ step }) => laterSteps.has(step) || laterSteps.has(step.split(".", 1)[0] ?? ""));
@@ -160,12 +166,13 @@ function hasPassed({ context, device, laterSteps }: Omit<Cooldown, "node" | "rol
 
 /** Whether the sleeper wrote this end record in the root session. */
 function hasEnded(
-  { context, device, role }: Pick<Cooldown, "context" | "device" | "role">,
+  { level, device, role }: Pick<Cooldown, "level" | "device" | "role">,
   endStep: (role: string) => string,
 ): boolean {
-  const { ledger, session, around, call } = context.options;
-  if (around !== undefined) {
-    return hasEnded({ context: around, device, role: call?.roles[role] ?? role }, endStep);
+  const { ledger, session, call } = level.env;
+  const { caller } = level;
+  if (caller !== undefined) {
+    return hasEnded({ level: caller, device, role: call?.roles[role] ?? role }, endStep);
   }
   return ledger.events({ session: session.id, step: endStep(role), authors: [device] }).length > 0;
 }
@@ -173,8 +180,8 @@ function hasEnded(
 /** The sleeper decides whether vetoes came in time, so they count here only once it has aborted. */
 function vetoOf(cooldown: Cooldown, wait: SessionWait): ProtocolError | undefined {
   if (hasPassed(cooldown) || !hasEnded(cooldown, abortedStep)) return undefined;
-  const { context, node } = cooldown;
-  const { session, script } = context.options;
+  const { level, node } = cooldown;
+  const { session, script } = level.env;
   const { atLeast } = { atLeast: 1, ...amountsOf(node, session, 0) };
-  return vetoed({ ...wait, aborts: () => vetoesIn(context, script.role) }, atLeast);
+  return vetoError(vetoesIn(level, script.role), atLeast, wait.place);
 }

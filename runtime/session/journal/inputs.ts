@@ -5,13 +5,13 @@
 import { isPlainObject } from "../../value/plain.ts";
 import { snapshotOf } from "../../value/snapshot.ts";
 
-export interface PlainPart {
+export interface RestoredInputs {
   readonly data?: unknown;
   /** Whether that is all that the device brought. */
   readonly isWhole: boolean;
 }
 
-export interface StoredInputs extends Pick<PlainPart, "isWhole"> {
+export interface StoredInputs extends Pick<RestoredInputs, "isWhole"> {
   readonly snapshot?: string;
 }
 

@@ -4,19 +4,21 @@
  * for good does not give it back.
  */
 import { ProtocolError } from "../../../dsl/errors.ts";
+import { present } from "../../../dsl/present.ts";
 import { allNodes } from "../../../dsl/projection/script.ts";
 import type { Script } from "../../../dsl/projection/script.ts";
 import { isOver } from "../../account/sessions.ts";
 import { deriveEntropy } from "../../crypto/entropy.ts";
 import type { SecretStreams } from "../../crypto/entropy.ts";
 import { labelled, toHex } from "../../crypto/hash.ts";
-import { encode, readCbor } from "../../value/cbor.ts";
 import type { Device } from "../../event/device.ts";
 import { MAX_KEPT_BYTES, memorySecrets } from "../../event/erasable.ts";
 import { abortedStep, completedStep, openedStep } from "../../event/record.ts";
 import { rolesPlayedBy } from "../../event/session.ts";
 import type { Session } from "../../event/session.ts";
+import { FORMAT, refuseNewer } from "../../format.ts";
 import type { Ledger } from "../../ledger/ledger.ts";
+import { recentSessions } from "../../ledger/live.ts";
 import {
   anything,
   boolean,
@@ -28,16 +30,14 @@ import {
   table,
   text,
 } from "../../schema.ts";
-import { renewedInputs, resumedInputs, storedInputs } from "./inputs.ts";
-import type { PlainPart } from "./inputs.ts";
 import { settled } from "../../task.ts";
 import type { Task } from "../../task.ts";
-import { FORMAT, refuseNewer } from "../../format.ts";
-import { present } from "../../../dsl/present.ts";
+import { encode, readCbor } from "../../value/cbor.ts";
 import { mutableCopy } from "../../value/plain.ts";
 import { restore } from "../../value/snapshot.ts";
+import { renewedInputs, resumedInputs, storedInputs } from "./inputs.ts";
+import type { RestoredInputs } from "./inputs.ts";
 import { Journal, isStored } from "./journal.ts";
-import { recentSessions } from "../../ledger/live.ts";
 
 interface Part {
   readonly device: Device;
@@ -60,7 +60,7 @@ export interface RoleSecret {
 }
 
 /** As it is kept. */
-interface KeptRole extends PlainPart {
+interface KeptRole extends RestoredInputs {
   readonly version?: number | undefined;
   /** Of the inputs; format 1 stored them as `data`. */
   readonly snapshot?: string | undefined;
@@ -133,10 +133,10 @@ function* loadRole({ erasable }: Device, name: string): Task<KeptRole | undefine
 }
 
 /** What the device brought to a session in which it has a part that has not ended; nothing where it has none. */
-export function* broughtTo(
+export function* storedInputsOf(
   device: Device,
   { id, participants }: Pick<Session, "id" | "participants">,
-): Task<PlainPart | undefined> {
+): Task<RestoredInputs | undefined> {
   for (const role of rolesPlayedBy(participants, device.id)) {
     const kept = yield* loadRole(device, nameOf(id, role));
     if (kept === undefined) continue;
@@ -180,7 +180,7 @@ export function* eraseLeftOver({ device, ledger }: Pick<Part, "device" | "ledger
 }
 
 /** Whether the device plays a role in the session that has not ended, or may yet begin. */
-export function* isPartOpen(
+export function* hasOpenRole(
   { device, ledger }: Pick<Part, "device" | "ledger">,
   { id, participants }: Pick<Session, "id" | "participants">,
 ): Task<boolean> {

@@ -1,17 +1,16 @@
-/** Tells whoever observes a role what it does, and of each blame once. */
+/** Reports a role's progress to its observer, and each blame once. */
 import type { Blame } from "../../../dsl/errors.ts";
-import type { Collectors } from "../receive/collectors.ts";
-import type { Acting } from "../actions/action-context.ts";
-import type { Drafts } from "../send/drafts.ts";
 import { plainBlames } from "../../event/record.ts";
 import type { WakeCondition } from "../../task.ts";
+import type { RoleEnv } from "../role/role-env.ts";
 
+/** One thing that a role did on this device. Notices contain no payloads. */
 export type Notice = NoticePlace &
   /** `diverged`: the action answered differently than before a restart, and this is why it was not journalled. */
   (
     | { readonly kind: "computed"; readonly diverged?: string }
     | { readonly kind: "wrote"; readonly event: string }
-    /** `from` are the devices that have not been heard; `have` of `need` have. */
+    /** `from` lists the missing devices; `have` of the `need` events have arrived. */
     | {
         readonly kind: "waiting";
         readonly from: readonly string[];
@@ -26,6 +25,7 @@ export type Notice = NoticePlace &
     | { readonly kind: "aborted"; readonly reason: string }
   );
 
+/** Where and when a notice arose. */
 export interface NoticePlace {
   readonly session: string;
   readonly protocol: string;
@@ -36,59 +36,63 @@ export interface NoticePlace {
   readonly epoch: number;
 }
 
+/** Receives each notice synchronously. */
 export type Observer = (notice: Notice) => void;
 
-type Told = Pick<Acting, "session" | "script" | "device" | "time"> & {
-  readonly observe?: Observer;
-  readonly drafts?: Drafts;
-};
-type Blaming = Pick<Collectors, "blamed" | "changes">;
+interface NoticesHooks {
+  readonly observe: Observer | undefined;
+  /** `changes` increases whenever the blame may have changed. */
+  readonly collectors: { readonly changes: number; blamed(): readonly Blame[] };
+  /** Called whenever the role begins to wait, even without an observer. */
+  readonly onWaiting: () => void;
+}
 
 export class Notices {
-  readonly #options: Told;
-  readonly #collectors: Blaming;
-  readonly #told = new Set<string>();
-  /** How many changes there had been when blame was last told of. */
-  #toldAt = -1;
+  readonly #env: RoleEnv;
+  readonly #hooks: NoticesHooks;
+  readonly #reported = new Set<string>();
+  /** The value of `changes` when blame was last reported. */
+  #reportedAt = -1;
 
-  constructor(options: Told, collectors: Blaming) {
-    this.#options = options;
-    this.#collectors = collectors;
+  constructor(env: RoleEnv, hooks: NoticesHooks) {
+    this.#env = env;
+    this.#hooks = hooks;
   }
 
   tell(step: string, what: DistributiveOmit<Notice, keyof NoticePlace>): void {
-    const { observe, session, script, device, time } = this.#options;
+    const { observe } = this.#hooks;
     if (observe === undefined) return;
+    const { session, script, device, time } = this.#env;
     const { protocol, role } = script;
     const place = { session: session.id, protocol, device: device.id, role, step };
     observe({ ...place, epoch: time.epoch(), ...what });
   }
 
-  /** Tells before a wait sleeps who is missing; what it waits for is asked only where somebody listens. */
-  waiting(wake: () => WakeCondition): void {
-    this.#options.drafts?.look();
-    if (this.#options.observe === undefined) return;
-    const { kind, step, from, have, need, epoch } = wake();
+  /** Reports the missing devices before a wait pauses. */
+  waiting(condition: () => WakeCondition): void {
+    this.#hooks.onWaiting();
+    if (this.#hooks.observe === undefined) return;
+    const { kind, step, from, have, need, epoch } = condition();
     if (kind === "EpochReached") return;
     this.tellBlame(step);
     this.tell(step, { kind: "waiting", from, have, need, deadline: epoch });
   }
 
   tellBlame(step: string): void {
-    const { changes } = this.#collectors;
-    if (this.#options.observe === undefined || this.#toldAt === changes) return;
-    this.#toldAt = changes;
+    const { changes } = this.#hooks.collectors;
+    if (this.#hooks.observe === undefined || this.#reportedAt === changes) return;
+    this.#reportedAt = changes;
     for (const blame of this.blamed()) {
       const key = `${blame.device} ${blame.reason}`;
-      if (this.#told.has(key)) continue;
-      this.#told.add(key);
+      if (this.#reported.has(key)) continue;
+      this.#reported.add(key);
       this.tell(step, { kind: "blamed", blame });
     }
   }
 
-  /** Everyone who is to blame so far, with evidence. */
+  /** The blame so far, with evidence. */
   blamed(): readonly Blame[] {
-    return plainBlames(this.#collectors.blamed());
+    return plainBlames(this.#hooks.collectors.blamed());
   }
 }
 

@@ -4,42 +4,43 @@ import { ProtocolError } from "../../../dsl/errors.ts";
 import { present } from "../../../dsl/present.ts";
 import type { GivenParams, Protocol } from "../../../dsl/protocol.ts";
 import type { Participants } from "../../../dsl/role.ts";
+import { scriptsUnder } from "../../compat/scripts.ts";
 import type { Device } from "../../event/device.ts";
 import type { GroupEvent } from "../../event/group-signed.ts";
-import { openSession, readOrigin, rolesPlayedBy } from "../../event/session.ts";
+import { readOrigin, rolesPlayedBy } from "../../event/session.ts";
 import type { Session } from "../../event/session.ts";
 import { advertiseFormat } from "../../ledger/format-support.ts";
 import type { Ledger } from "../../ledger/ledger.ts";
 import { accountSays } from "../../membership/account-says.ts";
 import type { ScriptsByRole } from "../../monitor/local-types.ts";
+import { openSession } from "../../origin/open-session.ts";
+import { drive } from "../../task.ts";
 import type { TimeSource } from "../../time/time-source.ts";
+import { storedInputsOf } from "../journal/secret.ts";
+import type { Notice, Observer } from "../observe/notices.ts";
+import { eraseRoleSecrets, roleTask } from "../run/driver.ts";
+import { epochLengthFor } from "../run/epoch-length.ts";
+import type { Outcome } from "../run/outcome-type.ts";
+import { requireRunnable } from "../run/preconditions.ts";
+import { offeredBy, sealingKeysFor } from "../sealing/offers.ts";
+import { offerKey } from "../sealing/one-time-keys.ts";
+import { Drafts } from "../send/drafts.ts";
+import type { DraftVerdict } from "../send/drafts.ts";
+import { groupKeyFault, groupKeyFor } from "../send/group.ts";
+import type { Group } from "../send/group.ts";
+import { announce } from "../send/write.ts";
 import {
   openingParams,
-  requireBeginning,
   requirePace,
   requireParams,
   requireProtocol,
   requireRoles,
 } from "./arguments.ts";
 import { declineUnknownVersion } from "./decline.ts";
-import { Drafts } from "../send/drafts.ts";
-import type { DraftVerdict } from "../send/drafts.ts";
 import { Feed } from "./feed.ts";
-import { groupKeyFault, groupKeyFor } from "../send/group.ts";
-import type { Group } from "../send/group.ts";
 import { Invitations } from "./invitations.ts";
 import type { Invitation } from "./invitations.ts";
-import { scriptsUnder } from "../../compat/format1/digest.ts";
-import type { Notice, Observer } from "../observe/notices.ts";
-import type { Outcome } from "../run/outcome-type.ts";
-import { offeredBy, sealingKeysFor } from "../sealing/offers.ts";
-import { offerKey } from "../sealing/one-time-keys.ts";
-import { forgetPart, roleTask } from "../run/driver.ts";
-import { broughtTo } from "../journal/secret.ts";
-import { drive } from "../../task.ts";
 import { ServedVersions, versionsOf } from "./versions.ts";
-import { announce } from "../send/write.ts";
-import { epochLengthFor } from "../run/epoch-length.ts";
 
 export interface AgentOptions {
   readonly device: Device;
@@ -213,7 +214,7 @@ export class DeviceAgent {
       off: this.#options.off,
       isPlaying: (session) => this.#playing.has(session),
       isServedElsewhere: (digest) => this.#versions.isServedElsewhere(digest, versions),
-      broughtTo: (session) => drive(broughtTo(device, session)),
+      storedInputsOf: (session) => drive(storedInputsOf(device, session)),
       refuse: (invitation, reason) => {
         try {
           this.decline(invitation, reason);
@@ -296,7 +297,7 @@ export class DeviceAgent {
       readonly waitUntil?: number | undefined;
     },
   ): Promise<OutcomesByRole<Scripts>> {
-    requireBeginning(Object.values(scripts), session);
+    requireRunnable(Object.values(scripts), session);
     const { off } = this.#options;
     const roles = rolesPlayedBy(session.participants, this.device.id);
     const own = Object.entries(scripts).filter(([role]) => roles.includes(role));
@@ -316,7 +317,7 @@ export class DeviceAgent {
     const endings = await Promise.allSettled(parts.map((part) => drive(roleTask(part), off)));
     const failure = endings.find((ending) => ending.status === "rejected");
     const outcomes = endings.flatMap((each) => (each.status === "fulfilled" ? [each.value] : []));
-    if (off?.aborted !== true) for (const part of parts) await drive(forgetPart(part));
+    if (off?.aborted !== true) for (const part of parts) await drive(eraseRoleSecrets(part));
     if (failure !== undefined) throw failure.reason;
     const byRole = own.map(([role], index) => [role, outcomes[index]] as const);
     return Object.fromEntries<unknown>(byRole) as OutcomesByRole<Scripts>;
@@ -333,7 +334,7 @@ export class DeviceAgent {
     session: Session,
     { inputs, signal, save, untilExpiry }: Bringing<unknown>,
   ): SessionRun<unknown> {
-    requireBeginning(Object.values(scripts), session);
+    requireRunnable(Object.values(scripts), session);
     this.#requirePart(session);
     const feed = new Feed<Notice>();
     const observe = (notice: Notice): void => {

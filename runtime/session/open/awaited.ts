@@ -1,9 +1,9 @@
 /** A session counts as completed once its single-device roles are done, while families may still exchange events. */
 import { isEventWait, isEventWrite } from "../../../dsl/projection/script.ts";
 import type { ScriptNode } from "../../../dsl/projection/script.ts";
+import { rulesFor } from "../../compat/rules.ts";
 import { membersOf, rolesPlayedBy } from "../../event/session.ts";
 import type { Session } from "../../event/session.ts";
-import { isFormat1 } from "../../compat/format1/script.ts";
 import type { Ledger } from "../../ledger/ledger.ts";
 import { nodesWithin } from "../../monitor/local-types.ts";
 import type { ScriptsByRole } from "../../monitor/local-types.ts";
@@ -17,7 +17,11 @@ export function isStillAwaited(
 ): boolean {
   const roles = Object.keys(participants);
   const singles = roles.filter((role) => typeof participants[role] === "string");
-  if (singles.length === 0 || Object.values(scripts).some(isFormat1)) return false;
+  if (
+    singles.length === 0 ||
+    Object.values(scripts).some((script) => !rulesFor(script).joinsCompleted)
+  )
+    return false;
   const labels = (of: readonly string[], kind: (node: ScriptNode) => boolean) =>
     nodesWithin(of.flatMap((role) => scripts[role] ?? []))
       .filter(kind)

@@ -6,15 +6,16 @@ import type { Participants } from "../../../dsl/role.ts";
 import { isOver } from "../../account/sessions.ts";
 import type { SessionState } from "../../account/sessions.ts";
 import { openedStep, readRecord } from "../../event/record.ts";
-import { readOrigin, rolesPlayedBy, withParsedParams } from "../../event/session.ts";
+import { readOrigin, rolesPlayedBy } from "../../event/session.ts";
 import type { Session } from "../../event/session.ts";
 import type { Ledger } from "../../ledger/ledger.ts";
-import { isStillAwaited } from "./awaited.ts";
-import { paramsFault } from "./arguments.ts";
-import type { PlainPart } from "../journal/inputs.ts";
-import { hasEnded } from "../journal/secret.ts";
-import { versionFor } from "./versions.ts";
 import { recentSessions } from "../../ledger/live.ts";
+import { withParsedParams } from "../../origin/params.ts";
+import type { RestoredInputs } from "../journal/inputs.ts";
+import { hasEnded } from "../journal/secret.ts";
+import { paramsFault } from "./arguments.ts";
+import { isStillAwaited } from "./awaited.ts";
+import { versionFor } from "./versions.ts";
 
 /** A session that waits for this device. */
 export interface Invitation<Params, Who extends Participants, Device, Result> {
@@ -48,9 +49,9 @@ export interface InvitationsOptions<Params, Who extends Participants, Device, Re
   /** Whether another listener of the agent serves this version. */
   readonly isServedElsewhere: (digest: string) => boolean;
   /** What it brought to a session that it was in when it went off. */
-  readonly broughtTo: (
+  readonly storedInputsOf: (
     session: Pick<Session, "id" | "participants">,
-  ) => Promise<PlainPart | undefined>;
+  ) => Promise<RestoredInputs | undefined>;
   /** Declines what is none, so that the others hear why. */
   readonly refuse: (invitation: Invitation<Params, Who, Device, Result>, reason: string) => void;
 }
@@ -127,13 +128,13 @@ export class Invitations<Params, Who extends Participants, Device, Result> {
 
   /** One that was not told yet. Whoever was in a session can end it, too, where the others have completed it meanwhile. */
   async #first(): Promise<Invitation<Params, Who, Device, Result> | undefined> {
-    const { ledger, isPlaying, broughtTo } = this.#options;
+    const { ledger, isPlaying, storedInputsOf } = this.#options;
     for (const session of recentSessions(ledger)) {
       const { id, status } = session;
       if (this.#told.has(id) || isPlaying(id)) continue;
       if (status === "Aborted" || status === "TimedOut" || !this.#invitationTo(session)) continue;
       this.#told.add(id);
-      const brought = await broughtTo(session);
+      const brought = await storedInputsOf(session);
       if (isPlaying(id) || (brought === undefined && this.#isClosed(session))) continue;
       const invitation = this.#invitationTo(session, brought?.isWhole === true ? brought : {});
       if (invitation === undefined || this.#isOfOther(invitation)) continue;

@@ -1,13 +1,13 @@
 /** Devices of a new account in this process, each with keys and a ledger of its own, connected each with each. */
+import { accountRoster } from "../../account/authority.ts";
 import { systemEntropy } from "../../crypto/system-entropy.ts";
 import { deviceOf, drawDeviceSecrets, publicSide } from "../../event/device.ts";
-import { accountRoster } from "../../account/authority.ts";
+import { assumeCurrentFormat } from "../../ledger/format-support.ts";
 import { MemoryLedger } from "../../ledger/memory.ts";
 import { inProcessChannel } from "../../sync/channel.ts";
 import { replicate } from "../../sync/replicator.ts";
 import { wallClock } from "../../time/wall-clock.ts";
 import { DeviceAgent } from "./agent.ts";
-import { assumeCurrentFormat } from "../../ledger/format-support.ts";
 
 /** To try a protocol out: real keys and real time, and nothing is kept when the process ends. */
 export function localAgents<const Names extends readonly string[]>(

@@ -2,8 +2,8 @@
 import { ProtocolError } from "../../../dsl/errors.ts";
 import type { Protocol } from "../../../dsl/protocol.ts";
 import type { Participants } from "../../../dsl/role.ts";
+import { legacyVersionOf, versionWithLegacyDigest } from "../../compat/scripts.ts";
 import { requireProtocol } from "./arguments.ts";
-import { carrierOf, legacyVersionOf } from "../../compat/format1/digest.ts";
 
 /**
  * A protocol that starts sessions as `current`, and also joins and resumes sessions of the earlier versions, which
@@ -57,7 +57,8 @@ export class ServedVersions {
 
   /** Whether sessions with this digest belong to a listener other than the one that serves `own`. */
   isServedElsewhere(digest: string, own: readonly Version[]): boolean {
-    const serving = this.#byDigest.get(digest) ?? carrierOf([...this.#byDigest.values()], digest);
+    const serving =
+      this.#byDigest.get(digest) ?? versionWithLegacyDigest([...this.#byDigest.values()], digest);
     return serving !== undefined && own.every((each) => each.digest !== serving.digest);
   }
 }

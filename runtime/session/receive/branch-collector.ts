@@ -1,33 +1,33 @@
 /**
- * The first events of the branches of an external choice, judged together. The decider writes one
- * of them; a decider that is turns ahead in a loop has honestly written more, one after the other.
+ * Judges the first events of a choice's branches together. The decider writes one of them, but an honest decider that
+ * is several iterations ahead in a loop has written more, one after the other.
  */
-import type { Blame } from "../../../dsl/errors.ts";
 import type { Contribution } from "../../../dsl/action.ts";
-import type { Collector } from "./step-collector.ts";
-import type { Alternative } from "../../interpreter/instruction.ts";
+import type { Blame } from "../../../dsl/errors.ts";
 import type { SignedEvent } from "../../event/envelope.ts";
+import type { Alternative } from "../../interpreter/instruction.ts";
 import type { Ledger } from "../../ledger/ledger.ts";
-import type { CausalPast } from "../role/causal-past.ts";
 import type { Task } from "../../task.ts";
+import type { CausalPast } from "../role/causal-past.ts";
+import type { StepCollector } from "./step-collector.ts";
 
-interface Way extends Alternative {
+interface Branch extends Alternative {
   readonly collector: Pick<
-    Collector,
+    StepCollector,
     "judge" | "events" | "accepted" | "blamed" | "faulty" | "uncounted"
   > &
-    Partial<Pick<Collector, "explanation">>;
+    Partial<Pick<StepCollector, "explanation">>;
 }
 
 export interface BranchCollectorOptions {
   readonly ledger: Ledger;
   readonly past: CausalPast;
   readonly session: string;
-  readonly ways: readonly Way[];
+  readonly branches: readonly Branch[];
 }
 
 interface Taken {
-  readonly way: Way;
+  readonly branch: Branch;
   readonly event: Contribution<unknown>;
 }
 
@@ -39,32 +39,32 @@ export class BranchCollector {
   }
 
   /**
-   * Judges until nothing is left to judge: an event that another follows is here when the other is
-   * judged, and so the branch that was decided on first is never overlooked.
+   * Judges until no event is left. An event's ancestors are present when it is judged, so the earliest decision is
+   * never missed.
    */
   *judge(): Task<void> {
-    for (let isNew = true; isNew;) {
-      isNew = false;
-      for (const way of this.#options.ways) {
-        if (yield* way.collector.judge((event) => this.#isDue(way, event))) isNew = true;
+    for (let hasJudged = true; hasJudged;) {
+      hasJudged = false;
+      for (const branch of this.#options.branches) {
+        if (yield* branch.collector.judge((event) => this.#isDue(branch, event))) hasJudged = true;
       }
     }
   }
 
-  /** An event that follows another branch is for a later turn: what is known then judges it. */
-  #isDue(way: Way, { author, hash }: SignedEvent): boolean {
-    const { ways, past } = this.#options;
+  /** An event that follows another branch belongs to a later iteration, and is judged with the values of that one. */
+  #isDue(branch: Branch, { author, hash }: SignedEvent): boolean {
+    const { branches, past } = this.#options;
     const isFirst = (event: SignedEvent) =>
       event.author === author && past.isBefore(event.hash, hash);
-    return !ways.some(
+    return !branches.some(
       (other) =>
-        other !== way &&
-        other.later.has(way.wanted.label) &&
+        other !== branch &&
+        other.later.has(branch.wanted.label) &&
         other.collector.events().some(isFirst),
     );
   }
 
-  /** What decides the branch; nothing where a decider has taken two at once. */
+  /** The events that decide the branch; none if the decider took two at once. */
   accepted(): readonly Contribution<unknown>[] {
     return this.twoBranches().length > 0 ? [] : this.#taken().map(({ event }) => event);
   }
@@ -75,7 +75,7 @@ export class BranchCollector {
     const taken = this.#taken();
     const events = taken.flatMap(({ event }) => ledger.get(event.hash) ?? []);
     const [first] = ledger.ordered(session, events);
-    return taken.find(({ event }) => event.hash === first?.hash)?.way.branch;
+    return taken.find(({ event }) => event.hash === first?.hash)?.branch.branch;
   }
 
   get count(): number {
@@ -86,30 +86,30 @@ export class BranchCollector {
     return this.accepted().some((event) => event.author === author);
   }
 
-  /** Whoever decides, and cannot any more. */
+  /** Deciders that are blamed and have no accepted event. */
   get faulty(): ReadonlySet<string> {
-    const refused = this.#options.ways.flatMap(({ collector }) => [...collector.faulty]);
+    const refused = this.#options.branches.flatMap(({ collector }) => [...collector.faulty]);
     const both = this.twoBranches().map(({ device }) => device);
     return new Set([...refused, ...both].filter((author) => !this.has(author)));
   }
 
-  /** Whoever decides, where the first event of its branch does not count. */
+  /** Deciders whose event does not count, without blame. */
   get uncounted(): ReadonlySet<string> {
     const { faulty } = this;
-    const all = this.#options.ways.flatMap(({ collector }) => [...collector.uncounted]);
+    const all = this.#options.branches.flatMap(({ collector }) => [...collector.uncounted]);
     return new Set(all.filter((author) => !faulty.has(author) && !this.has(author)));
   }
 
   get explanation(): string | undefined {
-    return this.#options.ways.flatMap(({ collector }) => collector.explanation ?? [])[0];
+    return this.#options.branches.flatMap(({ collector }) => collector.explanation ?? [])[0];
   }
 
   blamed(): readonly Blame[] {
-    const each = this.#options.ways.flatMap(({ collector }) => collector.blamed());
+    const each = this.#options.branches.flatMap(({ collector }) => collector.blamed());
     return [...each, ...this.twoBranches()];
   }
 
-  /** Those who began two branches of which nobody can take the one and then come to the other. */
+  /** The blame of deciders that began two branches, neither of which can follow the other. */
   twoBranches(): readonly Blame[] {
     const taken = this.#taken();
     return taken.flatMap((one, at) =>
@@ -125,14 +125,14 @@ export class BranchCollector {
   }
 
   #taken(): readonly Taken[] {
-    return this.#options.ways.flatMap((way) =>
-      way.collector.accepted().map((event) => ({ way, event })),
+    return this.#options.branches.flatMap((branch) =>
+      branch.collector.accepted().map((event) => ({ branch, event })),
     );
   }
 
-  /** An honest author's events follow each other, and the branch of the first leads to the second. */
+  /** An honest decider's two events are causally ordered, and the first one's branch leads to the second. */
   #excludes(one: Taken, other: Taken): boolean {
-    if (one.event.author !== other.event.author || one.way.branch === other.way.branch)
+    if (one.event.author !== other.event.author || one.branch.branch === other.branch.branch)
       return false;
     return !this.#leadsTo(one, other) && !this.#leadsTo(other, one);
   }
@@ -140,7 +140,7 @@ export class BranchCollector {
   #leadsTo(first: Taken, second: Taken): boolean {
     const { past } = this.#options;
     return (
-      first.way.later.has(second.way.wanted.label) &&
+      first.branch.later.has(second.branch.wanted.label) &&
       past.isBefore(first.event.hash, second.event.hash)
     );
   }

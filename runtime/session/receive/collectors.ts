@@ -1,8 +1,8 @@
-/** The collectors of a session: one for each turn of each step that this role waits for. */
+/** A role's collectors: one for each iteration of each step that it waits for. */
 import { accepted, rejected } from "../../../dsl/action.ts";
-import { ProtocolError } from "../../../dsl/errors.ts";
 import type { Awaitable, Contribution, Verdict } from "../../../dsl/action.ts";
-import type { Blame, ErrorPlace } from "../../../dsl/errors.ts";
+import { ProtocolError } from "../../../dsl/errors.ts";
+import type { Blame } from "../../../dsl/errors.ts";
 import { addressedStep } from "../../event/addressed.ts";
 import { detached } from "../../event/detached.ts";
 import type { SignedEvent } from "../../event/envelope.ts";
@@ -11,64 +11,58 @@ import type { GroupEvent } from "../../event/group-signed.ts";
 import type { Validation } from "../../event/record.ts";
 import { openPayload, sealedEvent } from "../../event/sealed.ts";
 import { membersOf } from "../../event/session.ts";
-import type { Alternative, Wanted } from "../../interpreter/instruction.ts";
+import { getOrMake } from "../../get-or-make.ts";
 import { iterationOf } from "../../interpreter/counts.ts";
-import type { SessionMonitor } from "../../monitor/monitor.ts";
-import { awaited } from "../../value/parse.ts";
-import { actionContext } from "../actions/action-context.ts";
-import type { Acting } from "../actions/action-context.ts";
-import { Collector } from "./step-collector.ts";
-import type { CollectorOptions } from "./step-collector.ts";
-import type { CausalPast } from "../role/causal-past.ts";
-import { BranchCollector } from "./branch-collector.ts";
-import { lastingVerdict } from "../journal/verdicts.ts";
-import { Views } from "../actions/views.ts";
-import { asPin } from "./pins.ts";
+import type { Alternative, Wanted } from "../../interpreter/instruction.ts";
 import { allOf, andThen, settled } from "../../task.ts";
 import type { Task } from "../../task.ts";
-import { restart } from "./quorum.ts";
-import { getOrMake } from "../../get-or-make.ts";
-
-export interface CollectorsOptions extends Acting {
-  /** Fires when the role gives up. */
-  readonly signal: AbortSignal;
-  readonly past: CausalPast;
-  readonly monitor: SessionMonitor;
-  readonly place: (label: string) => ErrorPlace;
-}
+import { awaited } from "../../value/parse.ts";
+import { startWithoutBlamed } from "../../wait/aborts.ts";
+import { actionContext } from "../actions/action-context.ts";
+import type { Views } from "../actions/views.ts";
+import { lastingVerdict } from "../journal/verdicts.ts";
+import { placeOf } from "../role/role-env.ts";
+import type { RoleEnv } from "../role/role-env.ts";
+import { BranchCollector } from "./branch-collector.ts";
+import { asPin } from "./pins.ts";
+import { StepCollector } from "./step-collector.ts";
+import type { CollectorOptions } from "./step-collector.ts";
 
 export class Collectors {
-  readonly views = new Views();
-  readonly #options: CollectorsOptions;
-  readonly #byKey = new Map<string, Collector>();
-  /** The same by the slot that they look at. */
-  readonly #bySlot = new Map<string, Collector[]>();
-  /** The latest wait for each: its turn is the one that judges. */
+  readonly #env: RoleEnv;
+  readonly #views: Views;
+  readonly #signal: AbortSignal;
+  readonly #byKey = new Map<string, StepCollector>();
+  /** The same collectors, by the step and iteration that they read. */
+  readonly #bySlot = new Map<string, StepCollector[]>();
+  /** Each collector's latest wait, whose values `accept` receives. */
   readonly #wanted = new Map<string, Wanted>();
-  /** The waits for one of several branches, by the collectors of their first events. */
-  readonly #branches = new Map<Collector, BranchCollector[]>();
-  /** Those of which two branches were taken: in an honest session none. */
+  /** The branch waits, by the collectors of their first events. */
+  readonly #branches = new Map<StepCollector, BranchCollector[]>();
+  /** Branch waits in which a decider took two branches. */
   readonly #contradictory = new Set<BranchCollector>();
-  /** Those whose value all devices take to be the same. */
-  readonly #agreed = new Set<Collector>();
-  /** Those in which there is somebody to blame: in an honest session none. */
-  readonly #faulty = new Set<Collector>();
-  /** Counts what may have changed in any of the collectors. */
+  /** Collectors of agreed values. */
+  readonly #agreed = new Set<StepCollector>();
+  /** Collectors with blame. Empty in an honest session. */
+  readonly #faulty = new Set<StepCollector>();
   #changes = 0;
 
-  constructor(options: CollectorsOptions) {
-    this.#options = options;
+  /** @param signal given to `accept` functions; fires when the role stops */
+  constructor(env: RoleEnv, views: Views, signal: AbortSignal) {
+    this.#env = env;
+    this.#views = views;
+    this.#signal = signal;
   }
 
   /**
-   * The collector of a wait; the first wait for the turn of the step makes it. A branch that is not
-   * taken is waited for again, and what is known by then judges its event.
+   * The collector for a wait, created on first use. A branch that was not taken is waited for again later, and its
+   * event is judged with the values known by then.
    */
-  of(wanted: Wanted, key = keyOf(wanted)): Collector {
+  of(wanted: Wanted, key = keyOf(wanted)): StepCollector {
     this.#wanted.set(key, wanted);
     const existing = this.#byKey.get(key);
     if (existing !== undefined) return existing;
-    const { ledger, past, monitor, session } = this.#options;
+    const { ledger, past, monitor, session } = this.#env;
     const step = this.#stepOf(wanted);
     const { iteration } = wanted;
     const options: CollectorOptions = {
@@ -83,16 +77,16 @@ export class Collectors {
       read: (payload, author) => this.#read(wanted, payload, author),
       judge: (payload, author, hash) =>
         this.#judge(this.#wanted.get(key) ?? wanted, payload, author, hash),
-      flush: () => this.#options.secret.journal.flush(),
+      flush: () => this.#env.secret.journal.flush(),
       onChange: (changed) => this.#changed(changed),
     };
     const { pins: first } = wanted;
-    const collector = new Collector(
+    const collector = new StepCollector(
       first === undefined
         ? options
         : asPin(options, {
             session,
-            place: this.#options.place(wanted.label),
+            place: placeOf(this.#env, wanted.label),
             pins: () => this.#wanted.get(key)?.pins ?? first,
             check: (contribution, { collect }) => this.#recheck(contribution, collect),
           }),
@@ -103,91 +97,94 @@ export class Collectors {
     return collector;
   }
 
-  /** The collector of a step that this role only looks at: of `turn`, or of the latest that has an event. */
-  ofLatest(wanted: Wanted, turn?: number): Collector {
-    const { ledger, session } = this.#options;
+  /** The collector for a `check`: of the iteration `at`, or else of the latest one that has an event. */
+  ofLatest(wanted: Wanted, at?: number): StepCollector {
+    const { ledger, session } = this.#env;
     const authors = membersOf(session.participants, wanted.from);
     const events = ledger.events({ session: session.id, step: this.#stepOf(wanted), authors });
-    const iteration =
-      turn ?? events.reduce((latest, event) => Math.max(latest, event.iteration), 0);
-    // A key of its own: a wait for the step, should one come, judges for itself.
+    const iteration = at ?? events.reduce((latest, event) => Math.max(latest, event.iteration), 0);
+    // A separate key, because a later wait for the step has its own `accept`.
     return this.of({ ...wanted, iteration }, `look ${keyOf({ ...wanted, iteration })}`);
   }
 
   /** A wait for one of several branches. */
   ofBranches(alternatives: readonly Alternative[]): BranchCollector {
-    const { ledger, past, session } = this.#options;
-    const ways = alternatives.map((way) => ({ ...way, collector: this.of(way.wanted) }));
-    const collector = new BranchCollector({ ledger, past, session: session.id, ways });
-    for (const way of ways) getOrMake(this.#branches, way.collector, () => []).push(collector);
+    const { ledger, past, session } = this.#env;
+    const branches = alternatives.map((branch) => ({
+      ...branch,
+      collector: this.of(branch.wanted),
+    }));
+    const collector = new BranchCollector({ ledger, past, session: session.id, branches });
+    for (const branch of branches)
+      getOrMake(this.#branches, branch.collector, () => []).push(collector);
     this.#changes += 1;
     this.#compare(collector);
     return collector;
   }
 
-  /** An event of the session is here. */
+  /** Call for each admitted event of the session. */
   take(event: SignedEvent): void {
     const slot = keyOf({ label: event.step, iteration: event.iteration });
     for (const collector of this.#bySlot.get(slot) ?? []) collector.take(event);
   }
 
-  /** An event was taken back: its author's step is judged anew from the ledger, or all that followed. */
-  lose({ step, iteration, author }: SignedEvent, isFollowed: boolean): void {
-    if (isFollowed) for (const collector of this.#byKey.values()) collector.rebuild();
+  /** Call for a retracted event. Its author's step is judged again; all steps are, if other verdicts depended on it. */
+  retract({ step, iteration, author }: SignedEvent, hasDependents: boolean): void {
+    if (hasDependents) for (const collector of this.#byKey.values()) collector.rebuild();
     const slot = keyOf({ label: step, iteration });
     for (const collector of this.#bySlot.get(slot) ?? []) collector.rebuild(author);
   }
 
-  /** From now on, another version of this step's value is everybody's business. */
+  /** Marks the step's value as agreed, so that an equivocation in it fails the session. */
   agree(wanted: Wanted): void {
     this.#agreed.add(this.of(wanted));
   }
 
   /**
-   * A value that all devices took to be the same turns out to exist in two versions. What follows
-   * from the other one cannot be judged: its authors are honest, and would be blamed.
+   * The error, if an agreed value or a choice exists in two versions. The role must stop: events that follow from the
+   * other version come from honest devices, and judging them would blame those.
    */
-  divided(label: string): ProtocolError | undefined {
+  equivocation(label: string): ProtocolError | undefined {
     const agreed = [...this.#faulty].filter((collector) => this.#agreed.has(collector));
-    const versions = agreed.flatMap((collector) => collector.divided());
+    const versions = agreed.flatMap((collector) => collector.equivocators());
     const blamed = [...versions, ...[...this.#contradictory].flatMap((each) => each.twoBranches())];
     if (blamed.length === 0) return undefined;
     const what =
       versions.length > 0
         ? "a device equivocated on a value that all must agree on"
         : "two branches of one choice were taken at once";
-    const where = this.#options.place(label);
-    return new ProtocolError({ code: "Rejected", what, todo: restart, where, blamed });
+    const where = placeOf(this.#env, label);
+    return new ProtocolError({ code: "Rejected", what, todo: startWithoutBlamed, where, blamed });
   }
 
-  /** Counts what may have changed of what counts and of whom to blame. */
+  /** Increases whenever the accepted events or the blame may have changed. */
   get changes(): number {
     return this.#changes;
   }
 
-  /** Judges what came too late to matter, for the sake of blame; the role is done either way. */
-  *judgeTheRest(): Task<void> {
+  /** Judges events that came too late to count, for their blame. */
+  *judgeRemaining(): Task<void> {
     for (const collector of this.#byKey.values()) {
       try {
         yield* collector.judge();
       } catch {
-        // A check of the author's that throws: whoever writes late must not end the session by it.
+        // A late event that makes `accept` throw must not fail the session.
       }
     }
   }
 
-  /** Hashes of all that has counted. */
+  /** Hashes of the events that the role has acted on. */
   counted(): readonly string[] {
     return [...this.#byKey.values()].flatMap((each) => [...each.counted]);
   }
 
-  /** Everyone who is to blame so far, with evidence. */
+  /** The blame so far, with evidence. */
   blamed(): readonly Blame[] {
     const events = [...this.#faulty].flatMap((each) => each.blamed());
     return [...events, ...[...this.#contradictory].flatMap((each) => each.twoBranches())];
   }
 
-  #changed(collector: Collector): void {
+  #changed(collector: StepCollector): void {
     this.#changes += 1;
     if (collector.isClean) this.#faulty.delete(collector);
     else this.#faulty.add(collector);
@@ -200,11 +197,11 @@ export class Collectors {
   }
 
   #stepOf({ label, addressed }: Wanted): string {
-    return addressed === undefined ? label : addressedStep(label, this.#options.device.id);
+    return addressed === undefined ? label : addressedStep(label, this.#env.device.id);
   }
 
   #read(wanted: Wanted, payload: unknown, from: string): Awaitable<Validation> {
-    const { session, device } = this.#options;
+    const { session, device } = this.#env;
     const { event, sealed, iteration } = wanted;
     const step = this.#stepOf(wanted);
     const { account, id, groupKey } = session;
@@ -221,19 +218,18 @@ export class Collectors {
   /** @param hash absent for a draft */
   #judge(wanted: Wanted, payload: unknown, author: string, hash?: string): Awaitable<Verdict> {
     const { accept, performed, only } = wanted;
-    const divided = this.divided(wanted.label);
-    if (divided !== undefined) throw divided;
+    const equivocation = this.equivocation(wanted.label);
+    if (equivocation !== undefined) throw equivocation;
     if (only !== undefined && only !== author) {
       // No proof of a fault: an honest author may have computed another selection.
       return { accepted: false };
     }
     if (accept === undefined) return { accepted: true };
-    // The turn that the wait belongs to: a later one may have begun when a late event is judged.
+    // Reads the wait's own iteration: a later one may have begun by the time a late event is judged.
     const written = (label: string): unknown => {
       const iteration = iterationOf(performed, "wait", label) - 1;
       return this.#byKey.get(keyOf({ label, iteration }))?.written(author);
     };
-    const { signal, secret } = this.#options;
     const known = {
       facts: wanted.facts,
       turns: wanted.turns,
@@ -246,26 +242,26 @@ export class Collectors {
     const verdict = andThen(allOf(collects.map(written)), (values) => {
       const earlier = (label: string): unknown =>
         detached(collects.includes(label) ? values[collects.indexOf(label)] : written(label));
-      const context = actionContext(this.#options, known, () => signal, { author, earlier });
-      return this.views.judge(accept, detached(payload), context);
+      const context = actionContext(this.#env, known, () => this.#signal, { author, earlier });
+      return this.#views.judge(accept, detached(payload), context);
     });
-    return hash === undefined ? verdict : lastingVerdict(secret.journal, hash, verdict);
+    return hash === undefined ? verdict : lastingVerdict(this.#env.secret.journal, hash, verdict);
   }
 
-  /** What this role's check says of an event that is not here yet; `undefined` where it does not wait for it. */
-  *foresee({ step, iteration, author, type, payload }: GroupEvent): Task<Verdict | undefined> {
+  /** The verdict on an event that the group is asked to sign; `undefined` if the role has not reached its step. */
+  *judgeDraft({ step, iteration, author, type, payload }: GroupEvent): Task<Verdict | undefined> {
     const wanted = this.#wanted.get(keyOf({ label: step.split(".", 1)[0] ?? "", iteration }));
     if (wanted === undefined || this.#stepOf(wanted) !== step) return undefined;
     const reading = yield* settled(this.#read(wanted, draftOf(payload), author));
     if ("issue" in reading) return rejected("MalformedPayload", reading.issue);
-    const isOfStep =
+    const isAuthorized =
       type === wanted.event.name &&
-      membersOf(this.#options.session.participants, wanted.from).includes(author);
-    if (!isOfStep) return rejected("NotItsStep", "its author does not write this step");
+      membersOf(this.#env.session.participants, wanted.from).includes(author);
+    if (!isAuthorized) return rejected("NotItsStep", "its author does not write this step");
     return yield* settled(this.#judge(wanted, reading.value, author));
   }
 
-  /** Whether a contribution that a pin names counts here, too. */
+  /** This device's verdict on a pinned contribution. */
   #recheck({ author, payload, hash }: Contribution<unknown>, collect: Wanted): Awaitable<Verdict> {
     const key = keyOf(collect);
     const counted = this.#byKey.get(key)?.accepted() ?? [];

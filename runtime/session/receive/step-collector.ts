@@ -1,28 +1,27 @@
 /**
- * The events of one step, judged: which of them count, and whom the others put the blame on. Each
- * event is judged once, and only when this device has everything that its author had seen: else a
- * reveal could be judged before the commitment that it opens has arrived. A new event costs as much
- * whether it is the tenth or the ten thousandth; lists are made and sorted when somebody asks for them.
+ * Judges the events of one step: which of them count, and whom to blame. Each event is judged once, and only when its
+ * causal past has arrived; otherwise a reveal could be judged before its commitment. The cost of an event does not grow
+ * with their number, because lists are built and sorted only on request.
  */
 import { rejected } from "../../../dsl/action.ts";
-import type { AnyEvent } from "../../../dsl/event.ts";
-import type { Blame } from "../../../dsl/errors.ts";
 import type { Awaitable, Contribution, Rejection, Verdict } from "../../../dsl/action.ts";
+import type { Blame } from "../../../dsl/errors.ts";
+import type { AnyEvent } from "../../../dsl/event.ts";
 import type { SignedEvent } from "../../event/envelope.ts";
 import { readPayload } from "../../event/group-signed.ts";
 import type { Validation } from "../../event/record.ts";
 import type { Ledger } from "../../ledger/ledger.ts";
 import type { SessionMonitor } from "../../monitor/monitor.ts";
-import { awaited } from "../../value/parse.ts";
-import type { CausalPast } from "../role/causal-past.ts";
-import type { Explained } from "../actions/views.ts";
 import { andThen, settled } from "../../task.ts";
 import type { Task } from "../../task.ts";
+import { awaited } from "../../value/parse.ts";
+import type { Explained } from "../actions/views.ts";
+import type { CausalPast } from "../role/causal-past.ts";
 
-/** Reads the payload of an author's event: checks it by its schema, and opens it if it is sealed. */
+/** Validates a payload with its schema, after decrypting it if it is sealed. */
 type Read = (payload: unknown, author: string) => Awaitable<Validation>;
 
-/** Judges the payload of an author's event. */
+/** Runs the step's `accept`. */
 export type Judge = (payload: unknown, author: string, hash: string) => Awaitable<Verdict>;
 
 export interface CollectorOptions {
@@ -33,44 +32,44 @@ export interface CollectorOptions {
   readonly step: string;
   readonly iteration: number;
   readonly event: AnyEvent;
-  /** Device ids of those whose events count. */
+  /** The devices that may write the step. */
   readonly authors: readonly string[];
   readonly read: Read;
   readonly judge: Judge;
   /** Makes new verdicts durable. */
   readonly flush?: () => Task<void>;
-  /** Told when what counts, or whom to blame, may be another than before. */
-  readonly onChange?: (collector: Collector) => void;
+  /** Called when the accepted events or the blame may have changed. */
+  readonly onChange?: (collector: StepCollector) => void;
 }
 
 interface Judged {
   readonly event: SignedEvent;
   readonly verdict: Verdict | Explained;
-  /** What the event says. */
+  /** The parsed payload. */
   readonly value?: unknown;
-  /** What an event that broke a rule contradicts, and the event. */
+  /** For a violation: the hashes of the event and of those that it contradicts. */
   readonly evidence?: readonly string[];
 }
 
-/** Two contents of one author. */
+/** Two different payloads from one author. */
 interface Equivocation {
-  /** Hashes of two events that show it. */
+  /** The hashes of the two events. */
   readonly evidence: readonly string[];
-  /** The past of one of them is here: else, what this device writes next could show neither. */
-  isShown: boolean;
+  /** The past of one of them is complete. Until then, this device's next event could name neither as an ancestor. */
+  isProvable: boolean;
 }
 
-export class Collector {
+export class StepCollector {
   readonly #options: CollectorOptions;
   readonly #authors: ReadonlySet<string>;
-  /** Those to look at: they have come in, or what they lacked has. */
-  readonly #open = new Map<string, SignedEvent>();
-  /** By author: the first of its judged events, which is the one that counts, or does not. */
+  /** Events to judge: they have arrived, or their past has. */
+  readonly #pending = new Map<string, SignedEvent>();
+  /** Each author's first event in causal order, with its verdict. Later ones are ignored. */
   readonly #firsts = new Map<string, Judged>();
   readonly #equivocations = new Map<string, Equivocation>();
   readonly #faulty = new Set<string>();
   readonly #uncounted = new Set<string>();
-  /** Hashes of all that has ever counted, or was found not to. */
+  /** Hashes of all events that were ever accepted, or left uncounted without blame. */
   readonly #counted = new Set<string>();
   #count = 0;
   #accepted: readonly Contribution<unknown>[] | undefined;
@@ -91,12 +90,12 @@ export class Collector {
     return this.#firsts.get(author)?.verdict.accepted === true;
   }
 
-  /** Those of the authors whom the others blame. Nothing of theirs counts. */
+  /** The authors that are blamed. None of their events counts. */
   get faulty(): ReadonlySet<string> {
     return this.#faulty;
   }
 
-  /** Those of the authors whose event does not count, and who are not to blame for it. */
+  /** The authors whose event does not count, without blame. */
   get uncounted(): ReadonlySet<string> {
     return this.#uncounted;
   }
@@ -114,58 +113,58 @@ export class Collector {
     return inOrder === this.#firsts.size && this.#equivocations.size === 0;
   }
 
-  /** An event of this step is here. Who wrote two contents is known at once; all else is judged later. */
+  /** Call for each admitted event of the step. Equivocation is detected at once; everything else in `judge`. */
   take(event: SignedEvent): void {
     const { ledger, past } = this.#options;
     const { author, hash } = event;
     const pair = ledger.equivocation(event);
     if (pair.length === 0) {
-      this.#open.set(hash, event);
+      this.#pending.set(hash, event);
       return;
     }
     if (this.#equivocations.get(author)?.evidence.join() === pair.join()) return;
-    const equivocation = { evidence: pair, isShown: false };
+    const equivocation = { evidence: pair, isProvable: false };
     this.#equivocations.set(author, equivocation);
-    this.#settle(author, undefined);
+    this.#setVerdict(author, undefined);
     for (const each of pair.flatMap((one) => ledger.get(one) ?? [])) {
-      past.whenWhole(each, () => {
-        equivocation.isShown = true;
+      past.whenComplete(each, () => {
+        equivocation.isProvable = true;
         this.#change(author);
       });
     }
   }
 
-  /** Something was taken back: what the ledger has of an author, or of all, is judged anew. */
+  /** After a retraction, judges one author's events again from the ledger, or those of all. */
   rebuild(author?: string): void {
     const all = [...this.#firsts.keys(), ...this.#equivocations.keys()];
     const authors = new Set(author === undefined ? all : [author]);
     for (const each of authors) {
       this.#equivocations.delete(each);
-      this.#settle(each, undefined);
+      this.#setVerdict(each, undefined);
     }
     for (const event of this.events()) if (authors.has(event.author)) this.take(event);
   }
 
-  /** Judges what has come in, was not judged, and is due. Was there anything? */
+  /** Judges the pending events that are due. Returns whether there were any. */
   *judge(isDue: (event: SignedEvent) => boolean = () => true): Task<boolean> {
-    if (this.#open.size === 0) return false;
+    if (this.#pending.size === 0) return false;
     const { ledger, session } = this.#options;
     let isNew = false;
-    for (const event of ledger.ordered(session, [...this.#open.values()])) {
+    for (const event of ledger.ordered(session, [...this.#pending.values()])) {
       if (!this.#isNext(event) || !isDue(event)) continue;
       const judged = yield* this.#judge(event);
-      // Meanwhile something may have come, or have been taken back.
+      // Events may have been admitted or retracted while `accept` ran.
       if (!this.#isNext(event)) continue;
-      this.#open.delete(event.hash);
+      this.#pending.delete(event.hash);
       if (rejectionIn(judged) === undefined) this.#counted.add(event.hash);
-      this.#settle(event.author, judged);
+      this.#setVerdict(event.author, judged);
       isNew = true;
     }
     if (isNew && this.#options.flush !== undefined) yield* this.#options.flush();
     return isNew;
   }
 
-  /** One contribution an author, ordered by author. */
+  /** One contribution per author, ordered by author. */
   accepted(): readonly Contribution<unknown>[] {
     this.#accepted ??= [...this.#firsts.values()]
       .filter(({ verdict }) => verdict.accepted)
@@ -174,18 +173,21 @@ export class Collector {
     return this.#accepted;
   }
 
-  /** Hashes of all that this device has acted on, even where its author has written another since. */
+  /** Hashes of the events that this device has acted on, even if their author has equivocated since. */
   get counted(): ReadonlySet<string> {
     return this.#counted;
   }
 
-  /** All that has come in, in causal order. */
+  /** The step's events, in causal order. */
   events(): readonly SignedEvent[] {
     const { ledger, session, step, iteration } = this.#options;
     return ledger.events({ session, step, iteration });
   }
 
-  /** What `author` wrote here, whether or not it counts; `undefined` if nothing or two things. A promise if the schema is asynchronous. */
+  /**
+   * The author's payload, whether or not it counts; `undefined` if it wrote none or two. A promise if the schema is
+   * asynchronous.
+   */
   written(author: string): unknown {
     const { ledger, event, session, step, iteration } = this.#options;
     const [own] = ledger.events({ session, step, iteration, authors: [author] });
@@ -197,33 +199,33 @@ export class Collector {
     );
   }
 
-  /** Whom to blame, with the events that show it. */
+  /** The blame, with evidence. */
   blamed(): readonly Blame[] {
-    return this.isClean ? [] : [...this.#refused(), ...this.#equivocators()];
+    return this.isClean ? [] : [...this.#refused(), ...this.#allEquivocators()];
   }
 
-  /** Those whose events count here, and who wrote two different ones. */
-  divided(): readonly Blame[] {
-    return this.#equivocators().filter(({ device }) => this.#authors.has(device));
+  /** The blame of those among the step's authors that equivocated. */
+  equivocators(): readonly Blame[] {
+    return this.#allEquivocators().filter(({ device }) => this.#authors.has(device));
   }
 
-  /** Whether the event is to be judged now, so that it can take the place of its author's first. */
+  /** Whether the event is its author's first and can be judged now. Otherwise it leaves the pending set. */
   #isNext(event: SignedEvent): boolean {
     const { ledger, past, session } = this.#options;
     const { author, hash } = event;
-    if (!this.#open.has(hash)) return false;
+    if (!this.#pending.has(hash)) return false;
     if (ledger.get(hash) !== undefined && !this.#equivocations.has(author)) {
       const first = this.#firsts.get(author)?.event;
       const isFirst = first === undefined || ledger.ordered(session, [first, event])[0] !== first;
-      if (isFirst && past.isWhole(event)) return true;
-      if (isFirst) past.whenWhole(event, () => void this.#open.set(hash, event));
+      if (isFirst && past.isComplete(event)) return true;
+      if (isFirst) past.whenComplete(event, () => void this.#pending.set(hash, event));
     }
-    this.#open.delete(hash);
+    this.#pending.delete(hash);
     return false;
   }
 
-  /** From now on, this is what the author has contributed. */
-  #settle(author: string, judged: Judged | undefined): void {
+  /** Replaces the author's judged event. */
+  #setVerdict(author: string, judged: Judged | undefined): void {
     const had = this.has(author);
     if (judged === undefined) this.#firsts.delete(author);
     else this.#firsts.set(author, judged);
@@ -234,7 +236,7 @@ export class Collector {
   #change(author: string): void {
     const first = this.#firsts.get(author);
     const isRefused = first !== undefined && rejectionIn(first) !== undefined;
-    const isFaulty = isRefused || this.#equivocations.get(author)?.isShown === true;
+    const isFaulty = isRefused || this.#equivocations.get(author)?.isProvable === true;
     if (first?.verdict.accepted === false && !isRefused) this.#uncounted.add(author);
     else this.#uncounted.delete(author);
     if (isFaulty && this.#authors.has(author)) this.#faulty.add(author);
@@ -256,9 +258,9 @@ export class Collector {
     });
   }
 
-  #equivocators(): readonly Blame[] {
+  #allEquivocators(): readonly Blame[] {
     return [...this.#equivocations]
-      .filter(([, { isShown }]) => isShown)
+      .filter(([, { isProvable }]) => isProvable)
       .sort(([a], [b]) => (a < b ? -1 : 1))
       .map(([device, { evidence }]) => ({ device, reason: "Equivocation", evidence }));
   }
@@ -287,7 +289,7 @@ export class Collector {
   }
 }
 
-/** Why the event is refused, where it puts the blame on its author. */
+/** The rejection, if the verdict blames the author. */
 function rejectionIn({ verdict }: Judged): Rejection | undefined {
   return verdict.accepted || verdict.reason === undefined ? undefined : verdict;
 }

@@ -1,186 +1,176 @@
-/** The waits of one role: for the events of others, for time, and for the answers of its own actions. */
+/** The waits that a script asks for, with their deadlines: for events, for a branch, for an abort and for time. */
 import { ProtocolError } from "../../../dsl/errors.ts";
-import type { Contribution } from "../../../dsl/action.ts";
-import type { ErrorPlace } from "../../../dsl/errors.ts";
 import type { Instruction, OpenStep, Wanted } from "../../interpreter/instruction.ts";
-import { membersOf } from "../../event/session.ts";
-import type { Agreement } from "../finish/confirmation.ts";
-import type { Collectors } from "./collectors.ts";
-import type { Acting } from "../actions/action-context.ts";
-import type { Notices } from "../observe/notices.ts";
-import type { RoleSecret } from "../journal/secret.ts";
+import { authorsOf, dependsOnTiming, quorumOf } from "../../interpreter/wait-rule.ts";
+import type { EventsWait } from "../../interpreter/wait-rule.ts";
 import type { Task } from "../../task.ts";
-import {
-  lookingForAbort,
-  lookingForQuorum,
-  sleepUntil,
-  waitForAbort,
-  waitForQuorum,
-} from "./quorum.ts";
-import type { Aborts, Contributions, Looking, QuorumWait, SessionWait, Timed } from "./quorum.ts";
+import { abortWatch, abortedError, vetoError } from "../../wait/aborts.ts";
+import type { Aborts, SessionWait } from "../../wait/aborts.ts";
+import { waitFor } from "../../wait/watch.ts";
+import type { Watch } from "../../wait/watch.ts";
+import type { Notices } from "../observe/notices.ts";
+import type { RoleEnv } from "../role/role-env.ts";
+import type { Collectors } from "./collectors.ts";
+import { quorumWatch } from "./quorum.ts";
+import type { Contributions, QuorumWait } from "./quorum.ts";
 
-export interface WaitsOptions extends Pick<Acting, "ledger" | "session" | "time"> {
-  /** Required waits last at least until this epoch. */
-  readonly waitUntil?: number | undefined;
+interface StepWaitsHooks {
   readonly collectors: Collectors;
-  readonly agreement: Agreement;
   readonly notices: Notices;
-  readonly aborts: (from?: string, isOptional?: boolean) => Aborts;
-  /** The same, with the members of a family who cancelled in a calling session. */
+  /** What ends a wait at this step, for events of the role `from`. */
+  readonly waitAt: (label: string, from?: string) => SessionWait;
+  /** The aborts of `family` that count against this role's cooldown. */
   readonly vetoes: (label: string, family: string) => Aborts;
-  /** Who gave the session up, and whether that ends it for good. */
-  readonly ending: () => Aborts;
-  /** Ids of the session and of those around it, and what fires when one is given up here. */
-  readonly sessions: readonly string[];
-  readonly givenUp: readonly AbortSignal[];
-  readonly pause: RoleSecret["pause"];
-  readonly place: (label: string) => ErrorPlace;
+  /** The role continues with events that all devices must agree on. Peers can object until `deadline`. */
+  readonly onAgreed: (events: Contributions, deadline: number) => void;
 }
 
 type Of<Kind extends Instruction["kind"]> = Extract<Instruction, { readonly kind: Kind }>;
 
-export class Waits {
-  readonly #options: WaitsOptions;
-  /** The epochs at which steps are over that this role was asked to write its own part of. */
+export class StepWaits {
+  readonly #env: RoleEnv;
+  readonly #hooks: StepWaitsHooks;
+  /** Deadlines that began while this role's action computed its own contribution to the step. */
   readonly #deadlines = new Map<string, number>();
-  /** Label → how many pauses this role has begun there. */
-  readonly #slept = new Map<string, number>();
+  /** How many sleeps this role has begun, by label. */
+  readonly #sleeps = new Map<string, number>();
 
-  constructor(options: WaitsOptions) {
-    this.#options = options;
+  constructor(env: RoleEnv, hooks: StepWaitsHooks) {
+    this.#env = env;
+    this.#hooks = hooks;
   }
 
-  /** Why no result can come of the session, whatever else is here: others have ended with this before. */
-  over(label: string): ProtocolError | undefined {
-    const { ending } = this.#options;
-    return lookingForAbort({ ...this.waiting(label), aborts: ending }).look();
-  }
-
-  /**
-   * Whoever comes late is asked for nothing that nobody waits for any more.
-   *
-   * @throws ProtocolError `Aborted` where the session is over
-   */
-  requireOpen(label: string): void {
-    const over = this.over(label);
-    if (over !== undefined) throw over;
-  }
-
-  /** The events of `count` authors. */
-  *events(
-    instruction: Of<"AwaitEvent" | "AwaitThreshold">,
-    count: number,
-  ): Task<readonly Contribution<unknown>[]> {
-    const { collectors, notices, agreement, time } = this.#options;
-    const { wanted, within, onTimeout } = instruction;
-    const { label } = wanted;
-    const wait = this.#quorumOf(instruction, count);
-    const result = yield* this.#quorum(label, wait);
-    notices.tell(label, { kind: "received", from: result.map(({ author }) => author) });
-    // A value of which each device may have its own version is nothing to agree on.
-    const isView = count < wait.members.length || onTimeout !== undefined;
-    if (!isView && wanted.addressed === undefined) {
+  *events(instruction: EventsWait): Task<Contributions> {
+    const { collectors, notices, onAgreed } = this.#hooks;
+    const { wanted, within } = instruction;
+    const wait = this.#quorumWait(instruction);
+    const events = yield* this.#awaitQuorum(wanted.label, wait);
+    notices.tell(wanted.label, { kind: "received", from: events.map(({ author }) => author) });
+    if (!dependsOnTiming(wait) && wanted.addressed === undefined) {
       collectors.agree(wanted);
-      agreement.count(result, time.epoch() + within);
+      onAgreed(events, this.#env.time.epoch() + within);
     }
-    return result;
+    return events;
   }
 
-  /** The branch that was taken; its own first wait then finds the event there. */
-  *branch(instruction: Of<"AwaitBranch">): Task<string> {
-    const { collectors } = this.#options;
-    const { label, alternatives } = instruction;
+  /** The branch that the decider took. The branch's own first wait then finds its event. */
+  *branch({ label, from, within, alternatives }: Of<"AwaitBranch">): Task<string> {
+    const { collectors, waitAt } = this.#hooks;
     const collector = collectors.ofBranches(alternatives);
-    const divided = () => collectors.divided(label);
-    const wait = { ...this.#within(instruction, 1), collector, isOptional: false, divided };
-    yield* this.#quorum(label, wait);
+    yield* this.#awaitQuorum(label, {
+      ...waitAt(label, from),
+      authors: authorsOf({ from }, this.#env.session.participants),
+      need: 1,
+      isOptional: false,
+      collector,
+      deadline: this.#deadline(within, false),
+      equivocation: () => collectors.equivocation(label),
+    });
     const branch = collector.branch();
-    if (branch === undefined) throw new TypeError("an event that counts is not on the ledger");
+    if (branch === undefined) throw new TypeError("an accepted event is not on the ledger");
     return branch;
   }
 
-  abort(instruction: Of<"AwaitAbort">): Task<ProtocolError> {
-    return waitForAbort(this.#within(instruction, 1));
+  /** Waits for the abort that the choreography expects of another role. */
+  abort({ label, from, within }: Of<"AwaitAbort">): Task<ProtocolError> {
+    const wait = this.#hooks.waitAt(label, from);
+    const missing = authorsOf({ from }, this.#env.session.participants);
+    const deadline = this.#deadline(within, false);
+    return waitFor({
+      ...wait,
+      check: () => {
+        const aborts = wait.aborts();
+        const isOver = aborts.decided || aborts.left.length > 0;
+        return isOver ? abortedError(aborts, wait.place, []) : undefined;
+      },
+      deadline,
+      atDeadline: () =>
+        new ProtocolError({
+          code: "Timeout",
+          what: `the expected abort from ${missing.join(", ")} did not arrive by epoch ${deadline}`,
+          todo: "Start a new session when these devices are reachable",
+          where: wait.place,
+          missing,
+        }),
+      kind: "TimeoutAt",
+      need: 1,
+      missing: () => missing,
+    });
   }
 
+  /** @throws ProtocolError `Aborted` if the session is aborted or vetoed meanwhile */
   *sleep({ label, epochs, veto }: Of<"WaitEpochs">): Task<void> {
-    const { time, session, pause } = this.#options;
-    const turn = (this.#slept.get(label) ?? 0) + 1;
-    this.#slept.set(label, turn);
-    // A device that starts again in the midst of it, or after it, does not begin anew.
-    const deadline = yield* pause(`${session.id} ${label} ${turn}`, time.epoch() + epochs);
-    const vetoes = veto && { aborts: () => this.#options.vetoes(label, veto.by) };
-    const over = yield* sleepUntil(deadline, { ...this.waiting(label), ...vetoes }, veto?.atLeast);
-    if (over !== undefined) throw over;
-    this.#options.notices.tell(label, { kind: "slept", epochs });
+    const { time, session, secret } = this.#env;
+    const { waitAt, vetoes, notices } = this.#hooks;
+    const count = (this.#sleeps.get(label) ?? 0) + 1;
+    this.#sleeps.set(label, count);
+    // The end is stored, so that a restart does not begin the sleep again.
+    const deadline = yield* secret.pause(`${session.id} ${label} ${count}`, time.epoch() + epochs);
+    const wait = { ...waitAt(label), ...(veto && { aborts: () => vetoes(label, veto.by) }) };
+    const aborted = abortWatch(wait);
+    const error = yield* waitFor({
+      ...aborted,
+      check: () => aborted.check() ?? (veto && vetoError(wait.aborts(), veto.atLeast, wait.place)),
+      deadline,
+      atDeadline: () => undefined,
+      order: "work",
+      kind: "EpochReached",
+      onWaiting: wait.onWaiting,
+    });
+    if (error !== undefined) throw error;
+    notices.tell(label, { kind: "slept", epochs });
   }
 
-  /** Until when the answer of an action is wanted: where it is for a step that can do without, until that is over. */
-  wanting(
+  /**
+   * Ends when an action's answer is no longer needed: when the session is aborted, or its step is over without it.
+   *
+   * @param open the step, if it can end without this device's event
+   * @param isWritten whether an earlier run has written that event
+   */
+  answerWatch(
     label: string,
     open: OpenStep | undefined,
-    standing: "open" | "written",
-  ): Looking<Contributions | ProtocolError, Contributions | ProtocolError> {
-    const aborts = lookingForAbort(this.waiting(label));
-    if (standing === "written") return { ...aborts, look: () => [] };
-    if (open === undefined) return aborts;
+    isWritten: boolean,
+  ): Watch<unknown, unknown> {
+    const aborted = abortWatch(this.#hooks.waitAt(label));
+    if (isWritten) return { ...aborted, check: () => "written" };
+    if (open === undefined) return aborted;
     const { wait, iteration, within } = open;
     if (wait === undefined) {
-      // One deadline for all that the step says, to however many.
+      // One deadline covers the step's events to all members of a family.
       const slot = `${label} ${iteration} out`;
-      const deadline = this.#deadlines.get(slot) ?? this.#options.time.epoch() + within;
+      const deadline = this.#deadlines.get(slot) ?? this.#env.time.epoch() + within;
       this.#deadlines.set(slot, deadline);
-      return { ...aborts, deadline, late: () => [] };
+      return { ...aborted, deadline, atDeadline: () => "late" };
     }
-    const quorum = this.#quorumOf(wait, wait.count);
+    const quorum = this.#quorumWait(wait);
     this.#deadlines.set(slotOf(wait.wanted), quorum.deadline);
-    return lookingForQuorum(quorum);
+    return quorumWatch(quorum);
   }
 
-  waiting(label: string, from?: string): SessionWait {
-    const { ledger, time, sessions, givenUp, notices } = this.#options;
-    const aborts: SessionWait["aborts"] = (isOptional) => this.#options.aborts(from, isOptional);
-    const onWaiting: SessionWait["onWaiting"] = (wake) => notices.waiting(wake);
-    const place = this.#options.place(label);
-    return { ledger, sessions, givenUp, time, aborts, onWaiting, place };
-  }
-
-  #quorumOf(
-    { wanted, within, onTimeout }: Of<"AwaitEvent" | "AwaitThreshold">,
-    count: number,
-  ): QuorumWait {
-    const { collectors } = this.#options;
-    const timed = this.#within({ within, ...wanted }, count, onTimeout !== undefined);
+  #quorumWait(instruction: EventsWait): QuorumWait {
+    const { collectors, waitAt } = this.#hooks;
+    const { wanted, within } = instruction;
+    const quorum = quorumOf(instruction, this.#env.session.participants);
     return {
-      ...timed,
-      deadline: this.#deadlines.get(slotOf(wanted)) ?? timed.deadline,
+      ...waitAt(wanted.label, wanted.from),
+      ...quorum,
+      deadline: this.#deadlines.get(slotOf(wanted)) ?? this.#deadline(within, quorum.isOptional),
       collector: collectors.of(wanted),
-      isOptional: onTimeout !== undefined,
-      divided: () => collectors.divided(wanted.label),
+      equivocation: () => collectors.equivocation(wanted.label),
     };
   }
 
-  *#quorum(label: string, wait: QuorumWait): Task<Contributions> {
-    const result = yield* waitForQuorum(wait);
-    if (result instanceof ProtocolError) throw result;
-    this.#options.notices.tellBlame(label);
-    return result;
+  *#awaitQuorum(label: string, wait: QuorumWait): Task<Contributions> {
+    const end = yield* waitFor(quorumWatch(wait));
+    if (end instanceof ProtocolError) throw end;
+    this.#hooks.notices.tellBlame(label);
+    return end;
   }
 
-  #within(
-    {
-      label,
-      from,
-      only,
-      within,
-    }: Pick<Wanted, "label" | "from" | "only"> & { readonly within: number },
-    count: number,
-    isOptional: boolean = false,
-  ): Timed {
-    const { time, session, waitUntil = 0 } = this.#options;
-    const deadline = Math.max(time.epoch() + within, isOptional ? 0 : waitUntil);
-    const members = only === undefined ? membersOf(session.participants, from) : [only];
-    return { members, deadline, count, ...this.waiting(label, from) };
+  #deadline(within: number, isOptional: boolean): number {
+    const { time, waitUntil = 0 } = this.#env;
+    return Math.max(time.epoch() + within, isOptional ? 0 : waitUntil);
   }
 }
 

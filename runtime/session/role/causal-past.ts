@@ -1,12 +1,12 @@
 /**
- * The causal past of events: what their authors had seen when they wrote them. An event can arrive
- * before one that it follows, and a malicious author can name a parent that nobody has.
+ * The causal past of events: what their authors had seen. An event can arrive before its parents, and a Byzantine
+ * author can name a parent that does not exist.
  */
-import { getOrMake } from "../../get-or-make.ts";
+import { boundedCache } from "../../crypto/signature.ts";
 import { MAX_PARENTS } from "../../event/envelope.ts";
 import type { SignedEvent } from "../../event/envelope.ts";
+import { getOrMake } from "../../get-or-make.ts";
 import type { Ledger } from "../../ledger/ledger.ts";
-import { boundedCache } from "../../crypto/signature.ts";
 
 interface Search {
   readonly found: Set<string>;
@@ -15,14 +15,14 @@ interface Search {
 }
 
 export class CausalPast {
-  /** Only of events whose past is whole, which hashes make immutable. */
+  /** Only for events whose past is complete, which hashes make immutable. */
   readonly #searches = boundedCache<Search>(32);
   readonly #ledger: Ledger;
-  /** Events that are here, and whose past is. */
-  readonly #whole = new Set<string>();
-  /** Hash of an event that is not here → what waits for it. */
+  /** Events that the ledger has, along with all their ancestors. */
+  readonly #complete = new Set<string>();
+  /** Callbacks, by the hash of the missing event that they wait for. */
   readonly #awaited = new Map<string, (() => void)[]>();
-  /** Session → how to stop hearing of its events. */
+  /** How to unsubscribe, by session. */
   readonly #stops = new Map<string, () => void>();
 
   constructor(ledger: Ledger) {
@@ -30,41 +30,41 @@ export class CausalPast {
   }
 
   /**
-   * Are all events here that this one followed, directly or not? An event of another session is
-   * none of them: honest devices name none, and what it followed is not this session's to judge.
+   * Whether the ledger has all ancestors of the event. A parent in another session counts as missing: honest devices
+   * name none.
    */
-  isWhole(event: SignedEvent): boolean {
-    return this.#lacks(event) === undefined;
+  isComplete(event: SignedEvent): boolean {
+    return this.#missingAncestor(event) === undefined;
   }
 
-  /** Calls back once the past of the event is whole; at once where it is. */
-  whenWhole(event: SignedEvent, callback: () => void): void {
-    const lacking = this.#lacks(event);
-    if (lacking === undefined) {
+  /** Calls back once the event's past is complete, immediately if it already is. */
+  whenComplete(event: SignedEvent, callback: () => void): void {
+    const missing = this.#missingAncestor(event);
+    if (missing === undefined) {
       callback();
       return;
     }
-    const look = (): void => this.whenWhole(event, callback);
-    getOrMake(this.#awaited, lacking, () => []).push(look);
+    const retry = (): void => this.whenComplete(event, callback);
+    getOrMake(this.#awaited, missing, () => []).push(retry);
     const { session } = event;
     getOrMake(this.#stops, session, () =>
       this.#ledger.subscribe(({ hash }) => this.#arrived(hash), { session }),
     );
   }
 
-  /** Lets go of the ledger: nobody is called back any more. */
+  /** Unsubscribes. Pending callbacks are dropped. */
   close(): void {
     for (const stop of this.#stops.values()) stop();
   }
 
-  /** Hash of something that the event followed, and that is not here; `undefined` if nothing is. */
-  #lacks(event: SignedEvent): string | undefined {
-    if (this.#whole.has(event.hash)) return undefined;
+  /** The hash of an ancestor that the ledger lacks, if there is one. */
+  #missingAncestor(event: SignedEvent): string | undefined {
+    if (this.#complete.has(event.hash)) return undefined;
     const open = [event];
     const seen = new Map<string, SignedEvent>();
     for (let next = open.pop(); next !== undefined; next = open.pop()) {
       for (const hash of next.parents) {
-        if (this.#whole.has(hash) || seen.has(hash)) continue;
+        if (this.#complete.has(hash) || seen.has(hash)) continue;
         const parent = this.#ledger.get(hash);
         if (parent?.session !== event.session) return hash;
         seen.set(hash, parent);
@@ -72,24 +72,24 @@ export class CausalPast {
       }
     }
     if (this.#ledger.get(event.hash) !== undefined) seen.set(event.hash, event);
-    for (const { hash } of seen.values()) this.#whole.add(hash);
+    for (const { hash } of seen.values()) this.#complete.add(hash);
     return undefined;
   }
 
   #arrived(hash: string): void {
     const waiting = this.#awaited.get(hash) ?? [];
     this.#awaited.delete(hash);
-    for (const look of waiting) look();
+    for (const retry of waiting) retry();
   }
 
-  /** An event has been taken back. Was it in the past of others, as far as anybody asked? */
+  /** Call when an event is retracted. Returns whether a cached result depended on it. */
   forget(hash: string): boolean {
-    const isPast = this.#whole.has(hash);
-    if (isPast) this.#whole.clear();
+    const isPast = this.#complete.has(hash);
+    if (isPast) this.#complete.clear();
     return isPast;
   }
 
-  /** Had the author of the second event seen the first? As far as its past is here. */
+  /** Whether `first` is an ancestor of `second`, as far as the ledger has the events between them. */
   isBefore(first: string, second: string): boolean {
     const [one, other] = [this.#ledger.get(first), this.#ledger.get(second)];
     if (other === undefined) return false;
@@ -101,7 +101,7 @@ export class CausalPast {
   /** A breadth-first search that resumes: a loop's exit is compared with each of its iterations. */
   #follows(event: SignedEvent, ancestor: string): boolean {
     const start = (): Search => ({ found: new Set(), queue: [event.hash], at: 0 });
-    const search = this.isWhole(event) ? this.#searches.getOrMake(event.hash, start) : start();
+    const search = this.isComplete(event) ? this.#searches.getOrMake(event.hash, start) : start();
     const { found, queue } = search;
     for (; !found.has(ancestor) && search.at < queue.length; search.at += 1) {
       for (const parent of this.#ledger.get(queue[search.at] ?? "")?.parents ?? []) {
@@ -113,14 +113,12 @@ export class CausalPast {
   }
 
   /**
-   * The parents of the author's next event: the last events of the session whose past is whole. An
-   * honest event that named one with a gap in its past would share the gap, and nobody could judge
-   * it; so a single invented parent would silence everyone.
+   * The parents of the author's next event: the session's latest events whose past is complete. An honest event would
+   * inherit a gap in its parents' past and could never be judged, so one invented parent would stall everyone.
    *
    * @param counted hashes of the events that the author has acted on
-   * @returns hex hashes, as many as an envelope takes. Where there are more, a flood of somebody's
-   *   events must not crowd out what this one follows: the author's own last event comes first, and
-   *   then what it has acted on, the latest of each device before the others
+   * @returns at most as many hashes as an envelope holds. So that a flood of events cannot crowd out the ones that
+   *   matter, the author's own last event comes first, then each device's latest event that it acted on, then the rest
    */
   parentsFor(
     author: string,
@@ -133,9 +131,9 @@ export class CausalPast {
     for (let hash = open.pop(); hash !== undefined; hash = open.pop()) {
       const event = this.#ledger.get(hash);
       if (event?.session !== session) continue;
-      if (this.isWhole(event)) {
+      if (this.isComplete(event)) {
         parents.add(hash);
-        // There are more than can be named: which of them are is for what follows to say.
+        // Too many to name: the priorities below decide.
         if (parents.size > MAX_PARENTS) break;
         continue;
       }

@@ -3,23 +3,23 @@ import { bodiesIn } from "../../../dsl/projection/script.ts";
 import type { ScriptBody, ScriptNode } from "../../../dsl/projection/script.ts";
 import { amountsOf } from "../../interpreter/amount.ts";
 import type { ScriptSession } from "../../interpreter/instruction.ts";
-import type { ContextOptions } from "../run/context.ts";
+import type { RoleEnv } from "./role-env.ts";
 
 /** Epochs allowed for actions and message delivery. */
 const MARGIN = 60;
 
 /** Epochs that the slowest role needs if all its waits reach their deadlines, plus a margin. */
-export function sessionDuration({ script, scripts = {}, session }: ContextOptions): number {
+export function sessionDuration({ script, scripts, session }: RoleEnv): number {
   const roles = [script, ...Object.values(scripts)].map(({ steps }) => durationOf(steps, session));
   return Math.max(...roles) + MARGIN * (session.pace ?? 1);
 }
 
 /** A callee's params are unknown here: spans that need them count as 0, and loops as one iteration. */
-function durationOf(body: ScriptBody, session: ScriptSession, turn = 0): number {
+function durationOf(body: ScriptBody, session: ScriptSession, iteration = 0): number {
   let total = 0;
   for (const node of body) {
     const timed = "atLeast" in node ? withoutQuorum(node) : node;
-    const amounts = { within: 0, epochs: 0, atMost: 1, ...amountsOf(timed, session, turn) };
+    const amounts = { within: 0, epochs: 0, atMost: 1, ...amountsOf(timed, session, iteration) };
     total += amounts.within + amounts.epochs;
     if (node.instruction === "RunSubProtocol") {
       total += durationOf(node.script.steps, { ...session, params: undefined });
@@ -28,7 +28,7 @@ function durationOf(body: ScriptBody, session: ScriptSession, turn = 0): number 
       total += amounts.atMost * Math.max(...ends);
     } else {
       total += Math.max(
-        ...bodiesIn<ScriptNode>(node).map((each) => durationOf(each, session, turn)),
+        ...bodiesIn<ScriptNode>(node).map((each) => durationOf(each, session, iteration)),
       );
     }
   }

@@ -1,8 +1,64 @@
-/** How far a device has written in a session, kept up incrementally because a loop asks in every iteration. */
+/** What this device has already written in a session. A role that resumes must stay consistent with it. */
 import type { SignedEvent } from "../../event/envelope.ts";
-import { getOrMake } from "../../get-or-make.ts";
+import { completedStep, confirmedStep } from "../../event/record.ts";
 import type { Session } from "../../event/session.ts";
+import { getOrMake } from "../../get-or-make.ts";
+import type { FirstEvent, OpenStep } from "../../interpreter/instruction.ts";
 import type { Ledger } from "../../ledger/ledger.ts";
+import { recentEvents } from "../../ledger/live.ts";
+import type { TimeSource } from "../../time/time-source.ts";
+import type { RoleEnv } from "./role-env.ts";
+
+type Author = Pick<RoleEnv, "ledger" | "session" | "device">;
+
+/** The epoch of the device's last event in a session, or 0. */
+export function lastEpoch(ledger: Ledger, author: string, session: string): number {
+  const own = recentEvents(ledger, { session, authors: [author] });
+  return own.reduce((last, { epoch }) => Math.max(last, epoch), 0);
+}
+
+/** The clock, advanced if necessary so that it shows at least `epoch`. */
+export function clockFrom(time: TimeSource, epoch: number): TimeSource {
+  const ahead = epoch - time.epoch();
+  if (ahead <= 0) return time;
+  return {
+    epoch: () => time.epoch() + ahead,
+    at: (due, callback, order) => time.at(due - ahead, callback, order),
+  };
+}
+
+/**
+ * The branch whose first event this device has written. A replay may see events that the first run lacked, and deciding
+ * differently then would take two branches.
+ */
+export function branchWritten(
+  { ledger, session, device }: Author,
+  firsts: readonly FirstEvent[],
+): string | undefined {
+  const written = firsts.flatMap(({ branch, step, iteration }) => {
+    const slot = { session: session.id, step, iteration, authors: [device.id] };
+    return ledger.events(slot).map((event) => ({ branch, event }));
+  });
+  const events = written.map(({ event }) => event);
+  const [first] = ledger.ordered(session.id, events);
+  return written.find(({ event }) => event === first)?.branch;
+}
+
+/**
+ * The state of this device's event in a step that can end without it. `"passed"` means that an earlier run skipped the
+ * step and wrote later ones, so that writing it now would be out of order.
+ */
+export function contributionState(
+  { ledger, session, device, script }: RoleEnv,
+  open: OpenStep,
+): "open" | "written" | "passed" {
+  const slot = { session: session.id, step: open.step, iteration: open.iteration };
+  if (ledger.events({ ...slot, authors: [device.id] }).length > 0) return "written";
+  const latest = latestIterations(ledger, session, device.id);
+  const hasEnded = latest.has(completedStep(script.role)) || latest.has(confirmedStep(script.role));
+  const hasLater = open.later.some(({ step, iteration }) => (latest.get(step) ?? -1) >= iteration);
+  return hasEnded || hasLater ? "passed" : "open";
+}
 
 interface Progress {
   readonly author: string;
@@ -10,10 +66,11 @@ interface Progress {
   nextNonce: number;
 }
 
+/** Kept up incrementally, because a loop asks in every iteration. */
 const known = new WeakMap<Ledger, WeakMap<Session, Progress>>();
 
 /** The author's highest iteration of each step, by its full name and by its label. */
-export function latestIterations(
+function latestIterations(
   ledger: Ledger,
   session: Session,
   author: string,

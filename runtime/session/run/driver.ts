@@ -1,11 +1,8 @@
-/** The production driver: runs one role's script on one device, instruction by instruction. */
+/** Runs one role's script on one device: takes each instruction from the interpreter, and returns its result. */
 import { ProtocolError } from "../../../dsl/errors.ts";
 import type { ProtocolErrorCode } from "../../../dsl/errors.ts";
 import type { Script } from "../../../dsl/projection/script.ts";
-import { requireBeginning } from "../open/arguments.ts";
-import { ProtocolContext } from "./context.ts";
-import type { ContextOptions } from "./context.ts";
-import { giveUpInTime } from "./expiry.ts";
+import { scriptUnder, scriptsUnder } from "../../compat/scripts.ts";
 import type {
   Ending,
   Instruction,
@@ -15,141 +12,125 @@ import type {
 } from "../../interpreter/instruction.ts";
 import { isEnding, proceed, start } from "../../interpreter/interpreter.ts";
 import { calledScripts } from "../../monitor/local-types.ts";
-import { scriptUnder, scriptsUnder } from "../../compat/format1/digest.ts";
-import { isSealed } from "../sealing/offers.ts";
-import { eraseKeys, renewKey, unsealable } from "../sealing/one-time-keys.ts";
-import { beginSecret, eraseSecret, nestedSecret } from "../journal/secret.ts";
-import { announce } from "../send/write.ts";
-import { explained } from "../calls/other-parameters.ts";
-import type { Outcome } from "./outcome-type.ts";
-import { drive, sideBySide } from "../../task.ts";
+import { childSession } from "../../origin/child-session.ts";
+import { withParsedParams } from "../../origin/params.ts";
+import { sideBySide } from "../../task.ts";
 import type { Task } from "../../task.ts";
-import { childSession, withParsedParams } from "../../event/session.ts";
+import { explainTimeout } from "../calls/other-parameters.ts";
+import { beginSecret, eraseSecret, nestedSecret } from "../journal/secret.ts";
+import { isSealed } from "../sealing/offers.ts";
+import { eraseKeys, missingSealingKey, renewKey } from "../sealing/one-time-keys.ts";
+import { announce } from "../send/write.ts";
 import { clockMismatch } from "./epoch-length.ts";
+import { abortAtExpiry } from "./expiry.ts";
+import { guard } from "./guards.ts";
+import type { Request } from "./guards.ts";
+import type { RoleOptions } from "./options.ts";
+import type { Outcome } from "./outcome-type.ts";
+import { perform, performReturn } from "./perform.ts";
+import { requireRunnable } from "./preconditions.ts";
+import { closeStages, openStages } from "./stages.ts";
+import type { Stages } from "./stages.ts";
 
-/**
- * Runs a local script to its end. Starting it again, after a crash say, goes on where the ledger
- * says it was.
- *
- * @throws ProtocolError `Timeout`, `Infeasible`, `Rejected`, `Aborted`, `ActionFailed` and the
- *   errors of the script's own actions; before it throws, it writes the protocol's abort event.
- *   `InvalidInput` for a script of another choreography than the session's, and for a role that nobody plays
- */
-export function runScript<const S extends Script>(
-  options: ContextOptions & { readonly script: S },
-): Promise<Outcome<S>> {
-  return drive(scriptTask(options));
-}
-
-/** The same as a task, for whoever drives it. */
+/** Runs a script of any format to its end, and then erases the role's secrets. */
 export function* scriptTask<const S extends Script>(
-  options: ContextOptions & { readonly script: S },
+  options: RoleOptions & { readonly script: S },
+  caller?: Stages,
 ): Task<Outcome<S>> {
   const { digest } = options.session;
   const script = scriptUnder<S>(options.script, digest);
   const all = options.scripts && { scripts: scriptsUnder(options.scripts, digest) };
-  const ending = yield* ended(roleTask<S>({ ...options, ...all, script }));
-  yield* forgetPart(options);
-  return ending();
+  let outcome: Outcome<S>;
+  // Not `finally`, which would also run when a shutdown drops the task.
+  try {
+    outcome = yield* roleTask<S>({ ...options, ...all, script }, caller);
+  } catch (error) {
+    yield* eraseRoleSecrets(options);
+    throw error;
+  }
+  yield* eraseRoleSecrets(options);
+  return outcome;
 }
 
-/** Erases what the device has for a role that has ended, and for what was sealed to it. */
-export function* forgetPart(options: ContextOptions): Task<void> {
+/** Erases the secret, the journal and the sealing keys of a role that has ended. */
+export function* eraseRoleSecrets(options: RoleOptions): Task<void> {
   yield* eraseSecret(options);
   yield* eraseKeys(options, options.session);
 }
 
-/** How a task ended, to be said later. Where the device goes off in the midst of it, it has not. */
-function* ended<Result>(task: Task<Result>): Task<() => Result> {
-  try {
-    const result = yield* task;
-    return () => result;
-  } catch (error) {
-    return () => {
-      throw error;
-    };
-  }
-}
-
-/** The same; what the device drew for the role is there afterwards, to be erased by whoever drives this. */
+/** Runs a role to its end, or resumes it from the ledger and its journal. Its secrets stay, for the caller to erase. */
 export function* roleTask<const S extends Script>(
-  options: ContextOptions & { readonly script: S },
+  options: RoleOptions & { readonly script: S },
+  caller?: Stages,
 ): Task<Outcome<S>> {
-  const { script, scripts = {}, around } = options;
+  const { script, scripts = {} } = options;
   const session =
-    around === undefined ? withParsedParams(options.session, script) : options.session;
-  requireBeginning([script, ...Object.values(scripts)], session);
+    caller === undefined ? withParsedParams(options.session, script) : options.session;
+  requireRunnable([script, ...Object.values(scripts)], session);
   const secret =
-    around === undefined
-      ? yield* beginSecret(options)
-      : nestedSecret(around.options.secret, options);
-  const context = new ProtocolContext({ ...options, session, secret, inputs: secret.inputs });
-  let letGo = (): void => undefined;
+    caller === undefined ? yield* beginSecret(options) : nestedSecret(caller.env.secret, options);
+  const stages = openStages({ ...options, session, inputs: secret.inputs }, secret, caller);
   try {
-    const all = [script, ...Object.values(scripts)];
-    const mismatch =
-      around === undefined && clockMismatch(all, session, options.time, options.device.id);
-    if (mismatch instanceof ProtocolError) throw context.abort(mismatch);
-    letGo = giveUpInTime(context);
-    // A role without sealed steps takes part even if the opener has not seen its latest key.
-    const needsKey = around === undefined && isSealed([script]);
-    const refusal = needsKey ? yield* unsealable(session, options.device) : undefined;
-    if (refusal !== undefined) throw context.abort(refusal);
-    if (around === undefined) yield* renewKey(options, session);
-    // The boundary between data and types: the interpreter learns what the script's nodes say.
-    return (yield* runIn(context)) as Outcome<S>;
+    yield* prepare(stages);
+    // The interpreter is untyped: the script's type says what it has learnt.
+    return (yield* runScript(stages)) as Outcome<S>;
   } finally {
-    letGo();
-    context.close();
+    closeStages(stages);
   }
 }
 
-function* runIn(context: ProtocolContext): Task<unknown> {
-  const { options } = context;
-  const { state, instruction } = yield* runSteps(
-    context,
-    start(options.script, { ...options.session, self: options.device.id }),
-  );
-  if (instruction.kind === "Abort") {
-    throw context.abort(instruction.error);
-  }
-  if (instruction.kind === "EndOfBlock") throw new TypeError("a script ended as a block does");
-  yield* context.complete(instruction.result, instruction.label);
-  return { result: instruction.result, facts: state.facts, blamed: context.blamed() };
+/** Aborts the role if this device's clock or sealing key does not fit the session, and starts the expiry timer. */
+function* prepare({ options, env, abort, caller, stops }: Stages): Task<void> {
+  const { session, script, scripts, device } = env;
+  const all = [script, ...Object.values(scripts)];
+  const mismatch =
+    caller === undefined ? clockMismatch(all, session, options.time, device.id) : undefined;
+  if (mismatch !== undefined) throw abort.abort(mismatch);
+  stops.push(abortAtExpiry(abort));
+  if (caller !== undefined) return;
+  // A role without sealed steps takes part even if the opener has not seen its latest key.
+  const refusal = isSealed([script]) ? yield* missingSealingKey(session, device) : undefined;
+  if (refusal !== undefined) throw abort.abort(refusal);
+  yield* renewKey(options, session);
 }
 
-interface Ended {
-  readonly state: InterpreterState;
-  readonly instruction: Ending;
+function* runScript(stages: Stages): Task<unknown> {
+  const { script, session, device } = stages.env;
+  const first = start(script, { ...session, self: device.id });
+  const { state, instruction } = yield* runSteps(stages, first);
+  if (instruction.kind === "Abort") throw stages.abort.abort(instruction.error);
+  if (instruction.kind === "EndOfBlock") throw new TypeError("a script ended with EndOfBlock");
+  yield* performReturn(stages, instruction.result, instruction.label);
+  return { result: instruction.result, facts: state.facts, blamed: stages.notices.blamed() };
 }
 
-function* runSteps(context: ProtocolContext, first: Step): Task<Ended> {
+/** The driver's loop, for a whole script or for one parallel block. */
+function* runSteps(stages: Stages, first: Step): Task<Step & { readonly instruction: Ending }> {
   for (let step = first; ;) {
-    const { instruction, state } = step;
+    const { state, instruction } = step;
     if (isEnding(instruction)) return { state, instruction };
-    const result = yield* context.guards.run(state, instruction, (each) => perform(context, each));
+    const guarded = yield* guard(stages, state, instruction);
+    const result =
+      "result" in guarded ? guarded.result : yield* runRequest(stages, guarded.request);
+    stages.views.record(step);
     step = proceed(state, result);
   }
 }
 
-function perform(
-  context: ProtocolContext,
-  instruction: Exclude<Instruction, Ending>,
-): Task<InstructionResult> {
-  if (instruction.kind === "RunSubProtocol") return runNested(instruction, context);
-  if (instruction.kind === "Fork") return runBlocks(instruction.blocks, context);
-  return context.perform(instruction);
+function runRequest(stages: Stages, request: Request): Task<InstructionResult> {
+  if (request.kind === "RunSubProtocol") return runCall(stages, request);
+  if (request.kind === "Fork") return runBlocks(stages, request.blocks);
+  return perform(stages, request);
 }
 
-/** Runs the blocks of a fork side by side. The first that fails ends the session for all of them. */
-function* runBlocks(blocks: readonly Step[], context: ProtocolContext): Task<InstructionResult> {
+/** Runs parallel blocks. The first that fails aborts the role, which wakes the others. */
+function* runBlocks(stages: Stages, blocks: readonly Step[]): Task<InstructionResult> {
   let failure: ProtocolError | undefined;
   const runBlock = function* (first: Step): Task<InterpreterState> {
-    const { state, instruction } = yield* runSteps(context, first);
+    const { state, instruction } = yield* runSteps(stages, first);
     if (instruction.kind === "Abort") {
       failure ??= instruction.error;
-      // On the ledger at once: it wakes the other blocks.
-      context.abort(instruction.error);
+      stages.abort.abort(instruction.error);
     }
     return state;
   };
@@ -158,37 +139,36 @@ function* runBlocks(blocks: readonly Step[], context: ProtocolContext): Task<Ins
   return { kind: "Joined", blocks: ends };
 }
 
-const endedEarly = new Set<ProtocolErrorCode>(["Timeout", "Rejected", "Aborted"]);
+/** The errors that an optional call turns into an absent value. */
+const absentOn = new Set<ProtocolErrorCode>(["Timeout", "Rejected", "Aborted"]);
 
 /** Runs a nested choreography in a session of its own. */
-function* runNested(
+function* runCall(
+  stages: Stages,
   call: Extract<Instruction, { readonly kind: "RunSubProtocol" }>,
-  context: ProtocolContext,
 ): Task<InstructionResult> {
-  const { options } = context;
+  const { env, calls } = stages;
   const { script, onAbort } = call;
-  const { journal } = options.secret;
+  const { journal } = env.secret;
   // On replay the callee might succeed, with events that came too late the first time.
-  const key = `call ${options.session.id} ${call.label} ${call.iteration}`;
+  const key = `call ${env.session.id} ${call.label} ${call.iteration}`;
   if (journal.recovered(key) !== undefined) return { kind: "SubProtocol", result: undefined };
   try {
-    const callee = yield* context.guards.callee(call, childSession(options.session, call));
+    const callee = yield* calls.callee(call, childSession(env.session, call));
     const { session } = callee;
-    requireBeginning([script], session);
-    announce({ ...options, session });
-    const scripts = calledScripts(
-      options.scripts ?? { [options.script.role]: options.script },
-      call.label,
-    );
-    const { result } = yield* roleTask({ ...options, ...callee, script, scripts, around: context });
-    context.guards.locks.record(session, result);
+    requireRunnable([script], session);
+    announce({ ...env, session });
+    const scripts = calledScripts(env.scripts, call.label);
+    const options = { ...stages.options, ...callee, script, scripts, time: env.time };
+    const { result } = yield* roleTask(options, stages);
+    calls.locks.record(session, result);
     return { kind: "SubProtocol", result };
   } catch (thrown) {
     if (!(thrown instanceof ProtocolError)) throw thrown;
-    const error = explained(thrown, call, options);
-    const isAbsent = onAbort !== undefined && endedEarly.has(error.code);
-    // A callee that ended because its caller did is not absent: there is nobody to go on without it.
-    if (!isAbsent || context.aborts().decided) return { kind: "Failed", error };
+    const error = explainTimeout(thrown, call, env);
+    const isAbsent = onAbort !== undefined && absentOn.has(error.code);
+    // A callee that ended because its caller did is a failure, not an absent value.
+    if (!isAbsent || stages.abort.aborts().decided) return { kind: "Failed", error };
     journal.record(key, "absent");
     return { kind: "SubProtocol", result: undefined };
   }

@@ -1,22 +1,22 @@
-/** A session that has run out of time: its devices give up, so that none of them acts in it later. */
+/** Aborts a role when its session expires, so that no device acts in it later. */
 import { ProtocolError } from "../../../dsl/errors.ts";
 import { completedStep } from "../../event/record.ts";
-import type { ProtocolContext } from "./context.ts";
-import { startAgain } from "../receive/quorum.ts";
+import { startAgain } from "../../wait/aborts.ts";
+import type { RoleAbort } from "../finish/abort.ts";
 
 /**
- * Gives the role up when its session has run out of time. One that had completed before keeps its result.
+ * A role that has already completed keeps its result.
  *
- * @returns how to let go of the clock
- * @throws ProtocolError `Timeout` where that time has come already
+ * @returns how to cancel the timer
+ * @throws ProtocolError `Timeout` if the session has already expired
  */
-export function giveUpInTime(context: ProtocolContext): () => void {
-  const { session, script, device, ledger, time } = context.options;
+export function abortAtExpiry(role: RoleAbort): () => void {
+  const { session, script, device, ledger, time } = role.env;
   const { id, expires, protocol } = session;
   const slot = { session: id, step: completedStep(script.role), authors: [device.id] };
   if (expires === undefined || ledger.events(slot).length > 0) return () => undefined;
-  const giveUp = (todo: string = startAgain): ProtocolError =>
-    context.abort(
+  const expire = (todo: string = startAgain): ProtocolError =>
+    role.abort(
       new ProtocolError({
         code: "Timeout",
         what: `the session expired at epoch ${expires}`,
@@ -25,8 +25,8 @@ export function giveUpInTime(context: ProtocolContext): () => void {
       }),
     );
   if (time.epoch() >= expires)
-    throw giveUp(
+    throw expire(
       `The clock of ${device.id} shows ${time.epoch()}: correct it, or start a session that expires later`,
     );
-  return time.at(expires, () => giveUp());
+  return time.at(expires, () => expire());
 }

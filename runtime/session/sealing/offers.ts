@@ -6,15 +6,16 @@ import { ProtocolError } from "../../../dsl/errors.ts";
 import type { Script } from "../../../dsl/projection/script.ts";
 import type { Participants } from "../../../dsl/role.ts";
 import { labelled, toHex } from "../../crypto/hash.ts";
-import { getOrMake } from "../../get-or-make.ts";
 import { rolesPlayedBy } from "../../event/session.ts";
 import type { Session } from "../../event/session.ts";
+import { getOrMake } from "../../get-or-make.ts";
 import type { Ledger } from "../../ledger/ledger.ts";
 import { factsIn } from "../../membership/propose.ts";
 import { nodesWithin } from "../../monitor/local-types.ts";
 import type { Task } from "../../task.ts";
-import { lookUntil, lookingForAbort } from "../receive/quorum.ts";
-import type { SessionWait } from "../receive/quorum.ts";
+import { abortWatch } from "../../wait/aborts.ts";
+import type { SessionWait } from "../../wait/aborts.ts";
+import { waitFor } from "../../wait/watch.ts";
 
 interface Offered {
   readonly serial: number;
@@ -99,13 +100,13 @@ export function* keyFor(device: string, session: Session, wait: SessionWait): Ta
       where: place,
     });
   }
-  const aborted = lookingForAbort(wait);
-  const found = yield* lookUntil({
+  const aborted = abortWatch(wait);
+  const found = yield* waitFor({
     ...aborted,
     sessions: [...wait.sessions, ledger.account],
-    look: () => offeredBy(ledger, device).find((each) => each.name === name) ?? aborted.look(),
+    check: () => offeredBy(ledger, device).find((each) => each.name === name) ?? aborted.check(),
     deadline: time.epoch() + patience,
-    late: () =>
+    atDeadline: () =>
       new ProtocolError({
         code: "Timeout",
         what: `the sealing key that the session names for ${device} is not here`,

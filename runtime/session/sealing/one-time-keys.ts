@@ -2,19 +2,19 @@
 import { ProtocolError } from "../../../dsl/errors.ts";
 import { sealingKeyOf } from "../../crypto/hpke.ts";
 import type { Device } from "../../event/device.ts";
-import { getOrMake } from "../../get-or-make.ts";
-import { readRecord, openedStep } from "../../event/record.ts";
+import { openedStep, readRecord } from "../../event/record.ts";
 import { secretOfKey } from "../../event/sealed.ts";
 import type { Session } from "../../event/session.ts";
+import { getOrMake } from "../../get-or-make.ts";
 import type { Ledger } from "../../ledger/ledger.ts";
+import { recentSessions } from "../../ledger/live.ts";
 import { factEvent } from "../../membership/propose.ts";
-import type { TimeSource } from "../../time/time-source.ts";
-import { fixedKeys, nameOfKey, offeredBy } from "./offers.ts";
-import { eraseLeftOver, isPartOpen } from "../journal/secret.ts";
 import { settled } from "../../task.ts";
 import type { Task } from "../../task.ts";
-import { lastEpoch } from "../send/write.ts";
-import { recentSessions } from "../../ledger/live.ts";
+import type { TimeSource } from "../../time/time-source.ts";
+import { eraseLeftOver, hasOpenRole } from "../journal/secret.ts";
+import { lastEpoch } from "../role/own-events.ts";
+import { fixedKeys, nameOfKey, offeredBy } from "./offers.ts";
 
 export interface Keyholder {
   readonly device: Device;
@@ -55,7 +55,7 @@ export function* offerNext({ device, ledger, time }: Keyholder): Task<void> {
 }
 
 /** Why this device cannot be sealed to in the session; nothing where it can, or need not. */
-export function* unsealable(
+export function* missingSealingKey(
   { sealingKeys }: Session,
   device: Device,
 ): Task<ProtocolError | undefined> {
@@ -92,7 +92,7 @@ const gone = new WeakMap<Ledger, Set<string>>();
 /** After a session: erases the keys that no open session names, but for the latest. */
 export function* eraseKeys(holder: Keyholder, session: Session): Task<void> {
   const { device, ledger } = holder;
-  if (session.sealingKeys?.[device.id] === undefined || (yield* isPartOpen(holder, session)))
+  if (session.sealingKeys?.[device.id] === undefined || (yield* hasOpenRole(holder, session)))
     return;
   const named = yield* namedByOpen(holder);
   const erased = getOrMake(gone, ledger, () => new Set());
@@ -109,7 +109,7 @@ function* namedByOpen(holder: Keyholder): Task<ReadonlySet<string>> {
   const { device, ledger } = holder;
   const names = new Set<string>();
   for (const session of recentSessions(ledger)) {
-    if (!(yield* isPartOpen(holder, session))) continue;
+    if (!(yield* hasOpenRole(holder, session))) continue;
     for (const event of ledger.events({ session: session.id, step: openedStep })) {
       const record = readRecord(event);
       const name = record.kind === "opened" ? record.session.sealingKeys?.[device.id] : undefined;

@@ -12,14 +12,11 @@ import type { SignedEvent } from "../../event/envelope.ts";
 import { draftOf } from "../../event/group-signed.ts";
 import type { GroupEvent } from "../../event/group-signed.ts";
 import { membersOf } from "../../event/session.ts";
-import type { Session } from "../../event/session.ts";
-import type { Ledger } from "../../ledger/ledger.ts";
-import type { ScriptsByRole } from "../../monitor/local-types.ts";
 import { SessionMonitor } from "../../monitor/monitor.ts";
-import type { TimeSource } from "../../time/time-source.ts";
-import type { Collectors } from "../receive/collectors.ts";
 import { drive } from "../../task.ts";
 import type { Task } from "../../task.ts";
+import { waitUntil } from "../../time/wait-until.ts";
+import type { RoleEnv } from "../role/role-env.ts";
 
 /** Epochs that a signer waits for its roles to reach the draft's step. */
 export const DRAFT_PATIENCE = 20;
@@ -31,18 +28,15 @@ const MAX_COMPLETED = 64;
 export type DraftVerdict = Verdict & { readonly judge?: string };
 
 /** A device's public knowledge of a session. */
-interface Observer {
+interface Role extends Pick<RoleEnv, "ledger" | "time" | "session" | "scripts" | "monitor"> {
   readonly self: string;
-  readonly ledger: Ledger;
-  readonly time: TimeSource;
-  readonly session: Session;
-  readonly scripts: ScriptsByRole;
+  /** Absent once the role has completed. */
+  readonly checks?: DraftChecks;
 }
 
-interface Role extends Observer {
-  readonly monitor: SessionMonitor;
-  /** Absent once the role has completed. */
-  readonly collectors?: Collectors;
+interface DraftChecks {
+  /** The role's verdict on the draft; `undefined` if it has not reached the step. */
+  judgeDraft(event: GroupEvent): Task<Verdict | undefined>;
 }
 
 export class Drafts {
@@ -51,23 +45,27 @@ export class Drafts {
   readonly #listeners = new Set<() => void>();
 
   /** Registers a running role; returns how to remove it. */
-  add(role: Role): () => void {
+  add(
+    { device, ledger, time, session, scripts, monitor }: RoleEnv,
+    checks: DraftChecks,
+  ): () => void {
+    const role = { self: device.id, ledger, time, session, scripts, monitor, checks };
     this.#roles.add(role);
-    this.look();
+    this.wake();
     return () => void this.#roles.delete(role);
   }
 
   /** A role has completed. The others may still need its device's share for their events. */
-  retain({ self, ledger, time, session, scripts }: Observer): void {
+  retain({ device: { id: self }, ledger, time, session, scripts }: RoleEnv): void {
     if (session.groupKey === undefined) return;
     const monitor = new SessionMonitor({ session, scripts, get: (hash) => ledger.get(hash), self });
     const role = { self, ledger, time, session, scripts, monitor };
     this.#completed = [...this.#completed, role].slice(-MAX_COMPLETED);
-    this.look();
+    this.wake();
   }
 
   /** A role has reached another step. */
-  look(): void {
+  wake(): void {
     for (const listener of [...this.#listeners]) listener();
   }
 
@@ -84,21 +82,13 @@ export class Drafts {
 
   /** Waits for a verdict; `undefined` if the signal fires first. */
   async judge(event: GroupEvent, signal: AbortSignal): Promise<DraftVerdict | undefined> {
-    while (!signal.aborted) {
-      let wake = (): void => undefined;
-      const changed = new Promise<void>((resolve) => void (wake = () => resolve()));
-      const stop = this.subscribe(wake);
-      signal.addEventListener("abort", wake);
-      try {
-        const verdict = await drive(this.verdictOn(event));
-        if (verdict !== undefined) return verdict;
-        await changed;
-      } finally {
-        stop();
-        signal.removeEventListener("abort", wake);
-      }
-    }
-    return undefined;
+    let verdict: DraftVerdict | undefined;
+    const hasVerdict = async (): Promise<boolean> => {
+      if (!signal.aborted) verdict = await drive(this.verdictOn(event));
+      return verdict !== undefined;
+    };
+    await waitUntil(hasVerdict, { watch: (wake) => this.subscribe(wake), signal });
+    return verdict;
   }
 
   /** This device's verdict; `undefined` while its roles or the author have not reached the step. */
@@ -112,26 +102,26 @@ export class Drafts {
       return { ...accepted, ...present({ judge: judgeOf(event, first) }) };
     }
     const verdicts: Verdict[] = [];
-    for (const { collectors } of roles) {
-      const verdict = collectors && (yield* collectors.foresee(event));
+    for (const { checks } of roles) {
+      const verdict = checks && (yield* checks.judgeDraft(event));
       if (verdict !== undefined) verdicts.push(verdict);
     }
     return verdicts.find((each) => !each.accepted) ?? verdicts[0];
   }
 }
 
-type Cast = Pick<Observer, "session" | "scripts">;
+type SessionScripts = Pick<Role, "session" | "scripts">;
 
 /** The event's receiver, if it is the only device that runs an `accept` on it. */
-export function judgeOf(event: GroupEvent, cast: Cast): string | undefined {
-  const judges = receiversOf(event, cast).filter(({ node }) => "accept" in node);
+export function judgeOf(event: GroupEvent, known: SessionScripts): string | undefined {
+  const judges = receiversOf(event, known).filter(({ node }) => "accept" in node);
   const [judge, ...others] = new Set(judges.map(({ device }) => device));
   return others.length === 0 ? judge : undefined;
 }
 
 function receiversOf(
   { step }: GroupEvent,
-  { session, scripts }: Cast,
+  { session, scripts }: SessionScripts,
 ): readonly { readonly device: string; readonly node: ScriptNode }[] {
   return Object.values<Script>(scripts).flatMap(({ role, steps }) =>
     allNodes(steps).flatMap((node) => {
@@ -147,10 +137,10 @@ function receiversOf(
 }
 
 /** Whether the author may write the event now. */
-function conforms(event: GroupEvent, { ledger, time, monitor, collectors }: Role): boolean {
+function conforms(event: GroupEvent, { ledger, time, monitor, checks }: Role): boolean {
   const { author, session } = event;
   const status = ledger.state.session(session)?.status;
-  if (collectors === undefined && (status === "Aborted" || status === "TimedOut")) return false;
+  if (checks === undefined && (status === "Aborted" || status === "TimedOut")) return false;
   if (ledger.closed(session) !== undefined) return false;
   const draft: SignedEvent = {
     ...event,

@@ -1,4 +1,4 @@
-/** Events that the account's group signs: which key a session names for them, and who is asked for the signature. */
+/** Events that the account signs with its threshold key, as a group. */
 import type { Awaitable } from "../../../dsl/action.ts";
 import { ProtocolError } from "../../../dsl/errors.ts";
 import type { AnyEvent } from "../../../dsl/event.ts";
@@ -12,23 +12,23 @@ import type { Session } from "../../event/session.ts";
 import type { Ledger } from "../../ledger/ledger.ts";
 import { accountSays } from "../../membership/account-says.ts";
 import { nodesWithin } from "../../monitor/local-types.ts";
-import type { ScriptsByRole } from "../../monitor/local-types.ts";
-import type { TimeSource } from "../../time/time-source.ts";
-import { answerOf } from "../../wait/answer.ts";
-import { judgeOf } from "./drafts.ts";
 import type { Task } from "../../task.ts";
-import { lookingForAbort } from "../receive/quorum.ts";
-import type { SessionWait } from "../receive/quorum.ts";
+import type { TimeSource } from "../../time/time-source.ts";
+import { abortWatch } from "../../wait/aborts.ts";
+import type { SessionWait } from "../../wait/aborts.ts";
+import { answerOf } from "../../wait/answer.ts";
+import type { RoleEnv } from "../role/role-env.ts";
+import { judgeOf } from "./drafts.ts";
 
-/** Has the devices of an account sign together. */
+/** Makes threshold signatures with the devices of an account. */
 export interface Group {
   /**
-   * The payload with the group's signature over {@link groupEventBytes}, by the key that the session names. Of a
-   * device that asked for another content in that place before, that one: the others stand by it.
+   * Signs {@link groupEventBytes} with the key that the session names. If this device earlier asked for a different
+   * payload in the same slot, the result is that payload, because signers approve only one.
    *
-   * @param signal fires when it is not wanted any more
+   * @param signal fires when the signature is no longer needed
    * @param judge the only device that runs the step's `accept`, if there is one: its approval is required
-   * @throws ProtocolError where too few devices sign
+   * @throws ProtocolError if too few devices sign
    */
   readonly sign: (
     event: GroupEvent,
@@ -51,26 +51,26 @@ export interface PollingGroup extends Group {
   readonly awaitApproval: (request: ApprovalRequest) => Task<void>;
 }
 
-/** The key set of the account whose key signs. */
+/** The key set that signs events. */
 const signingKeyset = "sig";
 
-/** Whether the group signs any step, in a nested choreography too. */
-export function isOfGroup(scripts: readonly Script[]): boolean {
+/** Whether the group signs any step, including those of calls. */
+export function hasGroupSteps(scripts: readonly Script[]): boolean {
   return nodesWithin(scripts).some(
     (node) => "event" in node && node.event.authorization === "threshold",
   );
 }
 
 /**
- * The key that a session of these scripts names; nothing where the group signs no step.
+ * The group key for a new session of these scripts; `undefined` if the group signs no step.
  *
- * @throws ProtocolError `InvalidState` for an account that has no such key
+ * @throws ProtocolError `InvalidState` if the account has no signing key
  */
 export function groupKeyFor(
   scripts: readonly Script[],
   constitution: Pick<Constitution, "keys">,
 ): Uint8Array | undefined {
-  if (!isOfGroup(scripts)) return undefined;
+  if (!hasGroupSteps(scripts)) return undefined;
   const key = groupKeyOf(constitution);
   if (key !== undefined) return key;
   throw new ProtocolError({
@@ -80,16 +80,16 @@ export function groupKeyFor(
   });
 }
 
-/** The account's Ed25519 key, as it is now. */
+/** The account's current Ed25519 key. */
 function groupKeyOf({ keys }: Pick<Constitution, "keys">): Uint8Array | undefined {
   const shared = keys.find(({ keyset }) => keyset === signingKeyset);
   return shared === undefined ? undefined : edwardsOf(shared.groupKey);
 }
 
-/** Epochs in which this device may still hear of a key that whoever opened a session had heard of. */
-const patience = 10;
+/** Epochs to wait for a key that the session's opener knew before this device did. */
+const KEY_PATIENCE = 10;
 
-/** Why this device takes no part in a session: it names another key than the account has, and anybody could have it. */
+/** The reason to decline a session whose group key is not the account's: its opener could hold that key alone. */
 export async function groupKeyFault(
   { groupKey }: Pick<Session, "groupKey">,
   { ledger, time }: { readonly ledger: Ledger; readonly time: TimeSource },
@@ -99,32 +99,25 @@ export async function groupKeyFault(
     return groupKey === undefined || (known !== undefined && equalBytes(known, groupKey));
   };
   if (isKnown()) return undefined;
-  const late = new AbortController();
-  const cancel = time.at(time.epoch() + patience, () => late.abort());
-  await accountSays(ledger, isKnown, late.signal);
+  const timeout = new AbortController();
+  const cancel = time.at(time.epoch() + KEY_PATIENCE, () => timeout.abort());
+  await accountSays(ledger, isKnown, timeout.signal);
   cancel();
   return isKnown() ? undefined : "the session's group key is not the account's";
 }
 
-interface Asking {
-  readonly session: Session;
-  readonly scripts?: ScriptsByRole;
-  readonly group?: Group | PollingGroup | undefined;
-  /** When the session is over, no signature is wanted. */
-  readonly wait: SessionWait;
-}
-
 /**
- * Has the group sign an event that this device is about to write.
+ * Gets the group's signature for an event that this device is about to write.
  *
- * @returns its payload as it is to stand on the ledger
- * @throws ProtocolError `InvalidState` where this device cannot ask the group, or gets no signature from it; what the
- *   group throws; and why the session is over, if it is
+ * @returns the signed payload
+ * @throws ProtocolError `InvalidState` if the agent has no group signer or gets an invalid signature; the signer's
+ *   error; `Aborted` if the session ends meanwhile
  */
 export function* signedByGroup(
   type: AnyEvent,
   event: GroupEvent,
-  { session, scripts = {}, group, wait }: Asking,
+  { session, scripts }: RoleEnv,
+  { group, wait }: { readonly group: Group | PollingGroup | undefined; readonly wait: SessionWait },
 ): Task<unknown> {
   const refused = (what: string, todo: string): ProtocolError =>
     new ProtocolError({ code: "InvalidState", what, todo, where: wait.place });
@@ -136,11 +129,11 @@ export function* signedByGroup(
   if ("awaitApproval" in group) yield* group.awaitApproval({ event, session, judge, wait });
   const end = yield* answerOf(
     (signal) => group.sign(event, session, signal(), judge),
-    lookingForAbort(wait),
+    abortWatch(wait),
   );
   if ("over" in end) throw end.over;
   const payload = end.answer;
-  // Everybody would blame this device for it.
+  // Peers would blame this device for an invalid signature.
   const reading = readSigned(type, { ...event, payload }, session.groupKey);
   if ("value" in reading) return payload;
   throw refused(

@@ -1,76 +1,99 @@
-/** Writing events of one's own: at most one to a slot, on top of what this device has seen. */
+/** Signs this device's events and appends them to the ledger: at most one for each step and iteration. */
 import { ProtocolError } from "../../../dsl/errors.ts";
-import type { AnyEvent } from "../../../dsl/event.ts";
 import type { ErrorPlace } from "../../../dsl/errors.ts";
-import { equalBytes } from "../../crypto/hash.ts";
-import { encode } from "../../value/cbor.ts";
-import type { Device } from "../../event/device.ts";
+import type { AnyEvent } from "../../../dsl/event.ts";
 import { signEvent } from "../../event/envelope.ts";
 import type { SignedEvent } from "../../event/envelope.ts";
-import type { FirstEvent, OpenStep } from "../../interpreter/instruction.ts";
-import type { Ledger } from "../../ledger/ledger.ts";
-import { SessionOpened, completedStep, confirmedStep, openedStep } from "../../event/record.ts";
-import { sealPayload, sealedEvent } from "../../event/sealed.ts";
-import type { Session } from "../../event/session.ts";
-import type { TimeSource } from "../../time/time-source.ts";
+import { SessionOpened, openedStep } from "../../event/record.ts";
 import { CausalPast } from "../role/causal-past.ts";
-import type { Acting } from "../actions/action-context.ts";
-import { settled } from "../../task.ts";
-import type { Task } from "../../task.ts";
-import { keyFor } from "../sealing/offers.ts";
-import type { SessionWait } from "../receive/quorum.ts";
-import type { RoleSecret } from "../journal/secret.ts";
-import { wirePayload } from "./payload.ts";
-import { recentEvents } from "../../ledger/live.ts";
-import { latestIterations, noteWritten } from "../role/own-events.ts";
+import { lastEpoch, noteWritten } from "../role/own-events.ts";
+import { placeOf } from "../role/role-env.ts";
+import type { RoleEnv } from "../role/role-env.ts";
+import { EncodedPayload, encodeRecord } from "./payload.ts";
 
-/** The epoch of the device's last event in a session; 0 where it has written none. */
-export function lastEpoch(ledger: Ledger, author: string, session: string): number {
-  const own = recentEvents(ledger, { session, authors: [author] });
-  return own.reduce((last, { epoch }) => Math.max(last, epoch), 0);
+export interface StepContent {
+  readonly label: string;
+  /** The label, followed by the receiver if each member of a family gets its own event. */
+  readonly step: string;
+  readonly iteration: number;
+  readonly event: AnyEvent;
+  readonly wire: unknown;
 }
 
-/** The same time, ahead by as much as it takes for it to be the given epoch now, or later. */
-export function startedAt(time: TimeSource, epoch: number): TimeSource {
-  const ahead = epoch - time.epoch();
-  if (ahead <= 0) return time;
-  return {
-    epoch: () => time.epoch() + ahead,
-    at: (due, callback, order) => time.at(due - ahead, callback, order),
-  };
+interface WriterHooks {
+  /** Throws if the role has ended and the slot is still empty. */
+  readonly requireOpen: (step: string, iteration: number, where: ErrorPlace) => void;
+  /** Hashes of the events that the role has acted on. */
+  readonly counted: () => readonly string[];
+  /** Called for a new event, and not for one that an earlier run wrote. */
+  readonly onWritten: () => void;
 }
 
-export interface Writing {
-  readonly ledger: Ledger;
-  readonly past: CausalPast;
-  /** Hashes of the events that the device has acted on in this session. */
-  readonly counted?: () => readonly string[];
-  readonly device: Device;
-  readonly session: Session;
+/** Writes the events of a running role. */
+export class EventWriter {
+  readonly #env: RoleEnv;
+  readonly #hooks: WriterHooks;
+  /** The epoch of this device's latest event since the role started, in any of its roles. */
+  #lastEpoch = 0;
+
+  constructor(env: RoleEnv, hooks: WriterHooks) {
+    this.#env = env;
+    this.#hooks = hooks;
+  }
+
+  /** Call for each event of the session that the ledger admits. */
+  take({ author, epoch }: SignedEvent): void {
+    if (author === this.#env.device.id) this.#lastEpoch = Math.max(this.#lastEpoch, epoch);
+  }
+
+  writeStep({ label, step, iteration, event, wire }: StepContent): SignedEvent {
+    const place = placeOf(this.#env, label);
+    this.#hooks.requireOpen(step, iteration, place);
+    return this.#write({ step, iteration, event, payload: new EncodedPayload(wire), place });
+  }
+
+  /** Writes a confirmation, a completion or an abort. */
+  writeRecord(step: string, event: AnyEvent, payload: unknown): void {
+    this.#write({ step, iteration: 0, event, payload, place: placeOf(this.#env, step) });
+  }
+
+  #write(content: Content): SignedEvent {
+    const { ledger, past, device, session, time } = this.#env;
+    const { counted, onWritten } = this.#hooks;
+    const nonce = ledger.nextNonce(device.id, session.id);
+    const epoch = Math.max(time.epoch(), this.#lastEpoch);
+    const written = writeEvent({ ledger, past, counted, device, session, epoch, ...content });
+    if (written.nonce >= nonce) onWritten();
+    return written;
+  }
+}
+
+interface Content {
   readonly step: string;
   readonly iteration: number;
   readonly event: AnyEvent;
   readonly payload: unknown;
-  /** Not before that of the device's last event: everyone would take it for a broken rule. */
-  readonly epoch: number;
   readonly place: ErrorPlace;
 }
 
+interface Writing extends Content, Pick<RoleEnv, "ledger" | "past" | "device" | "session"> {
+  readonly counted?: WriterHooks["counted"];
+  /** Not before the epoch of the device's last event, or peers would see a violation. */
+  readonly epoch: number;
+}
+
 /**
- * Signs the event and appends it, unless this device has filled the slot before: then what it wrote
- * stands. A role that runs again may come to the step with another view of the others than at first,
- * and to sign a second content for one slot would be equivocation.
+ * Signs the event and appends it, unless this device has already written one in the slot. After a restart a role may
+ * reach the step with a different view of its peers, and a second payload for the slot would be equivocation.
  *
  * @returns the event in the slot
- * @throws ProtocolError `InvalidInput` where the payload is not the event's, `InvalidState` where
- *   the slot holds an event of another type or two contents, `NotAdmitted` where the ledger refuses
- *   the event
+ * @throws ProtocolError `InvalidInput` for an invalid payload; `InvalidState` if the slot holds an event of another
+ *   type, or two payloads; `NotAdmitted` if the ledger refuses the event
  */
 export function writeEvent(writing: Writing): SignedEvent {
-  const { ledger, past, device, session, step, iteration, event, place } = writing;
-  const written = writtenBefore(writing);
-  if (written !== undefined) return written;
-  const payload = wirePayload(event, writing.payload, writing);
+  const { ledger, past, device, session, step, iteration, event, payload, place } = writing;
+  const earlier = earlierEvent(writing);
+  if (earlier !== undefined) return earlier;
   const [previous] = ledger.ends(device.id);
   const signed = signEvent(
     {
@@ -85,7 +108,8 @@ export function writeEvent(writing: Writing): SignedEvent {
       parents: past.parentsFor(device.id, session.id, writing.counted),
       epoch: writing.epoch,
       type: event.name,
-      payload,
+      payload:
+        payload instanceof EncodedPayload ? payload.wire : encodeRecord(event, payload, place),
       authorization: { kind: ledger.state.member(device.id)?.kind ?? "device" },
     },
     device.signing.secretKey,
@@ -109,37 +133,15 @@ export function writeEvent(writing: Writing): SignedEvent {
   });
 }
 
-type Fact = Pick<Writing, "device" | "session" | "step" | "iteration" | "event" | "payload">;
-
-/**
- * Writes a payload, given in wire form, that only `receiver` can read.
- *
- * @throws ProtocolError `InvalidState` where this device has sealed something else in this slot
- */
-export function* writeSealed(
-  fact: Fact & {
-    readonly receiver: string;
-    readonly secret: RoleSecret;
-    readonly wait: SessionWait;
-  },
-  write: (sealed: Pick<Writing, "event" | "payload">) => Task<Pick<SignedEvent, "payload">>,
-): Task<void> {
-  const { device, session, step, iteration, event, receiver, secret, wait } = fact;
-  const { place } = wait;
-  const slot = { session, step, iteration, event, from: device.id, to: receiver };
-  const key = yield* keyFor(receiver, session, wait);
-  const payload = yield* settled(sealPayload(fact.payload, slot, secret.derive, key));
-  const written = yield* write({ event: sealedEvent(event), payload });
-  if (equalBytes(encode(written.payload), encode(payload))) return;
-  throw new ProtocolError({
-    code: "InvalidState",
-    what: "this device has sealed something else for this step before",
-    todo: "Abort the session and start a new one: this device cannot decrypt its first payload",
-    where: place,
-  });
-}
-
-function writtenBefore({ ledger, device, session, step, iteration, event, place }: Writing) {
+function earlierEvent({
+  ledger,
+  device,
+  session,
+  step,
+  iteration,
+  event,
+  place,
+}: Writing): SignedEvent | undefined {
   const slot = { session: session.id, step, iteration };
   const [written] = ledger.events({ ...slot, authors: [device.id] });
   if (written === undefined) return undefined;
@@ -153,64 +155,33 @@ function writtenBefore({ ledger, device, session, step, iteration, event, place 
   });
 }
 
-export interface Announcement {
-  readonly session: Session;
-  readonly device: Device;
-  readonly ledger: Ledger;
-  readonly time: TimeSource;
-}
+export type Participant = Pick<RoleEnv, "session" | "device" | "ledger" | "time">;
 
-/** Writes the record, unless somebody has; devices that begin at once may each write it. */
-export function announce({ session, device, ledger, time }: Announcement): void {
-  if (ledger.events({ session: session.id, step: openedStep }).length > 0) return;
-  const place = { protocol: session.protocol, step: openedStep, device: device.id };
+/** Writes a session record outside a running role. */
+export function writeRecord(
+  { session, device, ledger, time }: Participant,
+  record: Omit<Content, "iteration">,
+): void {
+  const epoch = Math.max(time.epoch(), lastEpoch(ledger, device.id, session.id));
   writeEvent({
     ledger,
     device,
     session,
-    place,
     past: new CausalPast(ledger),
-    step: openedStep,
     iteration: 0,
+    epoch,
+    ...record,
+  });
+}
+
+/** Writes the record that opens the session, unless the ledger has one. Devices that start together may each write it. */
+export function announce(participant: Participant): void {
+  const { session, device, ledger } = participant;
+  if (ledger.events({ session: session.id, step: openedStep }).length > 0) return;
+  writeRecord(participant, {
+    step: openedStep,
     event: SessionOpened,
     payload: { kind: session.origin.kind, bytes: session.origin.bytes },
-    epoch: Math.max(time.epoch(), lastEpoch(ledger, device.id, session.id)),
+    place: { protocol: session.protocol, step: openedStep, device: device.id },
   });
-}
-
-/**
- * The branch whose first event this device has written. To decide otherwise when it runs again, for
- * an event has come that was missing at first, would be to take two branches.
- */
-export function branchWritten(
-  { ledger, session, device }: Pick<Writing, "ledger" | "session" | "device">,
-  firsts: readonly FirstEvent[],
-): string | undefined {
-  const written = firsts.flatMap(({ branch, step, iteration }) => {
-    const slot = { session: session.id, step, iteration, authors: [device.id] };
-    return ledger.events(slot).map((event) => ({ branch, event }));
-  });
-  const events = written.map(({ event }) => event);
-  const [first] = ledger.ordered(session.id, events);
-  return written.find(({ event }) => event === first)?.branch;
-}
-
-/**
- * Where this device stands with its own part of a step that can do without. Started again, it may have written it,
- * and then that stands; or have gone on, and then it is too late: what it has written since would come before.
- */
-export function standingOf(
-  { ledger, session, device, script }: Pick<Acting, "ledger" | "session" | "device" | "script">,
-  { step: slot, iteration: turn, later }: OpenStep,
-): "open" | "written" | "passed" {
-  if (
-    ledger.events({ session: session.id, step: slot, iteration: turn, authors: [device.id] })
-      .length > 0
-  )
-    return "written";
-  const latest = latestIterations(ledger, session, device.id);
-  const hasEnded = latest.has(completedStep(script.role)) || latest.has(confirmedStep(script.role));
-  return hasEnded || later.some(({ step, iteration }) => (latest.get(step) ?? -1) >= iteration)
-    ? "passed"
-    : "open";
 }

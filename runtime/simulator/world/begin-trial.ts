@@ -1,12 +1,12 @@
 /** Opens the session of a trial in a simulated world. */
 import { ProtocolError } from "../../../dsl/errors.ts";
 import type { Device } from "../../event/device.ts";
-import { openSession } from "../../event/session.ts";
+import { openSession } from "../../origin/open-session.ts";
 import type { Session } from "../../event/session.ts";
 import type { Ledger } from "../../ledger/ledger.ts";
 import type { AccountKeeper } from "../../membership/keeper.ts";
 import type { TimeSource } from "../../time/time-source.ts";
-import { isOfGroup } from "../../session/send/group.ts";
+import { hasGroupSteps } from "../../session/send/group.ts";
 import { requireAccountless } from "../../parties/requirements.ts";
 import { PARTY_KEY } from "../../parties/roster.ts";
 import { isSealed, sealingKeysFor } from "../../session/sealing/offers.ts";
@@ -62,7 +62,7 @@ export async function beginTrial(trial: Trial, setting: Setting, ledger?: Ledger
     };
   }
   const sealingKeys = ledger && sealingKeysFor(Object.values(scripts), participants, ledger);
-  const groupKey = isOfGroup(Object.values(scripts)) ? simulatedGroupKey : undefined;
+  const groupKey = hasGroupSteps(Object.values(scripts)) ? simulatedGroupKey : undefined;
   const about = { params, participants, nonce: random(16), sealingKeys, groupKey };
   const session = openSession({ roster, script, ...about });
   return { session, inputs, cancels };

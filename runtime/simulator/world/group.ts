@@ -7,13 +7,14 @@ import type { Verdict } from "../../../dsl/action.ts";
 import { ProtocolError } from "../../../dsl/errors.ts";
 import { labelled } from "../../crypto/hash.ts";
 import { signatures } from "../../crypto/signature.ts";
-import { getOrMake } from "../../get-or-make.ts";
 import { groupEventBytes } from "../../event/group-signed.ts";
 import type { GroupEvent, GroupSigned } from "../../event/group-signed.ts";
+import { getOrMake } from "../../get-or-make.ts";
 import { DRAFT_PATIENCE, Drafts } from "../../session/send/drafts.ts";
 import type { ApprovalRequest, PollingGroup } from "../../session/send/group.ts";
 import type { Task } from "../../task.ts";
-import { lookUntil, lookingForAbort, startAgain } from "../../session/receive/quorum.ts";
+import { abortWatch, startAgain } from "../../wait/aborts.ts";
+import { waitFor } from "../../wait/watch.ts";
 
 const { publicKey, secretKey } = signatures.keyPair(labelled("aura/simulator/group/v1"));
 
@@ -61,31 +62,33 @@ export class SimulatedGroup implements PollingGroup {
         missing: silent,
       });
     };
-    const aborted = lookingForAbort(wait);
-    const look = (): ProtocolError | "approved" | undefined => {
+    const aborted = abortWatch(wait);
+    const check = (): ProtocolError | "approved" | undefined => {
       const approving = players.filter((id) => verdicts.get(id)?.accepted === true);
       if (suffice(approving)) return "approved";
-      if (suffice([...approving, ...missing()])) return aborted.look();
+      if (suffice([...approving, ...missing()])) return aborted.check();
       const refusals = [...verdicts].flatMap(([id, verdict]) =>
         verdict.accepted ? [] : [`${id} (${verdict.reason ?? "uncounted"})`],
       );
       return failure("Aborted", `refused by ${refusals.join(", ")}`);
     };
-    const stops: (() => void)[] = [];
-    try {
-      const end = yield* lookUntil({
-        ...aborted,
-        listen: (hear) => stops.push(...players.map((id) => this.draftsOf(id).subscribe(hear))),
-        judge: () => this.#poll(event, missing(), verdicts),
-        look,
-        deadline: wait.time.epoch() + DRAFT_PATIENCE,
-        late: () => failure("Timeout", `no answer from ${missing().join(", ")}`),
-        missing,
-      });
-      if (end !== "approved") throw end;
-    } finally {
+    const end = yield* waitFor({
+      ...aborted,
+      listen: (wake) => this.#subscribe(players, wake),
+      judge: () => this.#poll(event, missing(), verdicts),
+      check,
+      deadline: wait.time.epoch() + DRAFT_PATIENCE,
+      atDeadline: () => failure("Timeout", `no answer from ${missing().join(", ")}`),
+      missing,
+    });
+    if (end !== "approved") throw end;
+  }
+
+  #subscribe(devices: readonly string[], wake: () => void): () => void {
+    const stops = devices.map((id) => this.draftsOf(id).subscribe(wake));
+    return () => {
       for (const stop of stops) stop();
-    }
+    };
   }
 
   *#poll(

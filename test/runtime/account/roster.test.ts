@@ -6,11 +6,8 @@ import {
   plainConstitution,
   successionFault,
 } from "../../../runtime/account/constitution.ts";
-import type {
-  Constitution,
-  DeviceMember,
-  GroupKey,
-} from "../../../runtime/account/constitution.ts";
+import type { Constitution, GroupKey } from "../../../runtime/account/constitution.ts";
+import type { DeviceMember } from "../../../runtime/event/device.ts";
 import { failure, publicKeyOf } from "../ledger/fixtures.ts";
 
 const [alice, bob, carol] = ["alice", "bob", "carol"].map((id): DeviceMember => {

@@ -1,7 +1,7 @@
 /** Devices of people, each with its keys, its ledger, and what its holder says to the others' wishes. */
 import { accountRoster } from "../../../runtime/account/authority.ts";
 import type { AccountRoster } from "../../../runtime/account/authority.ts";
-import type { DeviceMember } from "../../../runtime/account/constitution.ts";
+import type { DeviceMember } from "../../../runtime/event/device.ts";
 import { memorySecrets } from "../../../runtime/event/erasable.ts";
 import { publicSide } from "../../../runtime/event/device.ts";
 import type { Device } from "../../../runtime/event/device.ts";

@@ -2,7 +2,8 @@
 import { sha256 } from "../../../runtime/crypto/hash.ts";
 import { signatures } from "../../../runtime/crypto/signature.ts";
 import { constitutionOf } from "../../../runtime/account/constitution.ts";
-import type { Constitution, DeviceMember } from "../../../runtime/account/constitution.ts";
+import type { Constitution } from "../../../runtime/account/constitution.ts";
+import type { DeviceMember } from "../../../runtime/event/device.ts";
 import type { ConstitutionSupport } from "../../../runtime/account/events.ts";
 import { makeVotingSecret, votingKeyOf } from "../../../runtime/crypto/voting-key.ts";
 import { detached } from "../../../runtime/event/detached.ts";

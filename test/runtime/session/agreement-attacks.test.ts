@@ -1,7 +1,7 @@
 /** Versions for different devices, silence and clocks: what they can do to the agreement at the end. */
 import { describe, expect, it } from "vitest";
 import type { Script, ScriptNode } from "../../../dsl/projection/script.ts";
-import { childSession } from "../../../runtime/event/session.ts";
+import { childSession } from "../../../runtime/origin/child-session.ts";
 import type { Session } from "../../../runtime/index.ts";
 import { announce } from "../../../runtime/session/send/write.ts";
 import { deliver, forge, write } from "../forge.ts";

@@ -48,12 +48,12 @@ it("sees the first of two branches, though both come in while the second is judg
     later: new Set(["More", "Stop"]),
     collector: collectorOf(branch),
   });
-  const ways = [wayOf("More"), wayOf("Stop")];
+  const branches = [wayOf("More"), wayOf("Stop")];
   const collector = new BranchCollector({
     ledger,
     past: new CausalPast(ledger),
     session: session.id,
-    ways,
+    branches,
   });
   await drive(collector.judge());
   expect(collector.branch()).toBe("More");

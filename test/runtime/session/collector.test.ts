@@ -3,7 +3,7 @@ import { beforeEach, describe, expect, it } from "vitest";
 import { accepted, rejected } from "../../../dsl/action.ts";
 import type { Verdict } from "../../../dsl/action.ts";
 import { drive } from "../../../runtime/task.ts";
-import { Collector } from "../../../runtime/session/receive/step-collector.ts";
+import { StepCollector } from "../../../runtime/session/receive/step-collector.ts";
 import { validatePayload } from "../../../runtime/event/record.ts";
 import type { Judge } from "../../../runtime/session/receive/step-collector.ts";
 import { MemoryLedger } from "../../../runtime/index.ts";
@@ -25,7 +25,7 @@ beforeEach(() => {
   judged = [];
 });
 
-function collectorOf(verdict: (author: string) => Verdict = () => accepted): Collector {
+function collectorOf(verdict: (author: string) => Verdict = () => accepted): StepCollector {
   const judge: Judge = (_, author) => {
     judged.push(author);
     return verdict(author);
@@ -35,7 +35,7 @@ function collectorOf(verdict: (author: string) => Verdict = () => accepted): Col
   const authors = ["bob", "carol"];
   const place = { session: session.id, step: "Votes", iteration: 0, event: Said };
   const read = (payload: unknown) => validatePayload(place.event, payload);
-  const collector = new Collector({ ledger, past, monitor, ...place, authors, read, judge });
+  const collector = new StepCollector({ ledger, past, monitor, ...place, authors, read, judge });
   ledger.subscribe((event) => collector.take(event), { session: session.id, step: "Votes" });
   return collector;
 }
@@ -143,9 +143,9 @@ describe("two contents of one author", () => {
     vote("alice", "yes");
     vote("alice", "no");
     expect(collector.blamed()).toMatchObject([{ device: "alice", reason: "Equivocation" }]);
-    expect(collector.divided()).toEqual([]);
+    expect(collector.equivocators()).toEqual([]);
     vote("bob", "yes");
     vote("bob", "no");
-    expect(collector.divided()).toMatchObject([{ device: "bob", reason: "Equivocation" }]);
+    expect(collector.equivocators()).toMatchObject([{ device: "bob", reason: "Equivocation" }]);
   });
 });

@@ -2,7 +2,7 @@
 import { afterEach, expect, it, vi } from "vitest";
 import { accepted } from "../../../dsl/action.ts";
 import { sha256 } from "../../../runtime/crypto/hash.ts";
-import { Collector } from "../../../runtime/session/receive/step-collector.ts";
+import { StepCollector } from "../../../runtime/session/receive/step-collector.ts";
 import { EndRecords } from "../../../runtime/session/finish/end-records.ts";
 import { MemoryLedger, toHex, virtualClock } from "../../../runtime/index.ts";
 import type { EventFilter, Session, SignedEvent } from "../../../runtime/index.ts";
@@ -11,7 +11,8 @@ import { SessionMonitor } from "../../../runtime/monitor/monitor.ts";
 import { CausalPast } from "../../../runtime/session/role/causal-past.ts";
 import { validatePayload } from "../../../runtime/event/record.ts";
 import { drive } from "../../../runtime/task.ts";
-import { waitForQuorum } from "../../../runtime/session/receive/quorum.ts";
+import { quorumWatch } from "../../../runtime/session/receive/quorum.ts";
+import { waitFor } from "../../../runtime/wait/watch.ts";
 import { forge } from "../forge.ts";
 import { Said, Shouted, gather, scriptOf, sessionOf } from "../scripts.ts";
 import { makeDevice, stageOf } from "../stage.ts";
@@ -101,7 +102,7 @@ function waiting(crowd: readonly string[], count: number): Waiting {
   const past = new CausalPast(ledger);
   const monitor = new SessionMonitor({ session, scripts, get: (hash) => ledger.get(hash) });
   let asked = 0;
-  const collector = new Collector({
+  const collector = new StepCollector({
     ledger,
     past,
     monitor,
@@ -123,21 +124,23 @@ function waiting(crowd: readonly string[], count: number): Waiting {
     if (event.step === "Votes") collector.take(event);
   });
   const done = drive(
-    waitForQuorum({
-      ledger,
-      sessions: [session.id],
-      time: virtualClock(),
-      members: crowd,
-      collector,
-      count,
-      place: {},
-      givenUp: [],
-      aborts: (isOptional) => endRecords.aborts(undefined, "crowd", isOptional),
-      deadline: 10,
-      onWaiting: () => undefined,
-      isOptional: false,
-      divided: () => undefined,
-    }),
+    waitFor(
+      quorumWatch({
+        ledger,
+        sessions: [session.id],
+        time: virtualClock(),
+        authors: crowd,
+        collector,
+        need: count,
+        place: {},
+        signals: [],
+        aborts: (isOptional) => endRecords.aborts(undefined, "crowd", isOptional),
+        deadline: 10,
+        onWaiting: () => undefined,
+        isOptional: false,
+        equivocation: () => undefined,
+      }),
+    ),
   );
   const close = () => {
     stop();

@@ -83,10 +83,10 @@ describe("a contribution that followed an event that is taken back", () => {
     const past = new CausalPast(ledger());
     const { note, bob } = follow();
     const stop = ledger().onRetract(({ hash }) => void past.forget(hash));
-    expect(past.isWhole(bob)).toBe(true);
+    expect(past.isComplete(bob)).toBe(true);
     remove("carol");
     expect(ledger().get(note.hash)).toBeUndefined();
-    expect(past.isWhole(bob)).toBe(false);
+    expect(past.isComplete(bob)).toBe(false);
     stop();
   });
 });

@@ -1,15 +1,15 @@
 /** Runs regenerated scripts in sessions that were opened under the digest of format 1. */
-import { changedBody } from "../../../dsl/projection/script.ts";
-import type { Script } from "../../../dsl/projection/script.ts";
-import { fromFormat0 } from "../format0/script.ts";
-import type { ScriptsByRole } from "../../monitor/local-types.ts";
+import { changedBody } from "../../dsl/projection/script.ts";
+import type { Script } from "../../dsl/projection/script.ts";
+import type { ScriptsByRole } from "../monitor/local-types.ts";
+import { fromFormat0 } from "./format0/script.ts";
 
 interface WithScripts {
   readonly scripts: ScriptsByRole;
 }
 
 /** The version with this legacy digest. Several can share one: the oldest, listed last, is the best match. */
-export function carrierOf<Version extends WithScripts>(
+export function versionWithLegacyDigest<Version extends WithScripts>(
   versions: readonly Version[],
   digest: string,
 ): Version | undefined {
@@ -21,7 +21,7 @@ export function legacyVersionOf<Version extends WithScripts>(
   versions: readonly Version[],
   digest: string,
 ): Version | undefined {
-  const version = carrierOf(versions, digest);
+  const version = versionWithLegacyDigest(versions, digest);
   return version && { ...version, digest, scripts: scriptsUnder(version.scripts, digest) };
 }
 

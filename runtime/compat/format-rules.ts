@@ -1,0 +1,47 @@
+/** The behaviour that differs between session formats. */
+import type { Contribution } from "../../dsl/action.ts";
+import type { ErrorPlace } from "../../dsl/errors.ts";
+import type { AnyEvent, PayloadSchema } from "../../dsl/event.ts";
+import type { Device } from "../event/device.ts";
+import type { Session } from "../event/session.ts";
+import type { Ledger } from "../ledger/ledger.ts";
+import type { Task } from "../task.ts";
+import type { Outgoing, Sending } from "../value/outgoing.ts";
+import type { SessionWait } from "../wait/aborts.ts";
+
+/** The two sessions that a call with sealed params can run in. */
+export interface CalleeForms {
+  readonly withheld: Session;
+  readonly published: Session;
+}
+
+export interface FormatRules {
+  /** The params that a new session is opened with, given valid ones. */
+  readonly openingParams: (params: unknown, schema: PayloadSchema<unknown> | undefined) => unknown;
+  readonly encodeParams: (params: unknown, sending: Sending, protocol: string) => Outgoing;
+  /** Whether actions get the output of the params schema, and not the decoded value. */
+  readonly parsesParams: boolean;
+  /** @throws ProtocolError `Outdated` if a participant could not decode the payload */
+  readonly encodePayload: (
+    payload: unknown,
+    sending: Sending,
+    sender: { readonly ledger: Ledger; readonly session: Session; readonly place: ErrorPlace },
+  ) => Task<Outgoing>;
+  /** @throws ProtocolError `Outdated` if this device would continue with a different value than an event's author */
+  readonly checkReceived: (
+    events: readonly Contribution<unknown>[],
+    type: AnyEvent,
+    receiver: { readonly ledger: Ledger; readonly device: Device },
+  ) => void;
+  /** Picks the form that the other players of a call use. If absent, sealed params are always withheld. */
+  readonly pickCallee?: (
+    forms: CalleeForms,
+    self: string,
+    wait: SessionWait,
+    patience: number,
+  ) => Task<Session>;
+  /** Whether devices compare their agreed values before they return. */
+  readonly comparesResults: boolean;
+  /** Whether a family member can still join once all single-device roles have completed. */
+  readonly joinsCompleted: boolean;
+}

@@ -1,0 +1,44 @@
+/** The rules of a session that format 1 devices can join. */
+import { EVENT_LIMITS } from "../../event/envelope.ts";
+import { requireFormat } from "../../ledger/format-support.ts";
+import { outgoing, outgoingTask } from "../../value/outgoing.ts";
+import { fromWire } from "../../value/wire.ts";
+import type { FormatRules } from "../format-rules.ts";
+import { refuseDoubleTransform } from "./double-transform.ts";
+import { sessionOfPeers } from "./public-params.ts";
+
+export const format1Rules: FormatRules = {
+  // Format 1 validates params without parsing them, so the opener fills in the defaults.
+  openingParams(params, schema) {
+    if (schema === undefined) return params;
+    const filled = outgoing(params, { ...EVENT_LIMITS, schema, format1: true });
+    return "wire" in filled ? fromWire(filled.wire) : params;
+  },
+
+  // Params are sent as given, so that all devices derive the same id for a nested session.
+  encodeParams(params, sending, protocol) {
+    const result = outgoing(params, { ...sending, schema: undefined, format1: true });
+    if ("wire" in result) return result;
+    const current = outgoing(params, { ...sending, schema: undefined });
+    if ("issue" in current) return current;
+    return { ...result, todo: `Run aura generate for ${protocol}, and update all its devices` };
+  },
+  parsesParams: false,
+
+  // A value that only the current encoding can carry is sent once all participants have upgraded.
+  *encodePayload(payload, sending, { ledger, session, place }) {
+    const old = yield* outgoingTask(payload, { ...sending, format1: true });
+    if ("wire" in old) return old;
+    const current = yield* outgoingTask(payload, sending);
+    if ("wire" in current) {
+      const devices = Object.values(session.participants).flat();
+      requireFormat(ledger, devices, 2, "sending a float, bigint, Date or undefined", place);
+    }
+    return current;
+  },
+
+  checkReceived: refuseDoubleTransform,
+  pickCallee: sessionOfPeers,
+  comparesResults: false,
+  joinsCompleted: false,
+};

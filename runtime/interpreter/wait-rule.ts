@@ -1,0 +1,81 @@
+/**
+ * When a step's wait for events is over. The runtime, the monitor, the model checker and the explorer all take the
+ * rule from here; they differ only in what they know about each author.
+ */
+import type { Participants } from "../../dsl/role.ts";
+import { membersOf } from "../event/session.ts";
+import type { Instruction, Wanted } from "./instruction.ts";
+
+export type EventsWait = Extract<Instruction, { readonly kind: "AwaitEvent" | "AwaitThreshold" }>;
+
+export interface Quorum {
+  /** The devices that may write the step. */
+  readonly authors: readonly string[];
+  /** How many of their events are needed. */
+  readonly need: number;
+  /** Whether the role continues, with the events that it has, if the quorum is not reached. */
+  readonly isOptional: boolean;
+}
+
+/** How many authors are in each state. The others are silent so far. */
+export interface Tally {
+  /** Their event was accepted. */
+  readonly counted: number;
+  /** Their event does not count, and they are not blamed. */
+  readonly declined: number;
+  /** They were blamed, or aborted without writing the step. */
+  readonly absent: number;
+}
+
+/** Holds when at least `least` authors are in one of these states. */
+export interface Shortfall {
+  readonly states: readonly (keyof Tally)[];
+  readonly least: number;
+}
+
+/** The devices whose events a wait reads. */
+export function authorsOf(
+  { from, only }: Pick<Wanted, "from" | "only">,
+  participants: Participants,
+): readonly string[] {
+  return only === undefined ? membersOf(participants, from) : [only];
+}
+
+export function quorumOf(wait: EventsWait, participants: Participants): Quorum {
+  return {
+    authors: authorsOf(wait.wanted, participants),
+    need: wait.kind === "AwaitThreshold" ? wait.count : 1,
+    isOptional: wait.onTimeout !== undefined,
+  };
+}
+
+/** The conditions that end a wait before its deadline and below its quorum. Any one of them is enough. */
+export function shortfallsOf({
+  authors: { length },
+  need,
+  isOptional,
+}: Quorum): readonly Shortfall[] {
+  if (!isOptional || need !== length || length === 1)
+    return [{ states: ["declined", "absent"], least: length - need + 1 }];
+  // An optional wait for all skips absent members, but stops at the first that declines.
+  return [
+    { states: ["counted", "absent"], least: length },
+    { states: ["declined"], least: 1 },
+  ];
+}
+
+/**
+ * The state of a wait before its deadline. At the deadline, `"open"` becomes `"short"`. A wait that ends short
+ * continues if it is optional, and otherwise fails.
+ */
+export function waitStatus(quorum: Quorum, tally: Tally): "met" | "short" | "open" {
+  if (tally.counted >= quorum.need) return "met";
+  for (const { states, least } of shortfallsOf(quorum))
+    if (states.reduce((sum, state) => sum + tally[state], 0) >= least) return "short";
+  return "open";
+}
+
+/** Whether honest devices can end the wait with different events. */
+export function dependsOnTiming({ authors, need, isOptional }: Quorum): boolean {
+  return isOptional || need < authors.length;
+}

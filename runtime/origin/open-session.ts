@@ -1,0 +1,85 @@
+/** Builds a new session, whose id is the hash of its protocol, params and participants. */
+import { ProtocolError } from "../../dsl/errors.ts";
+import { present } from "../../dsl/present.ts";
+import type { Participants } from "../../dsl/role.ts";
+import type { AccountRoster } from "../account/authority.ts";
+import { detached } from "../event/detached.ts";
+import { idOf } from "../event/session.ts";
+import type { Session } from "../event/session.ts";
+import { encode } from "../value/cbor.ts";
+import { fromWire } from "../value/wire.ts";
+import { paramsToWire, parsedParams } from "./params.ts";
+import type { ScriptHead } from "./params.ts";
+
+export interface SessionSpec {
+  /** The account, and who belongs to it now. */
+  readonly roster: Pick<AccountRoster, "account" | "constitution">;
+  /** The script of any role of the protocol. */
+  readonly script: ScriptHead;
+  readonly params: unknown;
+  readonly participants: Participants;
+  /** Tells two runs of the same protocol about the same thing apart; 16 random bytes will do. */
+  readonly nonce: Uint8Array;
+  /** The first epoch in which the session has run out of time; never where absent. */
+  readonly expires?: number;
+  /** As {@link Session.pace}. */
+  readonly pace?: number;
+  /** As {@link Session.epochMs}. */
+  readonly epochMs?: number | undefined;
+  /** Needed where a step is sealed: what `sealingKeysFor` gives. */
+  readonly sealingKeys?: Readonly<Record<string, string>> | undefined;
+  /** Needed where the group signs a step: what `groupKeyFor` gives. */
+  readonly groupKey?: Uint8Array | undefined;
+}
+
+/**
+ * The session that `spec` describes. Every device that takes part makes it from the same values.
+ *
+ * @throws ProtocolError `InvalidInput` for participants among whom there is an unknown device, an empty family or a
+ *   device that stands twice in a family, or for parameters without a canonical encoding
+ */
+export function openSession(spec: SessionSpec): Session {
+  const { roster, script, nonce } = spec;
+  const wire = paramsToWire(script, spec.params);
+  const [params, participants] = [
+    parsedParams(script, fromWire(wire)),
+    detached(spec.participants),
+  ];
+  checkParticipants(participants, roster, script.protocol);
+  const { protocol, digest } = script;
+  const { expires, pace, epochMs, sealingKeys, groupKey } = spec;
+  const end = present({ expires, pace, epochMs, sealingKeys: detached(sealingKeys), groupKey });
+  const made = { account: roster.account, protocol, digest, params: wire, nonce, ...end };
+  const binding = encode({ ...made, cast: participants });
+  const origin = Object.freeze({ kind: "opened", bytes: binding } as const);
+  const { account } = roster;
+  const id = idOf(origin);
+  return Object.freeze({ id, account, protocol, digest, params, participants, ...end, origin });
+}
+
+function checkParticipants(
+  participants: Participants,
+  roster: SessionSpec["roster"],
+  protocol: string,
+): void {
+  const known = new Set(roster.constitution.members.map(({ id }) => id));
+  for (const [role, players] of Object.entries(participants)) {
+    const devices = typeof players === "string" ? [players] : players;
+    const unknown = devices.find((device) => !known.has(device));
+    const problem =
+      devices.length === 0
+        ? "nobody plays it"
+        : new Set(devices).size < devices.length
+          ? "a device is listed twice"
+          : unknown === undefined
+            ? undefined
+            : `the account has no device '${unknown}'`;
+    if (problem === undefined) continue;
+    throw new ProtocolError({
+      code: "InvalidInput",
+      what: `invalid participants: ${problem}`,
+      todo: "Name devices and guardians of the account, each once",
+      where: { protocol, role },
+    });
+  }
+}

@@ -1,0 +1,61 @@
+/** What a role tracks about its calls: the locks that they took, and the params that derive from sealed values. */
+import { WITHHELD_PARAMS } from "../../event/session.ts";
+import type { Session } from "../../event/session.ts";
+import { childSession } from "../../origin/child-session.ts";
+import type { Calling } from "../../origin/child-session.ts";
+import type { Task } from "../../task.ts";
+import type { SessionWait } from "../../wait/aborts.ts";
+import { sessionDuration } from "../role/duration.ts";
+import type { CallSite, RoleEnv } from "../role/role-env.ts";
+import { lockGate } from "./lock-gate.ts";
+import type { LockGate } from "./lock-gate.ts";
+import { SealedParams } from "./sealed-params.ts";
+import { SessionLocks } from "./session-locks.ts";
+
+export class Calls {
+  readonly locks: SessionLocks;
+  readonly sealedParams: SealedParams;
+  /** Absent unless the role acts under a lock that other roles take. */
+  readonly gate: LockGate | undefined;
+  readonly #env: RoleEnv;
+  readonly #waitAt: (label: string) => SessionWait;
+
+  constructor(env: RoleEnv, waitAt: (label: string) => SessionWait, caller: Calls | undefined) {
+    this.locks = caller?.locks ?? new SessionLocks();
+    this.sealedParams = new SealedParams(env.script, env.call?.hasSealedParams ?? false);
+    this.gate = lockGate(env, waitAt);
+    this.#env = env;
+    this.#waitAt = waitAt;
+  }
+
+  /**
+   * The session that a call runs in.
+   *
+   * @param published that session with its params on the ledger
+   * @throws ProtocolError `InvalidInput` for a release that does not match its acquire
+   */
+  *callee(calling: Calling, published: Session): Task<{ session: Session; call: CallSite }> {
+    const env = this.#env;
+    const { label, roles } = calling;
+    this.locks.requireMatch(published, label, env);
+    const call = { roles, hasSealedParams: this.sealedParams.has(label) };
+    if (!call.hasSealedParams) return { session: published, call };
+    const script = { protocol: published.protocol, digest: published.digest };
+    const { id, origin } = childSession(env.session, {
+      ...calling,
+      script,
+      params: WITHHELD_PARAMS,
+    });
+    const withheld = Object.freeze({ ...published, id, origin });
+    const { pickCallee } = env.rules;
+    if (pickCallee === undefined) return { session: withheld, call };
+    const wait = this.#waitAt(label);
+    const session = yield* pickCallee(
+      { published, withheld },
+      env.device.id,
+      wait,
+      sessionDuration(env),
+    );
+    return { session, call };
+  }
+}

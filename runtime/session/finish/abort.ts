@@ -1,0 +1,113 @@
+/** Aborts a role, and tells its waits about all aborts: its own, its callers' and its peers'. */
+import { ProtocolError } from "../../../dsl/errors.ts";
+import { abortRecord, abortedStep } from "../../event/record.ts";
+import type { Aborts, SessionWait } from "../../wait/aborts.ts";
+import type { Notices } from "../observe/notices.ts";
+import { placeOf } from "../role/role-env.ts";
+import type { RoleEnv } from "../role/role-env.ts";
+import type { EventWriter } from "../send/write.ts";
+import type { EndRecords } from "./end-records.ts";
+
+interface AbortHooks {
+  readonly records: EndRecords;
+  readonly writer: EventWriter;
+  readonly notices: Notices;
+  /** Fired to stop the role's waits and its running `accept` functions. */
+  readonly stopped: AbortController;
+}
+
+export class RoleAbort {
+  readonly env: RoleEnv;
+  /** Of the calling session, whose abort also ends this one. */
+  readonly caller: RoleAbort | undefined;
+  /** The ids of this session and its callers. */
+  readonly sessions: readonly string[];
+  /** Each fires when this device stops its role in one of those sessions. */
+  readonly signals: readonly AbortSignal[];
+  readonly #hooks: AbortHooks;
+  #failure: ProtocolError | undefined;
+
+  constructor(env: RoleEnv, hooks: AbortHooks, caller: RoleAbort | undefined) {
+    this.env = env;
+    this.caller = caller;
+    this.sessions = [env.session.id, ...(caller?.sessions ?? [])];
+    this.signals = [hooks.stopped.signal, ...(caller?.signals ?? [])];
+    this.#hooks = hooks;
+  }
+
+  /** The error that this role aborted with. */
+  get failure(): ProtocolError | undefined {
+    return this.#failure;
+  }
+
+  /**
+   * Writes the abort record, with the error and the blame so far.
+   *
+   * @returns the role's first error, which is the one that counts
+   */
+  abort(error: ProtocolError): ProtocolError {
+    if (this.#failure !== undefined) return this.#failure;
+    this.#failure = error;
+    this.interrupt();
+    const { records, writer, notices } = this.#hooks;
+    // Nothing may follow a completion.
+    if (records.isCompleted()) return error;
+    const { role, abort: event } = this.env.script;
+    const step = error.where.step ?? abortedStep(role);
+    notices.tellBlame(step);
+    try {
+      writer.writeRecord(abortedStep(role), event, abortRecord(error, notices.blamed()));
+    } catch (failure) {
+      // A ledger that refuses this device's events refuses this one too. The caller needs the first error.
+      if (!(failure instanceof ProtocolError)) throw failure;
+    }
+    notices.tell(step, { kind: "aborted", reason: error.message });
+    return error;
+  }
+
+  /** Wakes the role's waits without writing a record, so that the role can resume after a restart. */
+  interrupt(): void {
+    this.#hooks.stopped.abort();
+  }
+
+  /** An error of a step, with its location. Errors after an abort are only its consequences. */
+  errorAt(label: string, thrown: unknown): ProtocolError {
+    if (this.#failure !== undefined) return this.#failure;
+    const where = placeOf(this.env, label);
+    if (thrown instanceof ProtocolError) {
+      if (thrown.where.step !== undefined) return thrown;
+      const { code, what, todo, blamed, missing } = thrown;
+      return new ProtocolError({ code, what, todo, blamed, missing, where, cause: thrown });
+    }
+    return new ProtocolError({
+      code: "ActionFailed",
+      what: "an action of the protocol threw",
+      todo: "See this error's cause, and fix the action",
+      where,
+      cause: thrown,
+    });
+  }
+
+  /**
+   * @param from the role that is awaited
+   * @param isOptional whether the wait can continue without that role
+   */
+  aborts(from?: string, isOptional?: boolean): Aborts {
+    const aborts = this.#hooks.records.aborts(this.caller?.aborts(), from, isOptional);
+    return { ...aborts, decided: aborts.decided || this.#failure !== undefined };
+  }
+
+  /** The part that all waits at this step have in common. */
+  waitAt(label: string, from?: string): SessionWait {
+    const { env, sessions, signals } = this;
+    return {
+      ledger: env.ledger,
+      sessions,
+      signals,
+      time: env.time,
+      aborts: (isOptional) => this.aborts(from, isOptional),
+      onWaiting: (condition) => this.#hooks.notices.waiting(condition),
+      place: placeOf(env, label),
+    };
+  }
+}

@@ -1,0 +1,205 @@
+/**
+ * Completes a role whose script has returned. In order: it commits to its agreed values, waits for its peers to confirm
+ * the same events and values, stays while it can veto, saves the result, and writes the completion record.
+ *
+ * A nested session only commits. The outermost role confirms and compares for all of its calls, so that a call does not
+ * delay the steps after it.
+ */
+import type { Awaitable } from "../../../dsl/action.ts";
+import type { ProtocolError } from "../../../dsl/errors.ts";
+import {
+  SessionCompleted,
+  SessionConfirmed,
+  completedStep,
+  confirmedStep,
+} from "../../event/record.ts";
+import type { Commitment } from "../../event/record.ts";
+import { settled } from "../../task.ts";
+import type { Task } from "../../task.ts";
+import { abortedError } from "../../wait/aborts.ts";
+import { waitFor } from "../../wait/watch.ts";
+import type { Notices } from "../observe/notices.ts";
+import type { Collectors } from "../receive/collectors.ts";
+import { placeOf } from "../role/role-env.ts";
+import type { RoleEnv } from "../role/role-env.ts";
+import type { EventWriter } from "../send/write.ts";
+import type { RoleAbort } from "./abort.ts";
+import type { Confirmation } from "./confirmation.ts";
+import type { EndRecords } from "./end-records.ts";
+import { COMPARE_WITHIN } from "./result-check.ts";
+import type { ResultCheck } from "./result-check.ts";
+import { stayForVetoes } from "./veto.ts";
+
+/** The state of a role that its completion reads. */
+export interface Finishing {
+  readonly env: RoleEnv;
+  readonly collectors: Collectors;
+  readonly confirmation: Confirmation;
+  readonly results: ResultCheck;
+  readonly records: EndRecords;
+  readonly abort: RoleAbort;
+  readonly writer: EventWriter;
+  readonly notices: Notices;
+  readonly caller: Finishing | undefined;
+  /** The nested sessions that have completed. */
+  readonly callees: Finishing[];
+}
+
+export interface Returned {
+  readonly result: unknown;
+  /** The step whose value is the result, if the script returns one. */
+  readonly label?: string | undefined;
+  /** The last step that the role performed. */
+  readonly lastStep: string;
+}
+
+export interface CompleteOptions {
+  readonly save?: (result: unknown) => Awaitable<void>;
+  readonly maxVetoStay?: number;
+}
+
+/**
+ * @throws ProtocolError `Rejected` or `Disagreement` if peers hold other events or values, after aborting the role. If
+ *   `save` throws, the role has not ended and can be resumed
+ */
+export function* complete(
+  role: Finishing,
+  returned: Returned,
+  options: CompleteOptions,
+): Task<void> {
+  const { env, records, abort, writer, notices, caller } = role;
+  const { role: name } = env.script;
+  const step = returned.label ?? completedStep(name);
+  yield* role.collectors.judgeRemaining();
+  const commitment = yield* commit(role, returned);
+  // A role that is replayed after its completion keeps its result.
+  if (caller === undefined && !records.isCompleted()) {
+    const error = (yield* confirm(role, step, commitment)) ?? (yield* stay(role, step, options));
+    if (error !== undefined) throw abort.abort(error);
+    yield* settled(options.save?.(returned.result));
+  }
+  caller?.callees.push(role);
+  if (commitment !== undefined && !records.isCompleted()) writeConfirmed(role, commitment);
+  notices.tellBlame(step);
+  writer.writeRecord(completedStep(name), SessionCompleted, {
+    role: name,
+    blamed: notices.blamed(),
+  });
+  notices.tell(step, { kind: "returned" });
+}
+
+/** The error, if a required peer has aborted. That ends the session even for a role that has all the events it needs. */
+export function finalAbort(
+  { env, records, confirmation }: Finishing,
+  label: string,
+): ProtocolError | undefined {
+  const aborts = records.finalAborts(confirmation);
+  return aborts.decided ? abortedError(aborts, placeOf(env, label), []) : undefined;
+}
+
+/** Makes the journal durable before the role's last records, and commits to its agreed values. */
+function* commit(
+  { env, results, abort }: Finishing,
+  { result, label, lastStep }: Returned,
+): Task<Commitment | undefined> {
+  try {
+    yield* env.secret.journal.flush();
+    return yield* results.commit(result, label);
+  } catch (error) {
+    throw abort.abort(abort.errorAt(label ?? lastStep, error));
+  }
+}
+
+/** The error, if peers show in time that they hold other events or values. Silent peers cause none. */
+function* confirm(
+  role: Finishing,
+  label: string,
+  commitment: Commitment | undefined,
+): Task<ProtocolError | undefined> {
+  const { env, records, confirmation } = role;
+  const all = withCallees(role);
+  const judge = function* (): Task<void> {
+    for (const { collectors } of all) yield* collectors.judgeRemaining();
+  };
+  yield* judge();
+  const early = failureOf(role, label);
+  if (early !== undefined) return early;
+  if (confirmation.isDue || commitment !== undefined) writeConfirmed(role, commitment);
+  const since = env.time.epoch();
+  const error = yield* awaitPeers(role, label, {
+    judge,
+    missing: () => all.flatMap(unconfirmed),
+    deadline: Math.max(...all.map((each) => each.confirmation.deadline)),
+  });
+  if (error !== undefined) return error;
+  const checks = all.map(({ results }) => results);
+  const late = yield* awaitPeers(role, label, {
+    *judge() {
+      yield* judge();
+      for (const check of checks) yield* check.read();
+    },
+    missing: () =>
+      records.finalAborts(confirmation).decided ? [] : checks.flatMap((check) => check.missing()),
+    // An offline peer must not turn a finished session into an expired one.
+    deadline: Math.min(since + COMPARE_WITHIN, (env.session.expires ?? Infinity) - 1),
+  });
+  return late ?? checks.flatMap((check) => check.verdict(placeOf(env, label)) ?? [])[0];
+}
+
+interface PeerWait {
+  readonly judge: () => Task<void>;
+  readonly missing: () => readonly string[];
+  readonly deadline: number;
+}
+
+/** Waits until no peer is missing or the deadline passes. Returns the error if the session fails meanwhile. */
+function* awaitPeers(
+  role: Finishing,
+  label: string,
+  wait: PeerWait,
+): Task<ProtocolError | undefined> {
+  const end = yield* waitFor({
+    ...role.abort.waitAt(label),
+    ...wait,
+    sessions: withCallees(role).map(({ env }) => env.session.id),
+    check: () => failureOf(role, label) ?? (wait.missing().length === 0 ? "over" : undefined),
+    atDeadline: () => "over" as const,
+    kind: "NewEvents",
+    need: wait.missing().length,
+  });
+  return end === "over" ? undefined : end;
+}
+
+/** This role's abort, or an equivocation in the session or one of its calls. */
+function failureOf(role: Finishing, label: string): ProtocolError | undefined {
+  return (
+    role.abort.failure ??
+    withCallees(role).flatMap(({ collectors }) => collectors.equivocation(label) ?? [])[0]
+  );
+}
+
+/** Stays while this role can still veto. Returns the error if the session fails meanwhile. */
+function* stay(
+  role: Finishing,
+  label: string,
+  { maxVetoStay }: CompleteOptions,
+): Task<ProtocolError | undefined> {
+  const failure = (): ProtocolError | undefined => role.abort.failure ?? finalAbort(role, label);
+  const roles = withCallees(role).map(({ abort }) => abort);
+  return (yield* stayForVetoes(roles, role.abort.waitAt(label), failure, maxVetoStay)) ?? failure();
+}
+
+function unconfirmed({ env, confirmation, notices }: Finishing): readonly string[] {
+  const blamed = new Set(notices.blamed().map(({ device }) => device));
+  return confirmation.missing(env.time.epoch()).filter((device) => !blamed.has(device));
+}
+
+function writeConfirmed({ env, writer }: Finishing, commitment: Commitment | undefined): void {
+  const { role } = env.script;
+  writer.writeRecord(confirmedStep(role), SessionConfirmed, { role, ...commitment });
+}
+
+/** The role and its completed calls, to any depth. */
+function withCallees(role: Finishing): readonly Finishing[] {
+  return [role, ...role.callees.flatMap(withCallees)];
+}

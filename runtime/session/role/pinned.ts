@@ -1,0 +1,26 @@
+/** The value of a pin, for its author and its receivers alike: the contributions that it names. */
+import type { Awaitable, Contribution } from "../../../dsl/action.ts";
+import { ProtocolError } from "../../../dsl/errors.ts";
+import type { SignedEvent } from "../../event/envelope.ts";
+import { readPayload } from "../../event/group-signed.ts";
+import type { Pinnable } from "../../interpreter/instruction.ts";
+import type { Ledger } from "../../ledger/ledger.ts";
+import { pinnedBy } from "../../monitor/pins.ts";
+import { allOf, andThen } from "../../task.ts";
+import { awaited } from "../../value/parse.ts";
+import { startAgain } from "../../wait/aborts.ts";
+
+/** @throws ProtocolError `Aborted` if an asynchronous schema refuses one on this device: a pin is adopted whole or not at all */
+export function pinnedContributions(
+  pin: unknown,
+  pins: Pinnable,
+  ledger: Ledger,
+): Awaitable<readonly Contribution<unknown>[]> {
+  const read = ({ author, hash, payload }: SignedEvent): Awaitable<Contribution<unknown>> =>
+    andThen(awaited(readPayload(pins.collect.event, payload)), (reading) => {
+      if ("value" in reading) return Object.freeze({ author, payload: reading.value, hash });
+      const what = `the pin names an event of ${author} that this device cannot read: ${reading.issue}`;
+      throw new ProtocolError({ code: "Aborted", what, todo: startAgain, cause: reading.cause });
+    });
+  return allOf(pinnedBy(pin, pins, (hash) => ledger.get(hash)).map(read));
+}

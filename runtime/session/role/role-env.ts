@@ -1,0 +1,45 @@
+/** The plain data that every stage takes. It is fixed when a role starts. */
+import type { ErrorPlace } from "../../../dsl/errors.ts";
+import type { Script } from "../../../dsl/projection/script.ts";
+import type { FormatRules } from "../../compat/rules.ts";
+import type { Device } from "../../event/device.ts";
+import type { Session } from "../../event/session.ts";
+import type { Ledger } from "../../ledger/ledger.ts";
+import type { ScriptsByRole } from "../../monitor/local-types.ts";
+import type { SessionMonitor } from "../../monitor/monitor.ts";
+import type { TimeSource } from "../../time/time-source.ts";
+import type { RoleSecret } from "../journal/secret.ts";
+import type { CausalPast } from "./causal-past.ts";
+
+/** One role of one session, on one device. A call runs as a role of its own, with the caller's secret. */
+export interface RoleEnv {
+  readonly session: Session;
+  readonly script: Script;
+  /** The scripts of all roles that this device knows. */
+  readonly scripts: ScriptsByRole;
+  readonly rules: FormatRules;
+  readonly device: Device;
+  /** The device's private inputs, which actions get as `device`. */
+  readonly inputs: unknown;
+  readonly secret: RoleSecret;
+  readonly ledger: Ledger;
+  readonly past: CausalPast;
+  readonly monitor: SessionMonitor;
+  readonly time: TimeSource;
+  /** No required wait times out before this epoch. */
+  readonly waitUntil: number | undefined;
+  /** Set if another session called this one. */
+  readonly call: CallSite | undefined;
+}
+
+/** How a nested session was called. */
+export interface CallSite {
+  /** Role of the callee → role of the caller. */
+  readonly roles: Readonly<Record<string, string>>;
+  readonly hasSealedParams: boolean;
+}
+
+/** The location of an error in this step. */
+export function placeOf({ script, device }: RoleEnv, step: string): ErrorPlace {
+  return { protocol: script.protocol, step, role: script.role, device: device.id };
+}

@@ -1,0 +1,44 @@
+/** What a role is started with. */
+import type { Awaitable } from "../../../dsl/action.ts";
+import type { Script } from "../../../dsl/projection/script.ts";
+import type { Device } from "../../event/device.ts";
+import type { Session } from "../../event/session.ts";
+import type { Ledger } from "../../ledger/ledger.ts";
+import type { ScriptsByRole } from "../../monitor/local-types.ts";
+import type { TimeSource } from "../../time/time-source.ts";
+import type { Observer } from "../observe/notices.ts";
+import type { CallSite } from "../role/role-env.ts";
+import type { Drafts } from "../send/drafts.ts";
+import type { Group } from "../send/group.ts";
+
+export interface RoleOptions {
+  readonly session: Session;
+  readonly script: Script;
+  /**
+   * The scripts of all roles. They are used to monitor each peer's events, and to know whose confirmation to wait for
+   * at the end. Defaults to this role's script alone.
+   */
+  readonly scripts?: ScriptsByRole;
+  readonly device: Device;
+  /** The device's private inputs, of the choreography's `device` type. */
+  readonly inputs: unknown;
+  readonly ledger: Ledger;
+  readonly time: TimeSource;
+  readonly observe?: Observer;
+  /** Signs events whose authorization is `"threshold"`. */
+  readonly group?: Group | undefined;
+  /** Lets this role approve such events of other devices before they are signed. */
+  readonly drafts?: Drafts;
+  /** Cancels the role. A string reason is written to the ledger, where every participant can read it. */
+  readonly signal?: AbortSignal;
+  /** Pauses the role for a shutdown. Nothing is written, so it can resume later. */
+  readonly off?: AbortSignal;
+  /** Stores the result. The role writes its completion record only after this has returned. */
+  readonly save?: (result: unknown) => Awaitable<void>;
+  /** No required wait times out before this epoch: see `Joining.untilExpiry`. */
+  readonly waitUntil?: number | undefined;
+  /** Epochs that a vetoer stays for an overdue sleeper. The simulator shortens it, since idle epochs cost heartbeats. */
+  readonly maxVetoStay?: number;
+  /** For a nested session, how its caller called it. */
+  readonly call?: CallSite;
+}

@@ -1,0 +1,81 @@
+/** Passes an instruction to the stage that performs it. */
+import { openedStep } from "../../event/record.ts";
+import type { Ending, Instruction, InstructionResult } from "../../interpreter/instruction.ts";
+import type { Task } from "../../task.ts";
+import { complete, finalAbort } from "../finish/complete.ts";
+import { send } from "../send/send.ts";
+import type { Stages } from "./stages.ts";
+
+/** Calls and parallel blocks run further scripts, so the driver performs those itself. */
+export type Performable = Exclude<
+  Instruction,
+  Ending | { readonly kind: "RunSubProtocol" | "Fork" }
+>;
+
+/** Never throws: an error becomes the result `Failed`. */
+export function* perform(stages: Stages, instruction: Performable): Task<InstructionResult> {
+  const { abort } = stages;
+  // After one parallel block has failed, the others stop here.
+  if (abort.failure !== undefined) return { kind: "Failed", error: abort.failure };
+  const label = "wanted" in instruction ? instruction.wanted.label : instruction.label;
+  try {
+    // A device that joins an aborted session runs no action.
+    const error = stages.step === openedStep ? finalAbort(stages, label) : undefined;
+    if (error !== undefined) throw error;
+    stages.step = label;
+    return yield* dispatch(stages, instruction);
+  } catch (error) {
+    return { kind: "Failed", error: abort.errorAt(label, error) };
+  }
+}
+
+/** Performs the script's `Return`. */
+export function* performReturn(
+  stages: Stages,
+  result: unknown,
+  label: string | undefined,
+): Task<void> {
+  const { options, env, step } = stages;
+  yield* complete(stages, { result, label, lastStep: step }, options);
+  options.drafts?.retain(env);
+}
+
+function* dispatch(stages: Stages, instruction: Performable): Task<InstructionResult> {
+  const { env, actions, writer, receiver, waits, abort, notices, options } = stages;
+  const { ledger, session, device, time } = env;
+  switch (instruction.kind) {
+    case "Compute":
+      return yield* actions.run(instruction);
+    case "WriteToLedger": {
+      const { label, event } = instruction;
+      const outlet = { writer, group: options.group, wait: abort.waitAt(label) };
+      const payload = yield* send(instruction, env, outlet);
+      notices.tell(label, { kind: "wrote", event: event.name });
+      return { kind: "Written", payload };
+    }
+    case "AwaitEvent":
+      return { kind: "Event", event: (yield* receiver.receive(instruction))[0] };
+    case "AwaitThreshold":
+      return { kind: "CollectedEvents", events: yield* receiver.receive(instruction) };
+    case "CheckForEvent": {
+      const events = yield* receiver.check(instruction);
+      return instruction.collected === true
+        ? { kind: "CollectedEvents", events }
+        : { kind: "Event", event: events[0] };
+    }
+    case "AwaitBranch":
+      return { kind: "Chosen", branch: yield* waits.branch(instruction) };
+    case "AwaitAbort":
+      return { kind: "Failed", error: yield* waits.abort(instruction) };
+    case "WaitEpochs":
+      yield* waits.sleep(instruction);
+      return { kind: "Acknowledged" };
+    case "GetLedgerState": {
+      const nonce = ledger.nextNonce(device.id, session.id);
+      const state = { epoch: time.epoch(), nonce, heads: ledger.heads(session.id) };
+      return { kind: "LedgerState", state };
+    }
+    case "GetCurrentEpoch":
+      return { kind: "CurrentEpoch", epoch: time.epoch() };
+  }
+}

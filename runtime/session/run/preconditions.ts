@@ -1,0 +1,83 @@
+/** Checks that scripts can run in a session, before any event is written. */
+import { ProtocolError } from "../../../dsl/errors.ts";
+import { allNodes, bodiesIn } from "../../../dsl/projection/script.ts";
+import type { Script, ScriptBody, ScriptNode } from "../../../dsl/projection/script.ts";
+import { membersOf } from "../../event/session.ts";
+import type { Session } from "../../event/session.ts";
+import { amountsOf, hasTurns } from "../../interpreter/amount.ts";
+
+/**
+ * @throws ProtocolError `InvalidInput` for a script of another choreography, or a role without a device; `Infeasible`
+ *   for a duration or a count that the params or participants make impossible
+ */
+export function requireRunnable(scripts: readonly Script[], session: Session): void {
+  requireSameChoreography(scripts, session);
+  requirePlayers(scripts, session);
+  for (const script of scripts) requireAmounts(script, script.steps, session, 1);
+}
+
+/** Devices with different versions would wait for different events. */
+function requireSameChoreography(scripts: readonly Script[], session: Session): void {
+  const other = scripts.find(
+    ({ protocol, digest }) => protocol !== session.protocol || digest !== session.digest,
+  );
+  if (other === undefined) return;
+  throw new ProtocolError({
+    code: "InvalidInput",
+    what: `the session is of another choreography, or another version of it: ${session.protocol}`,
+    todo: "Pass openSession a script of the same generated protocol",
+    where: { protocol: other.protocol, role: other.role },
+  });
+}
+
+/** A misspelt role in the participants leaves the real one without a device, and its steps would time out. */
+function requirePlayers(scripts: readonly Script[], { participants, protocol }: Session): void {
+  const roles = scripts.flatMap(({ role, steps }) => [role, ...allNodes(steps).flatMap(awaitedBy)]);
+  const role = roles.find((each) => membersOf(participants, each).length === 0);
+  if (role === undefined) return;
+  const named = Object.keys(participants).join(", ");
+  throw new ProtocolError({
+    code: "InvalidInput",
+    what: `nobody plays '${role}'`,
+    todo: `Give it devices in the session's participants, which name ${named}`,
+    where: { protocol, role },
+  });
+}
+
+/** The role whose event `node` waits for, if it waits. */
+function awaitedBy(node: ScriptNode): readonly string[] {
+  return "from" in node ? [node.from] : [];
+}
+
+/** Iterations of a loop that are checked in advance. Later ones are checked when the role reaches them. */
+const MAX_CHECKED_ITERATIONS = 1000;
+
+/** Checks durations and counts that depend on the params, such as a quorum larger than its family. */
+function requireAmounts(
+  script: Script,
+  body: ScriptBody,
+  session: Session,
+  iterations: number,
+): void {
+  for (const node of body) {
+    const count = hasTurns(node) ? Math.min(iterations, MAX_CHECKED_ITERATIONS) : 1;
+    const limits = Array.from({ length: count }, (_, iteration) =>
+      iterationsOf(script, node, session, iteration),
+    );
+    const inside = node.instruction === "Loop" ? Math.max(...limits) : iterations;
+    for (const inner of bodiesIn<ScriptNode>(node)) requireAmounts(script, inner, session, inside);
+  }
+}
+
+/** The node's iteration limit, if it is a loop. */
+function iterationsOf(
+  { protocol, role }: Script,
+  node: ScriptNode,
+  session: Session,
+  iteration: number,
+) {
+  const amounts = amountsOf(node, session, iteration);
+  if (!("what" in amounts)) return amounts.atMost;
+  const step = node.label ?? "";
+  throw new ProtocolError({ ...amounts, where: { protocol, role, step } });
+}

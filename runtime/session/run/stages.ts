@@ -1,0 +1,143 @@
+/** Builds the stages of one role and connects them. This is the only place that knows all of them. */
+import { rulesFor } from "../../compat/rules.ts";
+import { openedStep } from "../../event/record.ts";
+import { SessionMonitor } from "../../monitor/monitor.ts";
+import { Actions } from "../actions/actions.ts";
+import { Views } from "../actions/views.ts";
+import { Calls } from "../calls/calls.ts";
+import { RoleAbort } from "../finish/abort.ts";
+import type { Finishing } from "../finish/complete.ts";
+import { Confirmation } from "../finish/confirmation.ts";
+import { EndRecords } from "../finish/end-records.ts";
+import { ResultCheck } from "../finish/result-check.ts";
+import { vetoesAgainst } from "../finish/veto.ts";
+import type { RoleSecret } from "../journal/secret.ts";
+import { Notices } from "../observe/notices.ts";
+import { Collectors } from "../receive/collectors.ts";
+import { Receiver } from "../receive/receive.ts";
+import { StepWaits } from "../receive/step-waits.ts";
+import { CausalPast } from "../role/causal-past.ts";
+import { clockFrom, lastEpoch } from "../role/own-events.ts";
+import type { RoleEnv } from "../role/role-env.ts";
+import { EventWriter } from "../send/write.ts";
+import { obeySignals } from "./cancel.ts";
+import type { RoleOptions } from "./options.ts";
+
+export interface Stages extends Finishing {
+  readonly options: RoleOptions;
+  readonly actions: Actions;
+  readonly views: Views;
+  readonly waits: StepWaits;
+  readonly receiver: Receiver;
+  readonly calls: Calls;
+  readonly caller: Stages | undefined;
+  readonly callees: Stages[];
+  /** The label of the step that the role reached last. */
+  step: string;
+  /** Ends the role's subscriptions. */
+  readonly stops: (() => void)[];
+}
+
+/** @param caller the stages of the calling role, for a nested session */
+export function openStages(options: RoleOptions, secret: RoleSecret, caller?: Stages): Stages {
+  const { observe, drafts } = options;
+  const env = roleEnv(options, secret);
+  const stopped = new AbortController();
+  const views = new Views();
+  const collectors = new Collectors(env, views, stopped.signal);
+  const notices = new Notices(env, { observe, collectors, onWaiting: () => drafts?.wake() });
+  const records = new EndRecords(env);
+  const confirmation = new Confirmation(env);
+  const results = new ResultCheck(env, { confirmation, notices });
+  const writer = new EventWriter(env, {
+    requireOpen: (step, iteration, where) => records.requireOpen(step, iteration, where),
+    counted: () => collectors.counted(),
+    onWritten: () => confirmation.noteWritten(),
+  });
+  const abort = new RoleAbort(env, { records, writer, notices, stopped }, caller?.abort);
+  const waits = new StepWaits(env, {
+    collectors,
+    notices,
+    waitAt: (label, from) => abort.waitAt(label, from),
+    vetoes: (label, family) => vetoesAgainst(label, abort, family),
+    onAgreed: (events, deadline) => confirmation.noteAgreed(events, deadline),
+  });
+  const stages: Stages = {
+    options,
+    env,
+    actions: new Actions(env, {
+      notices,
+      waits,
+      onAgreed: (call, value) => results.note(call, value),
+    }),
+    views,
+    writer,
+    collectors,
+    waits,
+    receiver: new Receiver(env, { collectors, waits, notices }),
+    calls: new Calls(env, (label) => abort.waitAt(label), caller?.calls),
+    records,
+    confirmation,
+    results,
+    abort,
+    notices,
+    caller,
+    callees: [],
+    step: openedStep,
+    stops: [],
+  };
+  subscribe(stages);
+  if (drafts !== undefined) stages.stops.push(drafts.add(env, collectors));
+  if (caller === undefined) stages.stops.push(obeySignals(options, abort, () => stages.step));
+  return stages;
+}
+
+/** A completed call stays open until its caller closes, because its events are confirmed with the caller's. */
+export function closeStages(stages: Stages): void {
+  if (stages.caller?.callees.includes(stages) === true) return;
+  for (const callee of stages.callees.splice(0)) closeStages(callee);
+  stages.env.past.close();
+  for (const stop of stages.stops) stop();
+}
+
+function roleEnv(options: RoleOptions, secret: RoleSecret): RoleEnv {
+  const { session, script, scripts = { [script.role]: script }, device, inputs, ledger } = options;
+  return {
+    session,
+    script,
+    scripts,
+    rules: rulesFor(script),
+    device,
+    inputs,
+    secret,
+    ledger,
+    past: new CausalPast(ledger),
+    monitor: new SessionMonitor({
+      session,
+      scripts,
+      get: (hash) => ledger.get(hash),
+      self: device.id,
+    }),
+    // The clock may have gone back during a restart.
+    time: clockFrom(options.time, lastEpoch(ledger, device.id, session.id)),
+    waitUntil: options.waitUntil,
+    call: options.call,
+  };
+}
+
+/** Feeds the session's events to the stages as the ledger admits or retracts them. */
+function subscribe({ env, writer, records, collectors, stops }: Stages): void {
+  const { ledger, past, monitor } = env;
+  const filter = { session: env.session.id };
+  const onAdmit = ledger.subscribe((event) => {
+    writer.take(event);
+    records.take(event);
+    collectors.take(event);
+  }, filter);
+  const onRetract = ledger.onRetract((event) => {
+    const [wasInPast, wasJudged] = [past.forget(event.hash), monitor.forget(event.hash)];
+    records.invalidate();
+    collectors.retract(event, wasInPast || wasJudged);
+  }, filter);
+  stops.push(onAdmit, onRetract);
+}

@@ -1,0 +1,80 @@
+/** How the aborts of a session end a wait. */
+import { ProtocolError } from "../../dsl/errors.ts";
+import type { Blame, ErrorPlace } from "../../dsl/errors.ts";
+import type { WaitScope, Watch } from "./watch.ts";
+
+/** The abort records of a session, from the point of view of one wait. */
+export interface Aborts {
+  /** The devices that have aborted. */
+  readonly by: readonly string[];
+  /** Those of them that aborted the awaited role. */
+  readonly left: readonly string[];
+  /** The first abort. Later ones usually only follow it. */
+  readonly first?: { readonly author: string; readonly reason: string };
+  /** Whether the aborts end the session for the waiting role. */
+  readonly decided: boolean;
+}
+
+export interface SessionWait extends WaitScope {
+  /** @param isOptional whether the wait can continue without the awaited role */
+  readonly aborts: (isOptional?: boolean) => Aborts;
+}
+
+/** Advice after a failure without blame. */
+export const startAgain = "Start a new session if its result is still wanted";
+
+/** Advice after a failure with blame. */
+export const startWithoutBlamed = "Start a new session, without the devices that are blamed";
+
+/** A watch without a deadline that ends when the session is aborted. Other waits extend it. */
+export function abortWatch(wait: SessionWait): Watch<ProtocolError, never> {
+  // Runs for every action, and spreading `wait` is several times slower.
+  const { ledger, sessions, time, signals, place } = wait;
+  return {
+    ledger,
+    sessions,
+    time,
+    signals,
+    place,
+    check: () => {
+      const aborts = wait.aborts();
+      return aborts.decided ? abortedError(aborts, place, []) : undefined;
+    },
+    deadline: Infinity,
+    atDeadline: () => {
+      throw new TypeError("a wait without a deadline timed out");
+    },
+    kind: "NewEvents",
+    need: 0,
+    missing: () => [],
+    onWaiting: () => undefined,
+  };
+}
+
+export function abortedError(
+  { by, first, decided }: Aborts,
+  where: ErrorPlace,
+  blamed: readonly Blame[],
+): ProtocolError {
+  const who = decided && first !== undefined ? first.author : by.join(", ");
+  const what = `the session was aborted by ${who}${quotedReason(first)}`;
+  const todo = blamed.length === 0 ? startAgain : startWithoutBlamed;
+  return new ProtocolError({ code: "Aborted", what, todo, where, blamed });
+}
+
+/** The error, if at least `needed` members of the vetoing family have aborted. */
+export function vetoError(
+  { left, first }: Aborts,
+  needed: number,
+  where: ErrorPlace,
+): ProtocolError | undefined {
+  const by = [...new Set(left)].sort();
+  if (by.length < needed) return undefined;
+  const what = `the session was vetoed by ${by.join(", ")}${quotedReason(first)}`;
+  return new ProtocolError({ code: "Aborted", what, todo: startAgain, where });
+}
+
+/** Another device wrote the text. In quotes, it cannot pass for part of the message. */
+function quotedReason(first: Aborts["first"]): string {
+  return first === undefined ? "" : `, for the reason ${JSON.stringify(first.reason)}`;
+}

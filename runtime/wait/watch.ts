@@ -1,0 +1,104 @@
+/** How a task waits inside a session: until a check gives an answer, or until a deadline. */
+import type { ErrorPlace } from "../../dsl/errors.ts";
+import type { Ledger } from "../ledger/ledger.ts";
+import type { Task, WakeCondition } from "../task.ts";
+import type { DueOrder, TimeSource } from "../time/time-source.ts";
+
+/** What wakes every wait of a role. */
+export interface WaitScope {
+  readonly ledger: Ledger;
+  /** The role's session and its callers. Each of their events triggers a check. */
+  readonly sessions: readonly string[];
+  readonly time: TimeSource;
+  /** Each fires when this device aborts one of those sessions. */
+  readonly signals: readonly AbortSignal[];
+  /** Called before each pause. `condition` is lazy because most roles have no observer. */
+  readonly onWaiting: (condition: () => WakeCondition) => void;
+  readonly place: ErrorPlace;
+}
+
+export interface Watch<Answer, Late> extends WaitScope {
+  /** Runs before each check, to validate the events that have arrived. */
+  readonly judge?: () => Task<unknown>;
+  /** The answer, or `undefined` to keep waiting. */
+  readonly check: () => Answer | undefined;
+  /** The last epoch of the wait, or `Infinity`. Events that arrive in that epoch still count. */
+  readonly deadline: number;
+  readonly atDeadline: () => Late;
+  readonly order?: DueOrder;
+  /** Subscribes to other sources of change, and returns how to unsubscribe. */
+  readonly listen?: (wake: () => void) => () => void;
+  /** Given while a user's function runs: whether it is computing, and not waiting for input. */
+  readonly isBusy?: () => boolean;
+  /** The remaining fields describe the wait to observers and to the simulator. */
+  readonly kind: WakeCondition["kind"];
+  readonly need: number;
+  readonly have?: () => number;
+  readonly missing: () => readonly string[];
+}
+
+/** Checks after each event that is admitted or retracted, and once more at the deadline. */
+export function* waitFor<Answer, Late>(watch: Watch<Answer, Late>): Task<Answer | Late> {
+  const { time, deadline, judge, check, atDeadline, onWaiting, order, isBusy } = watch;
+  let changes = 0;
+  let wakeUp = (): void => undefined;
+  let disarm = (): void => undefined;
+  const stops = subscribe(watch, () => {
+    changes += 1;
+    wakeUp();
+  });
+  const since = time.epoch();
+  const condition = (): WakeCondition => conditionOf(watch, since);
+  const until = (resume: () => void): void => {
+    wakeUp = () => {
+      disarm();
+      resume();
+    };
+    const cancel =
+      deadline === Infinity ? () => undefined : time.at(deadline, wakeUp, order ?? "deadline");
+    disarm = () => {
+      wakeUp = () => undefined;
+      cancel();
+    };
+  };
+  try {
+    for (;;) {
+      const seen = changes;
+      if (judge !== undefined) yield* judge();
+      const answer = check();
+      if (answer !== undefined) return answer;
+      if (changes !== seen) continue;
+      if (time.epoch() >= deadline) return atDeadline();
+      onWaiting(condition);
+      const asking = isBusy === undefined ? {} : ({ isAsking: true } as const);
+      yield isBusy?.() === true
+        ? { until, acting: watch.place }
+        : { until, ...asking, wake: () => [condition()] };
+    }
+  } finally {
+    disarm();
+    for (const stop of stops) stop();
+  }
+}
+
+function subscribe(
+  { ledger, sessions, signals, listen }: Watch<unknown, unknown>,
+  wake: () => void,
+): readonly (() => void)[] {
+  const others = listen === undefined ? [] : [listen(wake)];
+  for (const signal of signals) signal.addEventListener("abort", wake);
+  return [
+    ...others,
+    ...sessions.flatMap((session) => [
+      ledger.subscribe(wake, { session }),
+      ledger.onRetract(wake, { session }),
+    ]),
+    ...signals.map((signal) => () => signal.removeEventListener("abort", wake)),
+  ];
+}
+
+function conditionOf(watch: Watch<unknown, unknown>, since: number): WakeCondition {
+  const { kind, place, deadline, need, missing, have = () => 0 } = watch;
+  const { step = "" } = place;
+  return { kind, step, epoch: deadline, from: missing(), have: have(), need, since };
+}
