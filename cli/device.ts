@@ -8,7 +8,7 @@ import { present } from "../dsl/present.ts";
 import { wallClock } from "../runtime/time/wall-clock.ts";
 import type { Observer } from "../runtime/index.ts";
 import { Keyboard } from "./device/keyboard.ts";
-import { between } from "./flags.ts";
+import { secondsUpTo } from "./flags.ts";
 import { untilInterrupted } from "./interrupt.ts";
 
 interface DeviceFlags {
@@ -37,9 +37,9 @@ export const addDevice: AddCommand = (program, host) => {
       )
       .option("--yes", "approve every request without asking")
       .option(
-        "--cooldown <seconds>",
-        "how long a recovery can be vetoed (default: 60)",
-        between(1, 31_536_000),
+        "--cooldown <duration>",
+        "how long a recovery can be vetoed, such as 10m or 2d; a number alone means seconds (default: 60s)",
+        secondsUpTo(365),
       )
       .option("--log", "log protocol steps to stderr, as JSON lines");
   command("create <name>", "create an account with this device, and run it")

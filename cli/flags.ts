@@ -1,5 +1,6 @@
 /** What the options of several commands take. */
 import { InvalidArgumentError } from "commander";
+import { secondsOf } from "../dsl/duration.ts";
 
 export function naturalNumber(text: string): number {
   if (/^\d{1,15}$/.test(text)) return Number(text);
@@ -16,6 +17,17 @@ export function between(min: number, max: number): NumberParser {
     const value = /^\d+$/.test(text.trim()) ? Number(text) : Number.NaN;
     if (value >= min && value <= max) return value;
     throw new InvalidArgumentError(`Give a whole number from ${min} to ${max}.`);
+  };
+}
+
+/** Parses a duration such as `10m`, or a bare number of seconds. */
+export function secondsUpTo(maxDays: number): NumberParser {
+  return (text) => {
+    const seconds = secondsOf(text.trim().replace(/^\d+$/, "$&s")) ?? 0;
+    if (seconds >= 1 && seconds <= maxDays * 86_400) return seconds;
+    throw new InvalidArgumentError(
+      `Give a duration from 1s to ${maxDays}d, such as 90s, 10m, 12h or 2d. A number alone means seconds.`,
+    );
   };
 }
 

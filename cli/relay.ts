@@ -8,6 +8,7 @@ import type { RelayCredentials } from "../agent/relay/credentials.ts";
 import { startRelay } from "../agent/relay/server.ts";
 import { SQLITE_FILE, openDatabase } from "../agent/relay/store/open.ts";
 import type { AddCommand, CommandHost } from "../codegen/command.ts";
+import { secondsOf } from "../dsl/duration.ts";
 import { ProtocolError } from "../dsl/errors.ts";
 import { wallClock } from "../runtime/time/wall-clock.ts";
 import { between, portNumber } from "./flags.ts";
@@ -29,7 +30,12 @@ const size = quantity(
   { b: 1, kb: 1e3, mb: 1e6, gb: 1e9, tb: 1e12, kib: 2 ** 10, mib: 2 ** 20, gib: 2 ** 30 },
   "500MB, 2GB",
 );
-const duration = quantity({ s: 1, min: 60, h: 3600, d: 86_400 }, "90min, 12h, 30d");
+const time = quantity({ s: 1, min: 60, h: 3600, d: 86_400 }, "90m, 12h, 30d");
+/** `m` is not among the units above, which ignore case: `6M`, meant as months, must not delete messages after minutes. */
+const duration = (text: string): number => {
+  const seconds = secondsOf(text.trim());
+  return time(seconds === undefined ? text : `${seconds}s`);
+};
 
 export const addRelay: AddCommand = (program, host) => {
   const relay = program
@@ -42,7 +48,11 @@ export const addRelay: AddCommand = (program, host) => {
     )
     .option("--tls-cert <file>", "PEM certificate chain, to serve wss://")
     .option("--tls-key <file>", "its PEM private key")
-    .option("--retention <time>", "how long messages are stored (default: 30d)", duration)
+    .option(
+      "--retention <duration>",
+      "how long messages are stored, such as 90m, 12h or unlimited (default: 30d)",
+      duration,
+    )
     .option("--max-connections <number>", "per issued credential (default: 256)", between(1, 1e6))
     .configureHelp({ showGlobalOptions: true })
     .action(async (flags: RelayFlags) => {
@@ -50,7 +60,6 @@ export const addRelay: AddCommand = (program, host) => {
         ...flags,
         folder: resolve(host.cwd, flags.folder),
         tls: tlsOf(flags, host),
-        retentionSeconds: flags.retention,
         onError: ({ message }) => host.error(message),
       });
       const interrupted = untilInterrupted();

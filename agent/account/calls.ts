@@ -3,6 +3,8 @@ import type { Awaitable } from "../../dsl/action.ts";
 import { ProtocolError } from "../../dsl/index.ts";
 import type { ProtocolErrorCode, ProtocolErrorReason } from "../../dsl/errors.ts";
 import { unlessAborted } from "../../protocols/approval.ts";
+import type { TimeSource } from "../../runtime/time/time-source.ts";
+import { wallClock } from "../../runtime/time/wall-clock.ts";
 import { waitUntil } from "../../runtime/time/wait-until.ts";
 import { onlineMembers } from "./context.ts";
 import type { AccountContext } from "./context.ts";
@@ -20,6 +22,11 @@ export interface ApprovalOptions extends CallOptions {
 /** Epochs to wait for a peer that may be connecting or synchronizing. */
 export const PEER_WAIT = 30;
 const ATTEMPTS = 3;
+
+/** Statements and link offers leave the account, whose epochs may have any length, so they expire in Unix time. */
+export function unixClock(): TimeSource {
+  return wallClock({ epochMs: 1000 });
+}
 
 /** One call of an operation. */
 export class Call {

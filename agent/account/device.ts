@@ -54,7 +54,7 @@ import type {
 import { Reconciler } from "./reconcile.ts";
 import { statusOf } from "./status.ts";
 import type { AccountStatus } from "./status.ts";
-import { checkRetention, startRetention } from "./history/retention.ts";
+import { retentionOf, startRetention } from "./history/retention.ts";
 import { dueShareReports } from "./key-change/missing-shares.ts";
 import { startHighMarks } from "./recovery-set/lost-history.ts";
 
@@ -91,7 +91,7 @@ export class AccountDevice {
 
   constructor(options: AccountDeviceOptions) {
     const { device, ledger, time, onError } = options;
-    checkRetention(options.retention);
+    retentionOf(options);
     const { signal } = this.#closing;
     const shares = new KeptShares(device.erasable);
     const nonces = new NonceVault({ marks: options.marks, random: device.random });

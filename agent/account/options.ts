@@ -1,5 +1,6 @@
 /** What an account's device is given: by its application, and by its holder. */
 import type { Awaitable } from "../../dsl/action.ts";
+import type { Duration } from "../../dsl/duration.ts";
 import type { Verdict } from "../../dsl/index.ts";
 import type {
   Asking,
@@ -62,7 +63,7 @@ export interface AccountDeviceOptions extends Omit<AgentOptions, "group"> {
   readonly marks: BurnMarks;
   readonly policy: Policy;
   /** As `OpenHomeOptions.retention`. */
-  readonly retention?: number;
+  readonly retention?: number | Duration;
   /** Ids of the members that this device is connected to. Without it, operations assume that all are online. */
   readonly connected?: () => readonly string[];
   /** Hears of what keeps the device from taking part: a disk that is full, a policy that throws. */
@@ -127,8 +128,8 @@ export interface OwnLockOptions {
   readonly signal?: AbortSignal;
   /** A majority of the devices is enough, such as two of three. One Byzantine device can then grant the lock twice. */
   readonly majority?: boolean;
-  /** Epochs after which it ends by itself. */
-  readonly lease?: number;
+  /** Time until the lock expires: a duration such as `"10m"`, or a number of epochs. 600 epochs by default, at most 2^18. */
+  readonly lease?: number | Duration;
   /** Ids of the devices that are on; all, where absent. */
   readonly present?: readonly string[];
 }
@@ -144,8 +145,11 @@ export interface OwnLock {
   readonly release: () => void;
 }
 
-/** What an account is to sign. */
-export type NewStatement = Omit<Statement, "account">;
+/** A statement for the account to sign. */
+export type NewStatement = Omit<Statement, "account" | "until"> & {
+  /** When the statement expires: a duration from now such as `"10m"`, or a Unix time in seconds. */
+  readonly until: number | Duration;
+};
 
 /** What `verifyStatement` checks. */
 export interface SignedStatement {

@@ -1,9 +1,11 @@
 /** Invites devices and guardians, and the new device of a recovery. */
+import type { Duration } from "../../dsl/duration.ts";
 import { recoveringRoster } from "../../protocols/recovery/account.ts";
 import type { Asking } from "../../protocols/index.ts";
 import { changedByHand } from "../../runtime/membership/by-hand.ts";
 import type { Member, VotingKey } from "../../runtime/index.ts";
 import { lossesIn } from "../../runtime/membership/loss.ts";
+import { epochsOf } from "../../runtime/time/durations.ts";
 import { askWhileWanted, isYes } from "../account/asking.ts";
 import { partsOf } from "../account/device.ts";
 import { invite } from "../network/invitation.ts";
@@ -14,8 +16,11 @@ import { DAY } from "./options.ts";
 import { relayAccess } from "./platform.ts";
 
 export interface InviteOptions {
-  /** Epochs until the code expires, and with it a join that still awaits approval. Defaults to 259,200: three days. */
-  readonly lifetime?: number;
+  /**
+   * Time until the code expires, and with it a join that still awaits approval: a duration such as `"1h"`, or a number
+   * of epochs. Defaults to 259,200 epochs, three days on the default clock.
+   */
+  readonly lifetime?: number | Duration;
   /** Withdraws the invitation. For `recover`, it also cancels the recovery. */
   readonly signal?: AbortSignal;
 }
@@ -174,12 +179,7 @@ export class DeviceInvitations {
     admit: Inviting["admit"],
   ): Promise<DeviceInvitation> {
     const open = this.#open;
-    if (!Number.isSafeInteger(lifetime) || lifetime < 1)
-      throw open.error(
-        "InvalidInput",
-        `an invitation cannot last ${lifetime} epochs`,
-        "Pass a positive whole number as lifetime",
-      );
+    const epochs = epochsOf("lifetime", lifetime, open.time);
     await open.ready();
     const { device, ledger, time, relay, options, storage } = open;
     if (relay === undefined)
@@ -193,7 +193,7 @@ export class DeviceInvitations {
       time,
       admit,
       relay,
-      expires: time.epoch() + lifetime,
+      expires: time.epoch() + epochs,
       access: relayAccess(options, storage.disk),
       roster: () => ledger.state.roster,
       onError: options.onError,

@@ -1,4 +1,5 @@
 /** The options of `Home.open`. */
+import type { Duration } from "../../dsl/duration.ts";
 import { ProtocolError } from "../../dsl/errors.ts";
 import { wallClock } from "../../runtime/index.ts";
 import type { Observer, TimeSource } from "../../runtime/index.ts";
@@ -30,10 +31,11 @@ export interface OpenHomeOptions extends HomeFolder {
   /** STUN and TURN servers for direct connections between browsers. Without any, only those on one network connect. */
   readonly iceServers?: readonly IceServer[];
   /**
-   * Deletes finished sessions and superseded account events after so many epochs, at least 86,400. It takes effect once
-   * every voting device has set one, and the longest applies. By default nothing is deleted.
+   * Deletes finished sessions and superseded account events after this time: a duration such as `"90d"`, or a number
+   * of epochs. The minimum is 86,400 epochs, a day on the default clock. It takes effect once every voting device has set
+   * one, and the longest applies. By default nothing is deleted.
    */
-  readonly retention?: number;
+  readonly retention?: number | Duration;
 }
 
 export interface HomeOptions extends OpenHomeOptions {

@@ -27,7 +27,7 @@ import {
   retireLedgerKeys,
 } from "../disk/ledger-keys.ts";
 import { keptByDevice } from "../account/history/keep.ts";
-import { checkRetention } from "../account/history/retention.ts";
+import { retentionOf } from "../account/history/retention.ts";
 import { SECRETS_SESSION } from "../account/secret-records.ts";
 import {
   delayAfter,
@@ -58,7 +58,7 @@ export interface Storage {
 /** @throws ProtocolError `Storage` if the folder has no device, is damaged, or is open in another process */
 export async function openStorage(options: HomeOptions, closers: Closers): Promise<Storage> {
   const { folder, onError } = options;
-  checkRetention(options.retention);
+  retentionOf(options);
   const { openDisk, random } = platformOf(options);
   const url = options.relay === undefined ? undefined : readAddress(options.relay, options);
   const disk = await openDisk(folder, onError);

@@ -1,5 +1,7 @@
 /** The options of `startRelay`. */
+import type { Duration } from "../../dsl/duration.ts";
 import { ProtocolError } from "../../dsl/errors.ts";
+import { epochsOf } from "../../runtime/time/durations.ts";
 import type { TimeSource } from "../../runtime/time/time-source.ts";
 
 export interface RelayServerOptions {
@@ -15,14 +17,34 @@ export interface RelayServerOptions {
   readonly tls?:
     | { readonly cert: string | Uint8Array; readonly key: string | Uint8Array }
     | undefined;
-  /** How long a mailbox message is stored. Defaults to 30 days; `Infinity` keeps everything. */
-  readonly retentionSeconds?: number | undefined;
+  /** How long a mailbox message is stored: a duration, or a number of seconds. Defaults to `"30d"`; `Infinity` keeps everything. */
+  readonly retention?: number | Duration | undefined;
+  /** @deprecated Use `retention`. */
+  readonly retentionSeconds?: number | Duration | undefined;
   /** Connections per issued credential and process. Defaults to 256. */
   readonly maxConnections?: number | undefined;
   /** Receives database failures, during which the relay keeps running. Defaults to a process warning. */
   readonly onError?: ((error: Error) => void) | undefined;
   /** A clock whose epochs are seconds. Defaults to the wall clock. */
   readonly time?: TimeSource | undefined;
+}
+
+/** The retention in epochs of the relay's clock. */
+export function retentionOf(
+  { retention, retentionSeconds }: RelayServerOptions,
+  time: TimeSource,
+): number {
+  const [current, deprecated] = Object.entries({ retention, retentionSeconds }).map(
+    ([option, value]) =>
+      value === undefined || value === Infinity ? value : epochsOf(option, value, time),
+  );
+  if (current === undefined || deprecated === undefined || current === deprecated)
+    return current ?? deprecated ?? 30 * 86_400;
+  throw new ProtocolError({
+    code: "InvalidInput",
+    what: "retention and retentionSeconds differ",
+    todo: "Pass only retention; retentionSeconds is its deprecated name",
+  });
 }
 
 export function requirePositive(option: string, value: number): void {

@@ -12,7 +12,7 @@ import { Logs } from "./logs.ts";
 import type { RelayContext } from "./logs.ts";
 import { maintain } from "./maintenance.ts";
 import { Metrics } from "./metrics.ts";
-import { requirePositive } from "./options.ts";
+import { requirePositive, retentionOf } from "./options.ts";
 import type { RelayServerOptions } from "./options.ts";
 import { databaseError } from "./store/database.ts";
 import type { Database } from "./store/database.ts";
@@ -39,14 +39,13 @@ const REPORT_EVERY_SECONDS = 60;
 export async function startRelay(options: RelayServerOptions = {}): Promise<RelayServer> {
   const {
     folder = ".aura/relay",
-    retentionSeconds = 30 * 86_400,
     maxConnections = 256,
     time = wallClock({ epochMs: 1000 }),
   } = options;
   const warn = options.onError ?? ((error: Error): void => process.emitWarning(error));
   const onError = (error: unknown): void =>
     warn(error instanceof Error ? error : new Error(String(error)));
-  requirePositive("retentionSeconds", retentionSeconds);
+  const retention = retentionOf(options, time);
   requirePositive("maxConnections", maxConnections);
   const http = httpServer(options);
   const database = await openDatabase(folder, options.database, time);
@@ -69,7 +68,7 @@ export async function startRelay(options: RelayServerOptions = {}): Promise<Rela
     http.on("upgrade", (request, _, head) => void clients.upgrade(request, head).catch(onError));
     const origin = await listen(http, options);
     http.on("error", onError);
-    const stopMaintenance = maintain(context, clients, retentionSeconds);
+    const stopMaintenance = maintain(context, clients, retention);
     const close = async (): Promise<void> => {
       http.close();
       await Promise.all([clients.close(), stopMaintenance()]);

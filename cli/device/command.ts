@@ -1,5 +1,7 @@
 /** What the commands of the interactive device share. */
 import type { Home } from "../../agent/index.ts";
+import type { Duration } from "../../dsl/duration.ts";
+import { secondsOf } from "../../dsl/duration.ts";
 import { ProtocolError } from "../../dsl/errors.ts";
 
 export interface CommandContext {
@@ -31,6 +33,17 @@ export function requireKey({ constitution }: Home, keyset: string): void {
     code: "InvalidState",
     what: `the account has no ${keyset} key yet`,
     todo: `Type share <threshold> ${keyset} to make it`,
+  });
+}
+
+/** A duration as typed, such as `10m`. A number alone means seconds. */
+export function durationIn(name: string, word: string): Duration {
+  const seconds = secondsOf(word.replace(/^\d+$/, "$&s")) ?? 0;
+  if (Number.isSafeInteger(seconds) && seconds > 0) return `${BigInt(seconds)}s`;
+  throw new ProtocolError({
+    code: "InvalidInput",
+    what: `${name} cannot be ${JSON.stringify(word)}`,
+    todo: "Type a duration such as 90s, 10m, 12h or 2d",
   });
 }
 

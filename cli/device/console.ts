@@ -146,7 +146,7 @@ export class DeviceConsole {
 
   #help(): void {
     const row = (usage: string, summary: string): void =>
-      this.#host.out(`  ${usage.padEnd(32)}${summary}`);
+      this.#host.out(`  ${usage.padEnd(37)}${summary}`);
     for (const [name, { usage, summary }] of Object.entries(this.#commands))
       row(`${name} ${usage}`, summary);
     row("passphrase [remove]", "set, change or remove the passphrase of this device's keys");

@@ -1,20 +1,20 @@
 /** Commands for locks, counters and presence tickets. */
 import type { OwnLock } from "../../agent/index.ts";
-import { fromText, toText } from "./command.ts";
+import { durationIn, fromText, toText } from "./command.ts";
 import type { CommandContext, Commands } from "./command.ts";
-
-const LEASE_SECONDS = 600;
 
 export function lockCommands({ home, print }: CommandContext): Commands {
   const locks = new Map<string, OwnLock>();
   return {
     lock: {
-      usage: "<operation> [majority]",
-      summary: "take a lock; with majority, two devices of three can grant it",
-      run: async ({ words: [operation = "", option], signal }) => {
+      usage: "<operation> [majority] [lease]",
+      summary:
+        "take a lock for a lease such as 1h (default: 10m); with majority, two devices of three can grant it",
+      run: async ({ words: [operation = "", ...options], signal }) => {
+        const lease = options.find((word) => word !== "majority") ?? "10m";
         const lock = await home.lock(operation, {
-          lease: LEASE_SECONDS,
-          majority: option === "majority",
+          lease: durationIn("lease", lease),
+          majority: options.includes("majority"),
           signal,
         });
         locks.set(operation, lock);
@@ -23,7 +23,7 @@ export function lockCommands({ home, print }: CommandContext): Commands {
             print(`The ${operation} lock has ended.`);
         });
         print(
-          `${home.id} holds the ${operation} lock for up to ${LEASE_SECONDS} seconds. Type unlock ${operation} to release it.`,
+          `${home.id} holds the ${operation} lock for up to ${lease.replace(/\d$/, "$&s")}. Type unlock ${operation} to release it.`,
         );
       },
     },
@@ -52,9 +52,12 @@ export function lockCommands({ home, print }: CommandContext): Commands {
 export function ticketCommands({ home, print }: CommandContext): Commands {
   return {
     ticket: {
-      usage: "",
-      summary: "issue a presence ticket for this device",
-      run: async () => print(`Ticket: ${toText(await home.issueTicket())}`),
+      usage: "[lifetime]",
+      summary: "issue a presence ticket for this device, for a lifetime such as 10m (default: 1h)",
+      run: async ({ words: [lifetime = "1h"] }) => {
+        const ticket = await home.issueTicket({ lifetime: durationIn("lifetime", lifetime) });
+        print(`Ticket: ${toText(ticket)}`);
+      },
     },
     "check-ticket": {
       usage: "<ticket>",

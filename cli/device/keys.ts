@@ -1,9 +1,7 @@
 /** Commands that manage and use the account's keys. */
-import { toHex, wallClock } from "../../runtime/index.ts";
-import { fromText, requireKey, toText } from "./command.ts";
+import { toHex } from "../../runtime/index.ts";
+import { durationIn, fromText, requireKey, toText } from "./command.ts";
 import type { CommandContext, Commands } from "./command.ts";
-
-const SIGNATURE_SECONDS = 86_400;
 
 export function sharingCommands({ home, print }: CommandContext): Commands {
   const ids = (kind: string): readonly string[] =>
@@ -72,10 +70,11 @@ export function keyCommands({ home, print, warn }: CommandContext): Commands {
       run: async ({ words: [purpose = "", ...text], signal }) => {
         requireKey(home, "sig");
         const message = new TextEncoder().encode(text.join(" "));
-        const until = wallClock({ epochMs: 1000 }).epoch() + SIGNATURE_SECONDS;
-        const signed = await home.sign({ purpose, message, until }, { signal });
+        const signed = await home.sign({ purpose, message, until: "1d" }, { signal });
         print(`${toHex(signed.signature)} by the account's key ${toHex(signed.publicKey)}`);
-        print(`Signed for account ${signed.statement.account}, valid until ${until}.`);
+        print(
+          `Signed for account ${signed.statement.account}, valid until ${signed.statement.until}.`,
+        );
       },
     },
     encrypt: {
@@ -101,11 +100,13 @@ export function linkCommands({ home, print }: CommandContext): Commands {
   let own: Uint8Array | undefined;
   return {
     offer: {
-      usage: "",
-      summary: "make an offer to link with another account; needs the link and sig keys",
-      run: async ({ signal }) => {
+      usage: "[lifetime]",
+      summary:
+        "offer to link with another account, for a lifetime such as 1h (default: 1d); needs the link and sig keys",
+      run: async ({ words: [lifetime = "1d"], signal }) => {
+        const until = durationIn("lifetime", lifetime);
         for (const keyset of ["link", "sig"]) requireKey(home, keyset);
-        const { offer, publicKey } = await home.offerLink({ signal });
+        const { offer, publicKey } = await home.offerLink({ until, signal });
         own = offer;
         print(
           `On the other account, type offer and then: link ${toText(publicKey)} ${toText(offer)}`,

@@ -1,23 +1,33 @@
 /** Commands for membership and recovery. */
 import type { DeviceInvitation } from "../../agent/index.ts";
 import type { CommandContext, Commands } from "./command.ts";
+import { durationIn } from "./command.ts";
+
+const LIFETIME = "3d";
 
 export function memberCommands({ home, print }: CommandContext): Commands {
-  const show = ({ code }: DeviceInvitation): void => {
+  const show = ({ code }: DeviceInvitation, lifetime: string): void => {
     print(`On the new device: npx aura device join <its name> ${code}`);
     print(
-      "The code works once, for three days, while this device runs. Type cancel to withdraw it.",
+      `The code works once, for ${lifetime.replace(/\d$/, "$&s")}, while this device runs. Type cancel to withdraw it.`,
     );
   };
   return {
     invite: {
-      usage: "[guardian]",
-      summary: "invite a device, or a friend's device as a recovery guardian",
-      run: async ({ words: [kind = "device"], signal }) => {
+      usage: "[guardian] [lifetime]",
+      summary:
+        "invite a device, or a friend's device as a recovery guardian; the code lasts for a lifetime such as 1h (default: 3d)",
+      run: async ({ words, signal }) => {
+        const lifetime = words.find((word) => /^-?\d/.test(word)) ?? LIFETIME;
+        const kind = words.find((word) => word !== lifetime) ?? "device";
         // A typo must not give a friend a vote.
-        if (kind !== "device" && kind !== "guardian") return print("Type invite [guardian]");
-        const invitation = await home.invite(kind, { signal });
-        show(invitation);
+        if (kind !== "device" && kind !== "guardian")
+          return print("Type invite [guardian] [lifetime]");
+        const invitation = await home.invite(kind, {
+          lifetime: durationIn("lifetime", lifetime),
+          signal,
+        });
+        show(invitation, lifetime);
         print(`${await invitation.joined} has joined the account.`);
         await invitation.withdraw();
       },
@@ -60,8 +70,11 @@ export function memberCommands({ home, print }: CommandContext): Commands {
           !home.constitution.members.some(({ id, kind }) => id === home.id && kind === "guardian")
         )
           return print(`Type it on a guardian's device: ${home.id} is not a guardian.`);
-        const recovery = await home.recover(words.length === 0 ? undefined : words, { signal });
-        show(recovery);
+        const recovery = await home.recover(words.length === 0 ? undefined : words, {
+          lifetime: LIFETIME,
+          signal,
+        });
+        show(recovery, LIFETIME);
         await recovery.joined;
         await recovery.withdraw();
         await recovery.recovered;

@@ -1,4 +1,5 @@
 /** One device's part in keeping the account: it proposes, asks its holder, and votes with the others; in sessions, too. */
+import type { Duration } from "../../dsl/duration.ts";
 import { ProtocolError } from "../../dsl/errors.ts";
 import type { Awaitable } from "../../dsl/action.ts";
 import { present } from "../../dsl/present.ts";
@@ -9,6 +10,7 @@ import type { VotingSecret } from "../crypto/voting-key.ts";
 import { oneByOne } from "../event/one-by-one.ts";
 import type { Ledger } from "../ledger/ledger.ts";
 import { factEvent, voteEvent } from "./propose.ts";
+import { deadlineOf } from "../time/durations.ts";
 import type { TimeSource } from "../time/time-source.ts";
 import type { SignedEvent } from "../event/envelope.ts";
 import {
@@ -48,8 +50,11 @@ export interface KeeperOptions {
 export interface ChangeOptions {
   /** Withdraws the proposal. A change that a quorum has already approved may still take effect. */
   readonly signal?: AbortSignal | undefined;
-  /** The epoch from which no device approves the proposal. A proposal that expires is also withdrawn by a restart. */
-  readonly expires?: number | undefined;
+  /**
+   * When devices stop approving the proposal: a duration from now such as `"1h"`, or an epoch. A proposal that expires is
+   * also withdrawn by a restart.
+   */
+  readonly expires?: number | Duration | undefined;
   /**
    * The caller repeats this call after a restart. The proposal then stays open, and keeps the agreement it has collected.
    *
@@ -57,6 +62,8 @@ export interface ChangeOptions {
    */
   readonly resumable?: boolean;
 }
+
+type Changing = ChangeOptions & { readonly expires?: number | undefined };
 
 /** Of one device's proposals for what comes next, so many are shown to the holder: nobody reads thousands. */
 const QUESTIONS = 64;
@@ -95,8 +102,9 @@ export class AccountKeeper {
    * @throws ProtocolError `InvalidInput` for a change that cannot be; `Aborted` where another change came first, too many
    * devices refused, the proposal was withdrawn, or this keeper was closed meanwhile; `NotAdmitted` where this device has no say, or none has a vote
    */
-  async change(change: ConstitutionChange, options: ChangeOptions = {}): Promise<Constitution> {
-    const { ledger } = this.#options;
+  async change(change: ConstitutionChange, given: ChangeOptions = {}): Promise<Constitution> {
+    const { ledger, time } = this.#options;
+    const options = { ...given, expires: deadlineOf("expires", given.expires, time) };
     const before = ledger.state.constitution;
     if (before.voters.length === 0) throw voteless();
     const next = amended(before, change, (id) => ledger.ends(id));
@@ -207,7 +215,7 @@ export class AccountKeeper {
   /** Returns the hash of the proposal event. */
   #propose(
     proposal: ReturnType<typeof successorPayload>,
-    { expires, resumable }: ChangeOptions,
+    { expires, resumable }: Changing,
   ): string {
     const { ledger, device, time } = this.#options;
     const event = factEvent(ledger, device, "ProposeConstitution", proposal, time.epoch());

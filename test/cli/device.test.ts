@@ -153,7 +153,7 @@ it("who leaves something out is told what to type", async () => {
   desktop.type("derive mail");
   await desktop.hears(/^Type derive <application> <context>$/);
   desktop.type("invite gaurdian");
-  await desktop.hears(/^Type invite \[guardian\]$/);
+  await desktop.hears(/^Type invite \[guardian\] \[lifetime\]$/);
   desktop.type("veto");
   await desktop.hears(/^There is no command veto/);
   desktop.type("sign invoice 7");

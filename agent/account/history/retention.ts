@@ -1,5 +1,4 @@
 /** Deletes old history once every voting device has chosen a retention. See `runtime/ledger/archive/expiry.ts`. */
-import { ProtocolError } from "../../../dsl/errors.ts";
 import { present } from "../../../dsl/present.ts";
 import { toHex } from "../../../runtime/crypto/hash.ts";
 import { signEvent } from "../../../runtime/event/envelope.ts";
@@ -17,6 +16,7 @@ import { recentEvents } from "../../../runtime/ledger/live.ts";
 import { noteType } from "../../../runtime/ledger/notes.ts";
 import { requireAdmitted } from "../../../runtime/membership/cast-vote.ts";
 import { integer, record } from "../../../runtime/schema.ts";
+import { epochsOf } from "../../../runtime/time/durations.ts";
 import { type AccountContext, onClose, onlineMembers } from "../context.ts";
 import type { DueWork } from "../reconcile.ts";
 import { keptByAccount } from "./keep.ts";
@@ -30,25 +30,22 @@ const choices = noteType(
   record<{ readonly epochs: number }>({ epochs: integer({ min: 0 }) }),
 );
 
-/** @throws ProtocolError `InvalidInput` */
-export function checkRetention(retention: number | undefined): void {
-  if (
-    retention === undefined ||
-    retention === Infinity ||
-    (Number.isSafeInteger(retention) && retention >= DAY)
-  )
-    return;
-  throw new ProtocolError({
-    code: "InvalidInput",
-    what: `the retention is ${retention}`,
-    todo: "Pass a whole number of epochs, at least 86,400 (a day on the default clock), or omit it to keep everything",
-  });
+/**
+ * The retention in epochs, or 0 to keep everything.
+ *
+ * @throws ProtocolError `InvalidInput`
+ */
+export function retentionOf({
+  retention = Infinity,
+  time,
+}: Pick<AccountContext, "retention" | "time">): number {
+  return retention === Infinity ? 0 : epochsOf("retention", retention, time, { min: DAY });
 }
 
 export function startRetention(context: AccountContext): void {
-  const { ledger, reconciler, signal, retention = Infinity } = context;
+  const { ledger, reconciler, signal } = context;
   if (!(ledger instanceof MemoryLedger)) return;
-  const work = new Retention(context, ledger.history, retention === Infinity ? 0 : retention);
+  const work = new Retention(context, ledger.history, retentionOf(context));
   reconciler.add({ kind: "retention", due: () => work.due() });
   onClose(
     signal,

@@ -3,6 +3,8 @@ import { ProtocolError } from "../../../dsl/index.ts";
 import { byMajority, byQuorum } from "../../../protocols/ballot/shown-vote.ts";
 import { takeLockProtocol } from "../../../protocols/index.ts";
 import type { LockParams } from "../../../protocols/index.ts";
+import { MOST_LEASE } from "../../../protocols/locking/context.ts";
+import { epochsOf } from "../../../runtime/time/durations.ts";
 import { Call, voterIds } from "../calls.ts";
 import { respondTo } from "../context.ts";
 import type { AccountContext } from "../context.ts";
@@ -11,6 +13,9 @@ import { OwnLocks } from "./held.ts";
 import { lockRefusal } from "./refusal.ts";
 import type { OwnLock, OwnLockOptions } from "../options.ts";
 import { upgradedVoters } from "../voting.ts";
+
+/** The default lease, in epochs. */
+const LEASE = 600;
 
 export class Locks {
   readonly #context: AccountContext;
@@ -34,12 +39,14 @@ export class Locks {
   async lock(operation: string, options: OwnLockOptions = {}): Promise<OwnLock> {
     const context = this.#context;
     const call = new Call(context, `the lock "${operation}"`, options);
+    const { lease: given = LEASE } = options;
+    const lease = epochsOf("lease", given, context.time, { max: MOST_LEASE });
     return call.retryIfStale(async () => {
       call.requireVoter();
       const { constitution } = context.ledger.state;
       const needed = (options.majority === true ? byMajority : byQuorum)(constitution);
       const voters = this.votersOn([], options.present, needed);
-      const params = { operation, ...this.terms(options.lease), quorum: needed };
+      const params = { operation, ...this.terms(lease), quorum: needed };
       if (needed < constitution.quorum) {
         const upgraded = await upgradedVoters(context, call, {
           feature: "a majority lock",
@@ -72,12 +79,8 @@ export class Locks {
     });
   }
 
-  terms(lease: number = 600): Pick<LockParams, "lease" | "quorum" | "tries"> {
+  terms(lease: number = LEASE): Pick<LockParams, "lease" | "quorum" | "tries"> {
     return { lease, quorum: this.#context.ledger.state.constitution.quorum, tries: 3 };
-  }
-
-  acquire(operation: string, present: readonly string[], lease: number = 600): Promise<OwnLock> {
-    return this.lock(operation, { present, lease });
   }
 
   async #take(call: Call, voter: readonly string[], params: LockParams): Promise<OwnLock> {

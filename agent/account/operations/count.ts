@@ -1,10 +1,12 @@
 /** Counters whose values are each given to one device, once. */
+import type { Duration } from "../../../dsl/duration.ts";
 import { ProtocolError } from "../../../dsl/index.ts";
 import { present } from "../../../dsl/present.ts";
 import { floorOf } from "../../../protocols/ballot/high-marks.ts";
 import { ShowCount, countProtocol } from "../../../protocols/index.ts";
-import type { CountedValues } from "../../../protocols/index.ts";
+import type { CountParams, CountedValues } from "../../../protocols/index.ts";
 import { labelled, toHex } from "../../../runtime/crypto/hash.ts";
+import { epochsOf } from "../../../runtime/time/durations.ts";
 import { Call, voterIds } from "../calls.ts";
 import type { CallOptions } from "../calls.ts";
 import { respondTo } from "../context.ts";
@@ -14,8 +16,11 @@ import { silentVoters, upgradedVoters } from "../voting.ts";
 export interface CountOptions extends CallOptions {
   /** Reserves this many consecutive values, at most 2^20. */
   readonly size?: number;
-  /** Epochs for which the reserved values may be used. At most 2^20, which is the default for a range. */
-  readonly lifetime?: number;
+  /**
+   * How long the reserved values may be used: a duration such as `"1h"`, or a number of epochs. At most 2^20 epochs,
+   * which is the default for a range.
+   */
+  readonly lifetime?: number | Duration;
 }
 
 /** Marks the counters of this operation. An application that starts `countProtocol` itself also answers it itself. */
@@ -44,10 +49,15 @@ export class Counters {
   async count(name: string, options: CountOptions = {}): Promise<CountedValues> {
     const call = new Call(this.#context, `the counter ${JSON.stringify(name)}`, options);
     if (typeof name !== "string") throw call.error("InvalidInput", "has no name", "Pass a string");
+    const { size, lifetime } = options;
+    const epochs = epochsOf("lifetime", lifetime ?? MAX_LIFETIME, this.#context.time, {
+      max: MAX_LIFETIME,
+    });
+    const range = (size ?? lifetime) === undefined ? undefined : { size: size ?? 1, epochs };
     const earlier = Promise.allSettled([this.#queues.get(name)]);
     const result = call
       .after(earlier)
-      .then(() => call.retryIfStale(() => this.#take(call, name, options)));
+      .then(() => call.retryIfStale(() => this.#take(call, name, range)));
     const queue = Promise.allSettled([earlier, result]).then(
       (): unknown => this.#queues.get(name) === queue && this.#queues.delete(name),
     );
@@ -55,7 +65,7 @@ export class Counters {
     return result;
   }
 
-  async #take(call: Call, name: string, { size, lifetime }: CountOptions): Promise<CountedValues> {
+  async #take(call: Call, name: string, range: CountParams["range"]): Promise<CountedValues> {
     const context = this.#context;
     const { agent, keeper, device, ledger } = context;
     call.requireVoter();
@@ -66,10 +76,6 @@ export class Counters {
       needed: quorum,
     });
     const relationship = PREFIX + toHex(labelled("aura/counter/v1", name).subarray(0, 24));
-    const range =
-      (size ?? lifetime) === undefined
-        ? undefined
-        : { size: size ?? 1, epochs: lifetime ?? MAX_LIFETIME };
     const { session, result } = agent.start(countProtocol, {
       participants: { counter: device.id, voter },
       params: { relationship, quorum, tries: 4 * voter.length, ...present({ range }) },

@@ -1,4 +1,5 @@
 /** Pairwise secrets with other accounts, stored for all devices of this one. */
+import type { Duration } from "../../../dsl/duration.ts";
 import { ProtocolError, accepted, rejected } from "../../../dsl/index.ts";
 import { present } from "../../../dsl/present.ts";
 import {
@@ -15,10 +16,10 @@ import { offerFault } from "../../../protocols/link/checks.ts";
 import { equalBytes, toHex } from "../../../runtime/crypto/hash.ts";
 import { encode, readCbor } from "../../../runtime/value/cbor.ts";
 import { EVENT_LIMITS } from "../../../runtime/event/envelope.ts";
-import { wallClock } from "../../../runtime/index.ts";
 import type { Note } from "../../../runtime/ledger/notes.ts";
 import { bytes, fits, record, text } from "../../../runtime/schema.ts";
-import { Call, voterIds } from "../calls.ts";
+import { deadlineOf } from "../../../runtime/time/durations.ts";
+import { Call, unixClock, voterIds } from "../calls.ts";
 import type { ApprovalOptions, CallOptions } from "../calls.ts";
 import { readOnly, respondTo } from "../context.ts";
 import type { KeyContext } from "../key-change/context.ts";
@@ -30,8 +31,8 @@ import type { Encryption } from "./encrypt.ts";
 import type { Signing } from "./sign.ts";
 
 export interface LinkOfferOptions extends ApprovalOptions {
-  /** When the offer expires, in Unix seconds; in a day by default. */
-  readonly until?: number;
+  /** When the offer expires: a duration from now such as `"1h"`, or a Unix time in seconds. Defaults to `"1d"`. */
+  readonly until?: number | Duration;
 }
 
 /** Send this to the other account. It holds no secret. */
@@ -56,8 +57,7 @@ const storedLink = record<Link>({
   expected: bytes(16),
 });
 
-/** Offers travel between accounts, whose epochs may differ in length, so they expire in Unix time. */
-const now = (): number => wallClock({ epochMs: 1000 }).epoch();
+const now = (): number => unixClock().epoch();
 
 export class Links {
   readonly #context: KeyContext;
@@ -91,7 +91,8 @@ export class Links {
     });
   }
 
-  async offer({ until = now() + 86_400, ...options }: LinkOfferOptions = {}): Promise<OfferedLink> {
+  async offer({ until: given = "1d", ...options }: LinkOfferOptions = {}): Promise<OfferedLink> {
+    const until = deadlineOf("until", given, unixClock());
     const { device } = this.#context;
     const key = await ownShare(
       this.#context,

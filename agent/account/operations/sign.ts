@@ -9,7 +9,7 @@ import {
   signingProtocol,
   statementBytes,
 } from "../../../protocols/index.ts";
-import type { KeyShare, NonceVault, SigningDevice } from "../../../protocols/index.ts";
+import type { KeyShare, NonceVault, SigningDevice, Statement } from "../../../protocols/index.ts";
 import { maskSignature } from "../../../protocols/signing/sealed-statement.ts";
 import type { UnsealedStatement } from "../../../protocols/signing/sealed-statement.ts";
 import { EVENT_LIMITS } from "../../../runtime/event/envelope.ts";
@@ -17,7 +17,8 @@ import { encode, readCbor } from "../../../runtime/value/cbor.ts";
 import type { SessionRun } from "../../../runtime/index.ts";
 import { bytes, fits, integer, record, text } from "../../../runtime/schema.ts";
 import { requireParams } from "../../../runtime/session/open/arguments.ts";
-import { Call, isDeviceList } from "../calls.ts";
+import { deadlineOf } from "../../../runtime/time/durations.ts";
+import { Call, isDeviceList, unixClock } from "../calls.ts";
 import type { ApprovalOptions } from "../calls.ts";
 import { declineIfImpersonated, onlineMembers, respondTo } from "../context.ts";
 import type { AccountContext } from "../context.ts";
@@ -84,16 +85,17 @@ export class Signing {
   }
 
   async sign(
-    { purpose, message, until }: NewStatement,
+    { purpose, message, until: expiry }: NewStatement,
     given: readonly string[] | SignOptions = {},
   ): Promise<SignedStatement> {
     const options: SignOptions = isDeviceList(given) ? { present: given } : given;
     const call = new Call(await contextFor(this.#context, "sig"), "signing", options);
+    const until = deadlineOf("until", expiry, unixClock());
     if (typeof until !== "number")
       throw call.error(
         "InvalidInput",
-        "takes until as a number",
-        "Pass the statement's expiry in Unix seconds",
+        "takes until as a duration or a number",
+        'Pass a duration from now such as "10m", or a Unix time in seconds',
       );
     return call.retryIfStale(async () => {
       const key = await ownShare(this.#context, call, "sig");
@@ -110,7 +112,7 @@ export class Signing {
   async #coordinate(
     call: Call,
     key: KeyShare,
-    statement: NewStatement,
+    statement: Omit<Statement, "account">,
     options: SignOptions,
   ): Promise<Uint8Array> {
     const { agent, device } = this.#context;

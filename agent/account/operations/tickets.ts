@@ -1,16 +1,18 @@
 /** Presence tickets: short-lived bearer tokens that any member can check against its ledger. */
+import type { Duration } from "../../../dsl/duration.ts";
 import { concatBytes, equalBytes, labelled } from "../../../runtime/crypto/hash.ts";
 import type { PresenceTicket } from "../../../runtime/index.ts";
 import { factEvent, factsIn } from "../../../runtime/membership/propose.ts";
 import { requireAdmitted } from "../../../runtime/membership/cast-vote.ts";
+import { epochsOf } from "../../../runtime/time/durations.ts";
 import { Call, PEER_WAIT, voterIds } from "../calls.ts";
 import type { CallOptions } from "../calls.ts";
 import type { AccountContext } from "../context.ts";
 import { upgradedVoters } from "../voting.ts";
 
 export interface TicketOptions extends CallOptions {
-  /** Epochs until the ticket expires; 3,600 by default. */
-  readonly lifetime?: number;
+  /** Time until the ticket expires: a duration such as `"1h"`, or a number of epochs. 3,600 epochs by default. */
+  readonly lifetime?: number | Duration;
 }
 
 const VERSION = 2;
@@ -45,19 +47,14 @@ export class Tickets {
     const { lifetime = 3600 } = options;
     const call = new Call(this.#context, "issuing a ticket", options);
     call.requireVoter();
-    if (!Number.isSafeInteger(lifetime) || lifetime < 1)
-      throw call.error(
-        "InvalidInput",
-        `failed: the lifetime is ${lifetime}`,
-        "Pass a positive whole number of epochs",
-      );
+    const expires = time.epoch() + epochsOf("lifetime", lifetime, time);
     const ticket = concatBytes(Uint8Array.of(VERSION), device.random(32));
     const issued = factsIn(ledger, "CachePresenceTicket", device.id);
     const payload = {
       serial: issued.reduce((next, fact) => Math.max(next, fact.payload.serial + 1), 0),
       sessionEpoch: ledger.state.sessionEpoch,
       digest: digestOf(device.id, ticket),
-      expires: time.epoch() + lifetime,
+      expires,
     };
     requireAdmitted(
       ledger,

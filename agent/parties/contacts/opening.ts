@@ -1,4 +1,5 @@
 /** The synchronous part of starting a session with contacts. */
+import type { Duration } from "../../../dsl/duration.ts";
 import { ProtocolError } from "../../../dsl/errors.ts";
 import { present } from "../../../dsl/present.ts";
 import type { Participants } from "../../../dsl/role.ts";
@@ -13,6 +14,7 @@ import {
 } from "../../../runtime/session/open/arguments.ts";
 import { requireRunnable } from "../../../runtime/session/run/preconditions.ts";
 import { isSealed } from "../../../runtime/session/sealing/offers.ts";
+import { deadlineOf } from "../../../runtime/time/durations.ts";
 import type { TimeSource } from "../../../runtime/time/time-source.ts";
 import { PARTY_KEY, rosterOf } from "../../../runtime/parties/roster.ts";
 import { requireAccountless } from "../../../runtime/parties/requirements.ts";
@@ -24,7 +26,7 @@ import { partyDevice } from "./identity.ts";
 interface Terms {
   readonly participants: Participants;
   readonly params?: unknown;
-  readonly expires?: number;
+  readonly expires?: number | Duration;
   readonly pace?: number;
 }
 
@@ -43,10 +45,12 @@ function isCard(name: unknown): boolean {
 
 export function openWithContacts(
   protocol: AnyProtocol,
-  { participants, params = {}, expires, pace }: Terms,
+  { participants, params = {}, expires: given, pace }: Terms,
   device: Device,
-  { epochMs = 1000 }: TimeSource,
+  time: TimeSource,
 ): Opening {
+  const { epochMs = 1000 } = time;
+  const expires = deadlineOf("expires", given, time);
   const refuse = (what: string, todo: string): never => {
     throw new ProtocolError({
       code: "InvalidInput",

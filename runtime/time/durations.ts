@@ -1,0 +1,45 @@
+/** Converts options that take a number of epochs or a duration such as `"10m"`. */
+import { secondsOf } from "../../dsl/duration.ts";
+import type { Duration } from "../../dsl/duration.ts";
+import { ProtocolError } from "../../dsl/errors.ts";
+import type { TimeSource } from "./time-source.ts";
+
+/** A century. It keeps a deadline a safe integer on any clock. */
+const MAX_SECONDS = 36_500 * 86_400;
+
+/**
+ * The option's value in epochs, rounded up.
+ *
+ * @throws ProtocolError `InvalidInput` unless that is a whole number from `min` to `max`
+ */
+export function epochsOf(
+  option: string,
+  value: number | Duration,
+  { epochMs = 1000 }: TimeSource,
+  { min = 1, max = Number.MAX_SAFE_INTEGER }: { readonly min?: number; readonly max?: number } = {},
+): number {
+  const longest = Math.min(Math.floor((max * epochMs) / 1000), MAX_SECONDS);
+  const seconds = secondsOf(value) ?? Infinity;
+  const epochs =
+    typeof value === "number"
+      ? value
+      : seconds > longest
+        ? 0
+        : Math.ceil((seconds * 1000) / epochMs);
+  if (Number.isSafeInteger(epochs) && epochs >= min && epochs <= max) return epochs;
+  const shortest = Math.floor(((min - 1) * epochMs) / 1000) + 1;
+  throw new ProtocolError({
+    code: "InvalidInput",
+    what: `${option} cannot be ${typeof value === "number" ? value : JSON.stringify(String(value))}`,
+    todo: `Pass a duration from "${shortest}s" to "${longest}s", as a whole number with s, m, h or d, such as "2d". A number counts epochs of ${epochMs} ms`,
+  });
+}
+
+/** The epoch of a deadline. A number is that epoch already, and a duration counts from the current one. */
+export function deadlineOf<Absolute extends number | undefined>(
+  option: string,
+  value: Absolute | Duration,
+  time: TimeSource,
+): Absolute | number {
+  return typeof value === "string" ? time.epoch() + epochsOf(option, value, time) : value;
+}
