@@ -30,9 +30,3 @@ export async function askWhileWanted<Answer>(
     late.abort();
   }
 }
-
-/** Reads the answer to a yes-or-no question. Untyped code may return `rejected(…)`, which is truthy. */
-export function isYes(answer: unknown): boolean {
-  const isVerdict = typeof answer === "object" && answer !== null && "accepted" in answer;
-  return Boolean(isVerdict ? answer.accepted : answer);
-}

@@ -1,4 +1,5 @@
 /** A device of an account. It assembles the operations in `operations/` and delegates to them. */
+import type { Verdict } from "../../dsl/action.ts";
 import type { ProtocolError } from "../../dsl/errors.ts";
 import { KeptShares, NonceVault, countersigning } from "../../protocols/index.ts";
 import type {
@@ -51,6 +52,7 @@ import type {
   Sharing,
   SignedStatement,
 } from "./options.ts";
+import { checkPolicy } from "./policy.ts";
 import { Reconciler } from "./reconcile.ts";
 import { statusOf } from "./status.ts";
 import type { AccountStatus } from "./status.ts";
@@ -91,6 +93,7 @@ export class AccountDevice {
 
   constructor(options: AccountDeviceOptions) {
     const { device, ledger, time, onError } = options;
+    checkPolicy(options);
     retentionOf(options);
     const { signal } = this.#closing;
     const shares = new KeptShares(device.erasable);
@@ -98,7 +101,7 @@ export class AccountDevice {
     const keys = new AccountKeys({ device: device.id, ledger, time, shares, signal });
     const group = countersigning({ key: () => keys.present("sig"), nonces, onError, signal });
     const agent = new DeviceAgent({ ...options, off: signal, group });
-    const approve = (proposal: Proposal, asking: Asking): Promise<boolean> =>
+    const approve = (proposal: Proposal, asking: Asking): Promise<boolean | Verdict> =>
       this.#keyChanges.consent.toVote(proposal, asking);
     const keeper = new AccountKeeper({ device, ledger, time, approve, onError });
     signal.addEventListener("abort", () => keeper.close());

@@ -7,8 +7,8 @@ import type {
   BurnMarks,
   Derivation,
   Linking,
-  RecoveryDevice,
   RecoveryPlan,
+  RecoveryRequest,
   Resharing,
   Statement,
   StatementAsked,
@@ -24,44 +24,56 @@ export interface KeySharing extends Resharing {
   readonly replaces: boolean;
 }
 
-/** What the device's holder wants. Asked again when the device restarts in the midst of a session. */
+/**
+ * The functions through which a device asks its user for consent. Each returns a boolean or a verdict, or a promise of
+ * one. A missing function refuses, and so does any other result. The other devices can read the `reason` of
+ * `rejected(reason, detail)`. A question may be repeated after a restart.
+ */
 export interface Policy {
   /**
-   * Whether the account is to change so. There is no question where a key that it has was shared anew under the lock, for
-   * no lower threshold, and this device has its share. Have the holder compare the `keyFingerprint` of whoever is added.
+   * Whether to add or remove a member. Have the user compare the `keyFingerprint` of each added member. Without
+   * `keyChange`, it is also asked about a new key, a lower threshold, and a key that this device will not hold.
    */
-  readonly change: (proposal: Proposal, asking: Asking) => Awaitable<boolean>;
-  /** Whether to help derive a key. A device that helps learns the key, like all of `derivation.devices`: tell the user. */
-  readonly derive: (derivation: Derivation, asking: Asking) => Awaitable<Verdict>;
-  /** Whether these devices are to share a key: one that there is, or a new one. */
-  readonly reshare: (resharing: KeySharing, asking: Asking) => Awaitable<Verdict>;
+  readonly change?: (proposal: Proposal, asking: Asking) => Awaitable<boolean | Verdict>;
+  /** Whether to help derive a key. This device then learns the key, like all of `derivation.devices`: tell the user. */
+  readonly derive?: (derivation: Derivation, asking: Asking) => Awaitable<boolean | Verdict>;
+  /**
+   * Whether to generate or reshare one key among these members. With `keyChange`, it is asked only on a guardian, when
+   * the guardians reshare among themselves, and for a proposer that has not upgraded.
+   */
+  readonly reshare?: (resharing: KeySharing, asking: Asking) => Awaitable<boolean | Verdict>;
   /**
    * The single question for `makeKey`, `replaceKey`, `reshare`, `removeDevice` and `entrust`. Without it, and for a
    * proposer that has not upgraded, `reshare` and `change` are asked instead.
    */
-  readonly keyChange?: (change: KeyChange, asking: Asking) => Awaitable<boolean>;
-  /** Whether the account is to sign a statement that another device asks for. Where absent, this one signs none. */
-  readonly sign?: (asked: StatementAsked, asking: Asking) => Awaitable<Verdict>;
-  /** Whether to help link the account with another one. Without it, this device refuses. */
-  readonly link?: (linking: Linking, asking: Asking) => Awaitable<Verdict>;
-  /** Where absent, the device is no help as a guardian, and ends every recovery of its own account. */
+  readonly keyChange?: (change: KeyChange, asking: Asking) => Awaitable<boolean | Verdict>;
+  /** Whether to help sign a statement that another device proposes. */
+  readonly sign?: (asked: StatementAsked, asking: Asking) => Awaitable<boolean | Verdict>;
+  /** Whether to help link the account with another one. */
+  readonly link?: (linking: Linking, asking: Asking) => Awaitable<boolean | Verdict>;
+  /** Without it, a guardian refuses every recovery, and one of the owner's devices vetoes it. */
   readonly recovery?: RecoveryPolicy;
 }
 
+/** How a device takes part in recovering an account. */
 export interface RecoveryPolicy {
-  /** Epochs in which the account's devices can object: days. A guardian helps in no recovery that gives them less. */
-  readonly cooldown: number;
   /**
-   * Whether somebody has lost their devices. A guardian's holder calls them and compares the code; on the new device, they
-   * read it; and on a device that is still there, whoever has it is asked: "no" ends the recovery.
+   * How long the owner's devices can veto a recovery: a duration such as `"2d"`, or a number of epochs. A guardian
+   * refuses a recovery with a shorter cooldown than its own.
    */
-  readonly isWanted: RecoveryDevice["confirm"];
+  readonly cooldown: number | Duration;
+  /**
+   * Whether the recovery should go ahead. A guardian's user calls the owner and compares `request.code` with the code on
+   * the new device. On a device that the owner still has, a refusal is a veto. Without this function, the device refuses.
+   */
+  readonly isWanted?: (request: RecoveryRequest, asking: Asking) => Awaitable<boolean | Verdict>;
 }
 
 export interface AccountDeviceOptions extends Omit<AgentOptions, "group"> {
   /** What was used up in signing: a `BurnFolder`, for a device that is there tomorrow. */
   readonly marks: BurnMarks;
-  readonly policy: Policy;
+  /** Asks this device's user for consent. Without it, the device refuses every request that needs consent. */
+  readonly policy?: Policy | undefined;
   /** As `OpenHomeOptions.retention`. */
   readonly retention?: number | Duration;
   /** Ids of the members that this device is connected to. Without it, operations assume that all are online. */

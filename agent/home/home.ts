@@ -41,7 +41,7 @@ import { OpenDevice } from "./lifecycle.ts";
 import { Losses } from "./lost.ts";
 import type { LostOptions } from "./lost.ts";
 import { loadOnDemand } from "./load.ts";
-import { defaultTime, requirePolicy } from "./options.ts";
+import { defaultTime } from "./options.ts";
 import type { OpenHomeOptions } from "./options.ts";
 import { closeAll } from "./parts.ts";
 import { statusOf, subscribe } from "./status.ts";
@@ -77,7 +77,6 @@ export class Home {
    * @throws ProtocolError `Storage` if the folder has no device, is damaged, or is open in another process
    */
   static async open(options: OpenHomeOptions): Promise<Home> {
-    requirePolicy(options);
     // A browser may be offline by the time it first decrypts.
     await loadSuite();
     const open = await OpenDevice.open({ ...options, time: options.time ?? defaultTime() });

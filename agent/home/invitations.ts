@@ -5,9 +5,11 @@ import type { Asking } from "../../protocols/index.ts";
 import { changedByHand } from "../../runtime/membership/by-hand.ts";
 import type { Member, VotingKey } from "../../runtime/index.ts";
 import { lossesIn } from "../../runtime/membership/loss.ts";
+import { because } from "../../runtime/membership/proposal-notes.ts";
 import { epochsOf } from "../../runtime/time/durations.ts";
-import { askWhileWanted, isYes } from "../account/asking.ts";
+import { askWhileWanted } from "../account/asking.ts";
 import { partsOf } from "../account/device.ts";
+import { askPolicy } from "../account/policy.ts";
 import { invite } from "../network/invitation.ts";
 import type { DeviceInvitation, Inviting } from "../network/invitation.ts";
 import type { OpenDevice } from "./lifecycle.ts";
@@ -82,10 +84,10 @@ export class DeviceInvitations {
         'Call recover(["phone"], options), or recover(undefined, options) if all are lost',
       );
     await (await open.readyAfterReading()).requireRecovering();
-    if (open.options.policy.recovery === undefined)
+    if (open.options.policy?.recovery?.isWanted === undefined)
       throw open.error(
         "InvalidState",
-        "this guardian has no policy.recovery, so it refuses every recovery",
+        "this guardian has no policy.recovery.isWanted, so it refuses every recovery",
         "Open it with policy.recovery: { cooldown, isWanted }",
       );
     this.#requireSideChosen(lost);
@@ -157,8 +159,8 @@ export class DeviceInvitations {
       subject: member.id,
       waitingFor: [device.id],
     }));
-    const isApproved = await askWhileWanted(wanted, (asking) =>
-      options.policy.change(proposal, asking),
+    const verdict = await askWhileWanted(wanted, (asking) =>
+      askPolicy(options.policy, "change", proposal, asking),
     ).finally(hide);
     if (signal.aborted)
       throw this.#open.aborted(
@@ -166,11 +168,13 @@ export class DeviceInvitations {
         `${member.id} disconnected before it was approved`,
         "Let it join again",
       );
-    if (isYes(isApproved)) return;
+    if (verdict?.accepted === true) return;
     throw this.#open.error(
       "NotAdmitted",
-      `the user of ${device.id} refused ${member.id}`,
-      "If the fingerprints differed, somebody else has the code: withdraw it and invite again",
+      `the user of ${device.id} refused ${member.id}${because(verdict?.reason)}`,
+      options.policy?.change === undefined
+        ? "Pass policy.change to Home.open on each device, and invite again"
+        : "If the fingerprints differed, somebody else has the code: withdraw it and invite again",
     );
   }
 

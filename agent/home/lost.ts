@@ -12,8 +12,9 @@ import {
 } from "../../runtime/membership/loss.ts";
 import type { Loss } from "../../runtime/membership/loss.ts";
 import { proposalOf } from "../../runtime/membership/proceedings.ts";
-import { isYes } from "../account/asking.ts";
+import { refusalReasons } from "../../runtime/membership/proposal-notes.ts";
 import type { CallOptions } from "../account/calls.ts";
+import { askPolicy, cooldownOf } from "../account/policy.ts";
 import type { PendingWork } from "../account/reconcile.ts";
 import type { OpenDevice } from "./lifecycle.ts";
 import { DAY } from "./options.ts";
@@ -120,13 +121,19 @@ export class Losses {
     const question = new AbortController();
     this.#questions.set(report, question);
     const ask = async (): Promise<void> => {
-      const isApproved = await options.policy.change(
+      const verdict = await askPolicy(
+        options.policy,
+        "change",
         { ...proposalOf(reporter, on, next), lost },
         { signal: question.signal },
       );
       if (question.signal.aborted) return;
-      if (isYes(isApproved)) this.#approved.add(report);
-      else lossCancellations.write(this.#open, { report });
+      if (verdict.accepted) this.#approved.add(report);
+      else {
+        const { reason } = verdict;
+        if (reason !== undefined) refusalReasons.write(this.#open, { event: report, reason });
+        lossCancellations.write(this.#open, { report });
+      }
       this.#open.notify();
     };
     ask().catch(options.onError);
@@ -179,6 +186,6 @@ export class Losses {
     const notice = lossNotices
       .read(ledger)
       .find(({ author, payload }) => author === device.id && payload.report === report);
-    return notice && notice.epoch + (options.policy.recovery?.cooldown ?? 2 * DAY);
+    return notice && notice.epoch + (cooldownOf(options) ?? 2 * DAY);
   }
 }

@@ -1,6 +1,5 @@
 /** The options of `Home.open`. */
 import type { Duration } from "../../dsl/duration.ts";
-import { ProtocolError } from "../../dsl/errors.ts";
 import { wallClock } from "../../runtime/index.ts";
 import type { Observer, TimeSource } from "../../runtime/index.ts";
 import type { Policy } from "../account/options.ts";
@@ -10,7 +9,8 @@ import type { HomeFolder } from "./folder.ts";
 export interface OpenHomeOptions extends HomeFolder {
   /** Defaults to the wall clock with one-second epochs. All devices of an account must use the same epoch length. */
   readonly time?: TimeSource;
-  readonly policy: Policy;
+  /** Asks this device's user for consent. Without it, the device refuses every request that needs consent. */
+  readonly policy?: Policy | undefined;
   readonly observe?: Observer;
   /** Receives errors that belong to no call: a full disk, a policy that throws, a fork. */
   readonly onError: (error: unknown) => void;
@@ -47,13 +47,4 @@ export const DAY = 86_400;
 
 export function defaultTime(): TimeSource {
   return wallClock({ epochMs: 1000 });
-}
-
-export function requirePolicy({ policy }: OpenHomeOptions): void {
-  if (typeof policy === "object") return;
-  throw new ProtocolError({
-    code: "InvalidInput",
-    what: "Home.open needs a policy",
-    todo: "Pass policy: { change, reshare, derive }, the functions that ask this device's user",
-  });
 }

@@ -3,6 +3,7 @@ import { present } from "../../dsl/present.ts";
 import type { Channel, Device, MemoryLedger } from "../../runtime/index.ts";
 import type { Disk } from "../../runtime/store/files.ts";
 import { openFolder } from "../../runtime/store/open.ts";
+import { checkPolicy } from "../account/policy.ts";
 import { BurnFolder } from "../disk/burn-folder.ts";
 import { reportDamage, reportMissingKeys, reportMissingLedger } from "../disk/damage.ts";
 import { keptDevice } from "../disk/kept-device.ts";
@@ -58,6 +59,7 @@ export interface Storage {
 /** @throws ProtocolError `Storage` if the folder has no device, is damaged, or is open in another process */
 export async function openStorage(options: HomeOptions, closers: Closers): Promise<Storage> {
   const { folder, onError } = options;
+  checkPolicy(options);
   retentionOf(options);
   const { openDisk, random } = platformOf(options);
   const url = options.relay === undefined ? undefined : readAddress(options.relay, options);

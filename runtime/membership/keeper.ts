@@ -1,7 +1,7 @@
 /** One device's part in keeping the account: it proposes, asks its holder, and votes with the others; in sessions, too. */
 import type { Duration } from "../../dsl/duration.ts";
 import { ProtocolError } from "../../dsl/errors.ts";
-import type { Awaitable } from "../../dsl/action.ts";
+import type { Awaitable, Verdict } from "../../dsl/action.ts";
 import { present } from "../../dsl/present.ts";
 import { amended } from "../account/constitution.ts";
 import type { Constitution, ConstitutionChange } from "../account/constitution.ts";
@@ -19,8 +19,10 @@ import {
   blockedBy,
   expiries,
   notAgreed,
+  refusalReasons,
   refusals,
   stillOpen,
+  withReasons,
   withdrawals,
 } from "./proposal-notes.ts";
 import { proposalEventsIn, sayingIn, votedBy } from "./proceedings.ts";
@@ -42,7 +44,7 @@ export interface KeeperOptions {
   readonly approve: (
     proposal: Proposal,
     asking: { readonly signal: AbortSignal },
-  ) => Awaitable<boolean>;
+  ) => Awaitable<boolean | Verdict>;
   /** Hears of a policy that throws, and of a disk that is full: the device tries that again in the next epoch. */
   readonly onError: (error: unknown) => void;
 }
@@ -129,7 +131,7 @@ export class AccountKeeper {
       withdrawals.write(this.#options, { event });
       const refusers = blockedBy(ledger, event);
       throw refusers.length > 0
-        ? refused(refusers)
+        ? refused(withReasons(ledger, event, refusers))
         : withdrawn(notAgreed(ledger, next.hash), options);
     }
     throw new ProtocolError({
@@ -381,9 +383,11 @@ export class AccountKeeper {
     this.#asking.set(hash, question);
     signal.addEventListener("abort", () => this.#asking.delete(hash));
     try {
-      const isApproved = await approve(proposal, { signal });
+      const answer = await approve(proposal, { signal });
+      const verdict: { readonly accepted: boolean; readonly reason?: string } =
+        answer instanceof Object && "accepted" in answer ? answer : { accepted: answer };
       if (signal.aborted) return;
-      if (isApproved) {
+      if (verdict.accepted) {
         this.#wanted.add(hash);
         return this.#look();
       }
@@ -391,7 +395,10 @@ export class AccountKeeper {
       const events = proposalEventsIn(ledger).filter((each) => each.proposal.next.hash === hash);
       for (const { event } of stillOpen(ledger, events, 0).slice(0, QUESTIONS)) {
         this.#asked.add(event);
-        if (canRefuse) refusals.write(this.#options, { event });
+        if (!canRefuse) continue;
+        const { reason } = verdict;
+        if (reason !== undefined) refusalReasons.write(this.#options, { event, reason });
+        refusals.write(this.#options, { event });
       }
     } finally {
       question.abort();
@@ -399,11 +406,11 @@ export class AccountKeeper {
   }
 }
 
-function refused(devices: readonly string[]): ProtocolError {
+function refused(devices: string): ProtocolError {
   return new ProtocolError({
     code: "Aborted",
     reason: "Declined",
-    what: `${devices.join(", ")} refused the change, so it cannot reach a quorum`,
+    what: `${devices} refused the change, so it cannot reach a quorum`,
     todo: "Propose it again if their users have changed their minds",
   });
 }

@@ -11,6 +11,15 @@ import type { ProposalEvent } from "./proceedings.ts";
 
 const about = record<{ readonly event: string }>({ event: text() });
 export const refusals = noteType("proposals", "ProposalRefused", about);
+/** Written before a refusal, whose payload released devices read strictly. `event` is a proposal or a loss report. */
+export const refusalReasons = noteType(
+  "proposals",
+  "RefusalReason",
+  record<{ readonly event: string; readonly reason: string }>({
+    event: text(),
+    reason: text({ max: 200 }),
+  }),
+);
 /** Agreement to a change that was withdrawn and then proposed again. */
 export const renewals = noteType("proposals", "ProposalAgreedAgain", about);
 export const withdrawals = noteType("proposals", "ProposalWithdrawn", about);
@@ -46,6 +55,19 @@ export function blockedBy(ledger: Ledger, event: string): readonly string[] {
   const notes = refusals.read(ledger).filter(({ payload }) => payload.event === event);
   const ids = voters.map(({ id }) => id).filter((id) => notes.some(({ author }) => author === id));
   return voters.length - ids.length < quorum ? ids : [];
+}
+
+/** The reason for a refusal in parentheses, or nothing. It is quoted, since another device wrote it. */
+export function because(reason: string | undefined): string {
+  return reason === undefined ? "" : ` (${JSON.stringify(reason)})`;
+}
+
+/** Names the devices that refused the event, each with its reason. */
+export function withReasons(ledger: Ledger, event: string, devices: readonly string[]): string {
+  const notes = refusalReasons.read(ledger).filter(({ payload }) => payload.event === event);
+  return devices
+    .map((id) => id + because(notes.find(({ author }) => author === id)?.payload.reason))
+    .join(", ");
 }
 
 /** The voters who have agreed to a repeated proposal. For a format 1 device, the first agreement stands. */

@@ -9,8 +9,9 @@ import { amended } from "../../../runtime/account/constitution.ts";
 import { isOutdated } from "../../../protocols/key-change/checks.ts";
 import { show } from "../../../runtime/event/show.ts";
 import type { GroupKey, Proposal } from "../../../runtime/index.ts";
-import { askWhileWanted, isYes } from "../asking.ts";
+import { askWhileWanted } from "../asking.ts";
 import type { KeyChange } from "../options.ts";
+import { askPolicy } from "../policy.ts";
 import type { DueWork } from "../reconcile.ts";
 import {
   guardiansOf,
@@ -31,6 +32,10 @@ import { equalBytes } from "../../../runtime/crypto/hash.ts";
 const YES: Answer = { deals: true, votes: true };
 const NO: Answer = { deals: false, votes: false };
 
+function answerTo(verdict: Verdict, ifAccepted: Answer): Answer {
+  return verdict.accepted ? ifAccepted : { ...NO, ...present({ reason: verdict.reason }) };
+}
+
 export class Consent {
   readonly #context: KeyContext;
 
@@ -43,7 +48,10 @@ export class Consent {
   async toGenerate(request: Resharing, asking: Asking): Promise<Verdict> {
     const { policy, keys } = this.#context;
     const replaces = keys.named(request.keyset) !== undefined;
-    return (await this.#planned(request, true)) ?? policy.reshare({ ...request, replaces }, asking);
+    return (
+      (await this.#planned(request, true)) ??
+      askPolicy(policy, "reshare", { ...request, replaces }, asking)
+    );
   }
 
   /** Whether this device deals its share. Without a plan, the user is asked now. */
@@ -52,19 +60,20 @@ export class Consent {
     if (isSameSharing(request, dueSharing(this.#context, request.keyset))) return accepted;
     const planned = await this.#planned(request, false);
     if (planned !== undefined) return planned;
-    const verdict = await policy.reshare({ ...request, replaces: false }, asking);
+    const verdict = await askPolicy(policy, "reshare", { ...request, replaces: false }, asking);
     const isEntrusting = request.members.every((id) => guardiansOf(ledger).includes(id));
     const lowers =
       !isEntrusting && request.threshold < (keys.named(request.keyset)?.threshold ?? 0);
     if (!verdict.accepted || !lowers) return verdict;
     const proposal = this.#preview(request.proposer, { keys: [request], remove: [] });
-    return isYes(await policy.change(proposal, asking))
+    const vote = await askPolicy(policy, "change", proposal, asking);
+    return vote.accepted
       ? accepted
-      : rejected("LowerThreshold", "the user refuses a lower threshold");
+      : rejected(vote.reason ?? "LowerThreshold", "the user refuses a lower threshold");
   }
 
   /** Whether this device votes for the proposal. */
-  async toVote(proposal: Proposal, withdrawn: Asking): Promise<boolean> {
+  async toVote(proposal: Proposal, withdrawn: Asking): Promise<boolean | Verdict> {
     const { ledger, policy, signal: closing } = this.#context;
     const known =
       proposal.added.length === 0
@@ -76,9 +85,10 @@ export class Consent {
     if (known !== undefined) return known;
     const signal = AbortSignal.any([closing, withdrawn.signal]);
     const isLate = (): boolean => ledger.state.constitution.height >= proposal.next.height;
-    return isYes(
-      await askWhileWanted({ ledger, signal, isLate }, (asking) => policy.change(proposal, asking)),
+    const verdict = await askWhileWanted({ ledger, signal, isLate }, (asking) =>
+      askPolicy(policy, "change", proposal, asking),
     );
+    return verdict ?? false;
   }
 
   /** The vote that follows from a plan or from the account's state; `undefined` if the user has to decide. */
@@ -95,7 +105,7 @@ export class Consent {
     if (isKeyOnly && !isNew && isSameSharing(request, dueSharing(this.#context, key.keyset)))
       return true;
     // `policy.change` is shown the public key, which did not exist when the plan was answered.
-    if (isNew && policy.keyChange === undefined && from !== device.id) return undefined;
+    if (isNew && policy?.keyChange === undefined && from !== device.id) return undefined;
     const plan = this.#openPlans(from).findLast(
       ({ params }) =>
         params.operation !== "entrust" &&
@@ -217,9 +227,9 @@ export class Consent {
     );
     let answer = YES;
     if (!this.#isImplied(params)) {
-      if (policy.keyChange === undefined) answer = await this.#askSeparately(plan, dealt, asking);
+      if (policy?.keyChange === undefined) answer = await this.#askSeparately(plan, dealt, asking);
       else if (leader !== device.id || params.automatic)
-        answer = isYes(await policy.keyChange(this.#question(plan), asking)) ? YES : NO;
+        answer = answerTo(await askPolicy(policy, "keyChange", this.#question(plan), asking), YES);
     }
     for (const { keyset } of generatesKey(params) ? [] : dealt) {
       if ((await keys.usable(keyset)) === undefined)
@@ -265,16 +275,17 @@ export class Consent {
         proposer,
         replaces: params.operation === "replace",
       };
-      const verdict = await policy.reshare(request, asking);
+      const verdict = await askPolicy(policy, "reshare", request, asking);
       if (verdict.accepted) continue;
-      answer = { deals: false, votes: true, ...present({ reason: verdict.reason?.slice(0, 200) }) };
+      answer = { ...answerTo(verdict, answer), votes: true };
       break;
     }
     if (isOwn || generatesKey(params) || params.operation === "entrust") return answer;
     const isRoutine = ({ members, threshold, before }: PlannedKey): boolean =>
       members.includes(device.id) && threshold >= (before?.threshold ?? 0);
     if (params.remove.length === 0 && params.keys.every(isRoutine)) return answer;
-    return isYes(await policy.change(this.#preview(proposer, params), asking)) ? answer : NO;
+    const proposal = this.#preview(proposer, params);
+    return answerTo(await askPolicy(policy, "change", proposal, asking), answer);
   }
 
   /** Whether the sharing only adds to the guardians' package, and nobody has chosen guardians for this key since. */
@@ -310,7 +321,7 @@ export class Consent {
         .flatMap(({ params }) => params.keys)
         .findLast(({ keyset }) => keyset === key.keyset);
       return (
-        policy.keyChange !== undefined &&
+        policy?.keyChange !== undefined &&
         key.threshold === latest?.guardians?.threshold &&
         key.members.every((id) => latest.guardians?.members.includes(id) === true)
       );

@@ -4,6 +4,7 @@ import { present } from "../../../dsl/present.ts";
 import type { KeyChangeDevice, KeyPlan } from "../../../protocols/key-change/context.ts";
 import { keyChangeProtocol } from "../../../protocols/key-change/index.ts";
 import { isHeld } from "../../../runtime/account/locks.ts";
+import { because } from "../../../runtime/membership/proposal-notes.ts";
 import { requirePace } from "../../../runtime/session/open/arguments.ts";
 import { declineIfImpersonated, onlineMembers, respondTo } from "../context.ts";
 import type { KeyChangeOptions } from "../options.ts";
@@ -317,10 +318,9 @@ export class Proposer {
 
   #requireUnrefused(plan: Plan): void {
     const answers = answersTo(this.#context, plan);
-    const refusers = refusersOf(this.#context, plan).map((id) => {
-      const reason = answers.get(id)?.reason;
-      return reason === undefined ? id : `${id} (${JSON.stringify(reason)})`;
-    });
+    const refusers = refusersOf(this.#context, plan).map(
+      (id) => id + because(answers.get(id)?.reason),
+    );
     if (refusers.length === 0) return;
     throw new ProtocolError({
       code: "Aborted",

@@ -1,4 +1,5 @@
 /** Deterministic key derivation. */
+import { accepted } from "../../../dsl/action.ts";
 import { present } from "../../../dsl/present.ts";
 import { Deriver } from "../../../protocols/index.ts";
 import type { DerivedKey, DkdRequest, KeyShare } from "../../../protocols/index.ts";
@@ -7,6 +8,7 @@ import { DeviceAgent, MemoryLedger } from "../../../runtime/index.ts";
 import { Call, isDeviceList } from "../calls.ts";
 import type { ApprovalOptions } from "../calls.ts";
 import type { AccountContext } from "../context.ts";
+import { askPolicy } from "../policy.ts";
 import { contextFor, helpersFor, ownShare } from "../share-holders.ts";
 
 export interface DeriveOptions extends ApprovalOptions {
@@ -24,7 +26,7 @@ export class Derivations {
     this.#deriver = new Deriver({
       signal,
       agent,
-      approve: policy.derive,
+      approve: (...asked) => askPolicy(policy, "derive", ...asked),
       key: (about) => (about === undefined ? keys.present("dkd") : keys.shareOf(about)),
     });
   }
@@ -56,7 +58,7 @@ export class Derivations {
 
   /** Runs the session on a ledger that is then discarded, since a suspended device must not publish events. */
   async #deriveAlone(request: DkdRequest, signal: AbortSignal): Promise<DerivedKey> {
-    const { device, ledger, time, keys, policy } = this.#context;
+    const { device, ledger, time, keys } = this.#context;
     const agent = new DeviceAgent({
       device: { ...device, erasable: memorySecrets() },
       ledger: new MemoryLedger(ledger.state.roster),
@@ -65,7 +67,7 @@ export class Derivations {
     await agent.offerSealingKey();
     const done = new AbortController();
     const key = (): Promise<KeyShare | undefined> => keys.present("dkd");
-    return new Deriver({ agent, key, approve: policy.derive, signal: done.signal })
+    return new Deriver({ agent, key, approve: () => accepted, signal: done.signal })
       .derive(request, [device.id], { signal })
       .finally(() => done.abort());
   }

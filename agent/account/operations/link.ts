@@ -1,6 +1,6 @@
 /** Pairwise secrets with other accounts, stored for all devices of this one. */
 import type { Duration } from "../../../dsl/duration.ts";
-import { ProtocolError, accepted, rejected } from "../../../dsl/index.ts";
+import { ProtocolError, accepted } from "../../../dsl/index.ts";
 import { present } from "../../../dsl/present.ts";
 import {
   aboutKey,
@@ -23,6 +23,7 @@ import { Call, unixClock, voterIds } from "../calls.ts";
 import type { ApprovalOptions, CallOptions } from "../calls.ts";
 import { readOnly, respondTo } from "../context.ts";
 import type { KeyContext } from "../key-change/context.ts";
+import { askPolicy } from "../policy.ts";
 import { secretNotes, writeRecord } from "../secret-records.ts";
 import type { SecretRecords } from "../secret-records.ts";
 import { helpersFor, ownShare } from "../share-holders.ts";
@@ -72,8 +73,7 @@ export class Links {
 
   respond(): void {
     const { agent, keys, policy, device, signal } = this.#context;
-    const approve: LinkDevice["approve"] = (...asked) =>
-      policy.link?.(...asked) ?? rejected("NoLinkPolicy", "this device has no policy.link");
+    const approve: LinkDevice["approve"] = (...asked) => askPolicy(policy, "link", ...asked);
     respondTo(this.#context, linkProtocol, async (invitation) => {
       const {
         params,

@@ -16,11 +16,13 @@ import { amended } from "../../../runtime/account/constitution.ts";
 import { votedConstitutions } from "../../../runtime/membership/voted.ts";
 import { changedBack, votingKeyMade } from "../../../runtime/index.ts";
 import type { AccountRoster, Invitation, SessionRun } from "../../../runtime/index.ts";
+import { because } from "../../../runtime/membership/proposal-notes.ts";
 import { askWhileWanted } from "../asking.ts";
 import { respondTo } from "../context.ts";
 import { WEEK } from "../key-change/context.ts";
 import type { KeyContext } from "../key-change/context.ts";
 import type { NewRecovery } from "../options.ts";
+import { cooldownOf, recoveryPolicyNote } from "../policy.ts";
 import { RecoveryCompletion } from "./complete-recovery.ts";
 import type { Attempt } from "../recovery-log.ts";
 import { RecoveryOutcomes } from "../recovery/outcome.ts";
@@ -264,7 +266,7 @@ export class Recoveries {
         recoveries.dealersOf(attempt).length < attempt.params.threshold
       )
         run.cancel(
-          `vetoed: the user of ${abortedBy(ledger, attempt, "owner").join(", ")} does not want it`,
+          `vetoed: the user of ${abortedBy(ledger, attempt, "owner").join(", ")} does not want it${because(abortReasons(ledger, attempt, "owner")[0])}`,
         );
       else if (refusers.length > 0)
         run.cancel(
@@ -300,11 +302,11 @@ export class Recoveries {
   }
 
   async #inputs(key: KeyShare | undefined, session: () => string): Promise<RecoveryDevice> {
-    const { device, ledger, policy } = this.#context;
+    const { device, ledger } = this.#context;
     return {
       account: ledger.account,
       ledger,
-      cooldown: policy.recovery?.cooldown ?? 1,
+      cooldown: cooldownOf(this.#context) ?? 1,
       confirm: (request, asking) => confirmRecovery(this.#context, session(), request, asking),
       approve: () => this.#mayDeal(session()),
       save: (share) => this.#resharings.inputs(key, session()).save(share),
@@ -358,7 +360,7 @@ export class Recoveries {
       roles.includes("owner") && session.params.remove.every((one) => one.device !== device.id);
     const isWanted = await this.#ask(invitation, attempt, isSurvivor);
     if (isWanted === false && ledger.state.member(device.id) !== undefined)
-      run.cancel(`the user of ${device.id} does not want it`);
+      run.cancel(`the user of ${device.id} does not want it${recoveryPolicyNote(this.#context)}`);
   }
 
   /** @param isSurvivor a device that stays must still answer after the commit */
@@ -400,7 +402,10 @@ export class Recoveries {
     const isWanted = await this.#ask(invitation, attempt, false);
     if (signal.aborted || recoveries.isCommitted(attempt)) return false;
     if (isWanted !== true) {
-      agent.decline(invitation, "this guardian does not approve of it");
+      agent.decline(
+        invitation,
+        `this guardian does not approve of it${recoveryPolicyNote(this.#context)}`,
+      );
       return false;
     }
     await this.outcomes.markAdmitted(attempt.id);

@@ -27,6 +27,7 @@ import { remainingKeys } from "../key-change/quorums.ts";
 import type { Test } from "../key-change/quorums.ts";
 import { isStranded } from "../key-change/targets.ts";
 import type { NewSharing, Sharing } from "../options.ts";
+import { askPolicy } from "../policy.ts";
 import { releasesShare } from "../recovery/release.ts";
 import { guardiansOf, idsOf } from "../sharing.ts";
 
@@ -166,7 +167,7 @@ export class Resharings {
     const guardians = guardiansOf(ledger);
     if (!guardians.includes(device.id)) return this.#consent.toDeal(request, asking);
     if (request.members.every((id) => guardians.includes(id)))
-      return policy.reshare({ ...request, replaces: false }, asking);
+      return askPolicy(policy, "reshare", { ...request, replaces: false }, asking);
     return (await releasesShare(this.#context, request, asking))
       ? accepted
       : rejected("NoRecovery", "guardians deal to devices only in a recovery that they approve");

@@ -1,5 +1,5 @@
 /** Threshold signatures on statements, sealed from guardians. */
-import { ProtocolError, accepted, rejected } from "../../../dsl/index.ts";
+import { ProtocolError, accepted } from "../../../dsl/index.ts";
 import { present } from "../../../dsl/present.ts";
 import {
   aboutKey,
@@ -23,6 +23,7 @@ import type { ApprovalOptions } from "../calls.ts";
 import { declineIfImpersonated, onlineMembers, respondTo } from "../context.ts";
 import type { AccountContext } from "../context.ts";
 import type { NewStatement, SignedStatement } from "../options.ts";
+import { askPolicy } from "../policy.ts";
 import { recipientKeys } from "../secrets/recipients.ts";
 import { contextFor, ownShare, remainingHolders } from "../share-holders.ts";
 import type { Encryption } from "./encrypt.ts";
@@ -56,9 +57,7 @@ export class Signing {
   respond(): void {
     const context = this.#context;
     const { agent, keys, policy, signal } = context;
-    const approve: SigningDevice["approve"] = (...asked) =>
-      policy.sign?.(...asked) ??
-      rejected("NoStatements", "this device signs no statements for others");
+    const approve: SigningDevice["approve"] = (...asked) => askPolicy(policy, "sign", ...asked);
     respondTo(context, signingProtocol, async (invitation) => {
       const { params, participants } = invitation.session;
       if (declineIfImpersonated(context, invitation, participants.coordinator)) return;

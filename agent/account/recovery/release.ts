@@ -3,6 +3,7 @@ import type { Asking, RecoveryRequest, Resharing } from "../../../protocols/inde
 import { hasApproved } from "../../../protocols/recovery/account.ts";
 import { getOrMake } from "../../../runtime/get-or-make.ts";
 import type { KeyContext } from "../key-change/context.ts";
+import { verdictOf } from "../policy.ts";
 import { idsOf, isSameSharing } from "../sharing.ts";
 
 const questions = new WeakMap<KeyContext, Map<string, Promise<boolean>>>();
@@ -22,7 +23,8 @@ export function confirmRecovery(
       return true;
     const forget = (): void => void asked.delete(session);
     asking.signal.addEventListener("abort", forget);
-    const isWanted = (await policy.recovery?.isWanted(request, asking)) === true;
+    const answer = await policy?.recovery?.isWanted?.(request, asking);
+    const isWanted = verdictOf(answer)?.accepted === true;
     asking.signal.removeEventListener("abort", forget);
     if (isWanted && !context.signal.aborted) await device.erasable.save(mark, Uint8Array.of(1));
     return isWanted;
