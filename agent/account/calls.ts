@@ -8,6 +8,7 @@ import { wallClock } from "../../runtime/time/wall-clock.ts";
 import { waitUntil } from "../../runtime/time/wait-until.ts";
 import { onlineMembers } from "./context.ts";
 import type { AccountContext } from "./context.ts";
+import { isSameSet } from "./sharing.ts";
 
 export interface CallOptions {
   /** Cancels the call, which then rejects with `Aborted`. */
@@ -194,7 +195,32 @@ export function voterIds({ ledger }: Pick<AccountContext, "ledger">): readonly s
   return ledger.state.constitution.voters.map(({ id }) => id);
 }
 
-/** `derive` and `sign` take a list of devices or an options object. */
-export function isDeviceList(value: readonly string[] | CallOptions): value is readonly string[] {
+export interface DeviceChoice {
+  /** Ids of the devices to ask. */
+  readonly devices?: readonly string[] | undefined;
+  /** @deprecated Use `devices`. */
+  readonly present?: readonly string[];
+}
+
+/** Some calls take a list of devices in place of their options. */
+export function isDeviceList(value: readonly string[] | object): value is readonly string[] {
   return Array.isArray(value);
+}
+
+/**
+ * The devices that a call is to ask, under either name of the option.
+ *
+ * @throws ProtocolError `InvalidInput` if they are not a list, or the two names differ
+ */
+export function devicesIn({
+  present,
+  devices = present,
+}: DeviceChoice): readonly string[] | undefined {
+  const isList = isDeviceList(devices ?? []) && isDeviceList(present ?? []);
+  if (isList && isSameSet(devices ?? [], present ?? devices ?? [])) return devices;
+  throw new ProtocolError({
+    code: "InvalidInput",
+    what: isList ? "devices and its deprecated alias present differ" : "devices is not a list",
+    todo: 'Pass only devices, as a list of ids: { devices: ["laptop", "phone"] }',
+  });
 }

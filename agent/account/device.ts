@@ -188,20 +188,20 @@ export class AccountDevice {
    * What was derived from it cannot be derived again. So derive first what opens your data, and encrypt that anew after.
    *
    * @param sharing who has the new key: all of them are needed once
-   * @param present ids of the devices that are on; all that stay, where absent
+   * @param devices overrides `sharing.devices`
    * @throws ProtocolError `InvalidState` where the account has no such key, or another device has replaced it meanwhile
    */
-  replaceKey(keyset: string, sharing: SlowSharing, present?: readonly string[]): Promise<void> {
-    return this.#keyChanges.replaceKey(keyset, sharing, present);
+  replaceKey(keyset: string, sharing: SlowSharing, devices?: readonly string[]): Promise<void> {
+    return this.#keyChanges.replaceKey(keyset, sharing, devices);
   }
 
   /**
    * Shares a key anew, and has the account go by that.
    *
-   * @param present ids of the devices that are on; all that stay, where absent
+   * @param devices overrides `sharing.devices`
    */
-  reshare(keyset: string, sharing: SlowSharing, present?: readonly string[]): Promise<void> {
-    return this.#keyChanges.reshare(keyset, sharing, present);
+  reshare(keyset: string, sharing: SlowSharing, devices?: readonly string[]): Promise<void> {
+    return this.#keyChanges.reshare(keyset, sharing, devices);
   }
 
   /** As `AccountKeeper.change`. */
@@ -212,7 +212,7 @@ export class AccountDevice {
   /**
    * Removes a device or a guardian, and reshares every key that it holds. A threshold drops only if too few devices remain.
    *
-   * @param options or just `present`
+   * @param options a list is short for `{ devices }`
    * @throws ProtocolError `InvalidInput` if a threshold would have to drop below `options.threshold`
    */
   removeDevice(id: string, options?: readonly string[] | RemovalOptions): Promise<void> {
@@ -223,15 +223,15 @@ export class AccountDevice {
    * Gives guardians shares of one or more keys, with which a threshold of them can recover the account. Waits up to
    * two weeks for guardians that are offline.
    *
-   * @param present restricts the devices that deal
+   * @param devices overrides `guardians.devices`
    * @throws ProtocolError `InvalidInput` for a member that is not a guardian
    */
   entrust(
     keyset: string | readonly string[],
     guardians: Sharing & KeyChangeOptions,
-    present?: readonly string[],
+    devices?: readonly string[],
   ): Promise<void> {
-    return this.#keyChanges.entrust(keyset, guardians, present);
+    return this.#keyChanges.entrust(keyset, guardians, devices);
   }
 
   /**
@@ -249,7 +249,7 @@ export class AccountDevice {
    * Has the devices sign a statement with the account's `sig` key: each asks its `policy.sign`. Anybody can check it, with
    * `verifyStatement`.
    *
-   * @param options a list is short for `{ present }`
+   * @param options a list is short for `{ devices }`
    * @throws ProtocolError `Aborted` where fewer approve than it takes; somebody may have seen enough shares all the same,
    *   until the statement is no longer good
    */

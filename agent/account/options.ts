@@ -14,6 +14,7 @@ import type {
   StatementAsked,
 } from "../../protocols/index.ts";
 import type { AccountRoster, AgentOptions, Proposal } from "../../runtime/index.ts";
+import type { DeviceChoice } from "./calls.ts";
 
 /** Who is to have a key, as the holder is asked. */
 export interface KeySharing extends Resharing {
@@ -98,7 +99,9 @@ export interface NewSharing extends Partial<Sharing> {
   readonly remove?: readonly string[];
 }
 
-export interface KeyChangeOptions {
+export interface KeyChangeOptions extends DeviceChoice {
+  /** Ids of the devices whose consent and shares to use, besides this one. By default, all. New holders take part in any case. */
+  readonly devices?: readonly string[];
   /** Withdraws the change, and its question on the other devices. */
   readonly signal?: AbortSignal | undefined;
   /** For devices that are seldom online together, as `Starting.pace`: 3600 turns seconds into hours. */
@@ -113,8 +116,6 @@ export interface NewKey extends Sharing, KeyChangeOptions {
 }
 
 export interface RemovalOptions extends KeyChangeOptions {
-  /** Restricts the devices that take part. */
-  readonly present?: readonly string[];
   /** The lowest acceptable threshold, for keys whose threshold exceeds the devices that remain. It also accepts the drop. */
   readonly threshold?: number;
 }
@@ -135,15 +136,15 @@ export interface KeyChange {
   readonly remove: readonly string[];
 }
 
-export interface OwnLockOptions {
+export interface OwnLockOptions extends DeviceChoice {
   /** Cancels the request. It has no effect on a lock that was granted. */
   readonly signal?: AbortSignal;
   /** A majority of the devices is enough, such as two of three. One Byzantine device can then grant the lock twice. */
   readonly majority?: boolean;
   /** Time until the lock expires: a duration such as `"10m"`, or a number of epochs. 600 epochs by default, at most 2^18. */
   readonly lease?: number | Duration;
-  /** Ids of the devices that are on; all, where absent. */
-  readonly present?: readonly string[];
+  /** Ids of the devices to ask for their votes. By default, all. */
+  readonly devices?: readonly string[];
 }
 
 /** A lock that this device has. */

@@ -25,8 +25,8 @@ import type { Test } from "./quorums.ts";
 
 export type Draft = Pick<KeyPlan, "operation" | "keys" | "remove">;
 
-export interface Proposing extends KeyChangeOptions {
-  readonly present?: readonly string[] | undefined;
+export interface Proposing extends Pick<KeyChangeOptions, "signal" | "pace"> {
+  readonly devices?: readonly string[] | undefined;
   readonly automatic?: boolean;
   /** A device that leaves is otherwise asked only if the online devices that stay are too few. */
   readonly asksLeaver?: boolean;
@@ -117,7 +117,7 @@ export class Proposer {
   }
 
   #plan(draft: Draft, options: Proposing): KeyPlan {
-    const { present: listed, pace = 1, automatic = false, asksLeaver = false } = options;
+    const { devices: listed, pace = 1, automatic = false, asksLeaver = false } = options;
     const { ledger, time, device, keys } = this.#context;
     const { height, devices } = ledger.state.constitution;
     if (ledger.state.member(device.id)?.kind !== "device")
@@ -275,7 +275,7 @@ export class Proposer {
   ): void {
     const online = new Set(onlineMembers(this.#context).filter((id) => !silent.includes(id)));
     const leavers = params.remove.filter(
-      (id) => !params.asked.includes(id) && (call.present?.includes(id) ?? true),
+      (id) => !params.asked.includes(id) && (call.devices?.includes(id) ?? true),
     );
     const suffice = (devices: readonly string[]): boolean =>
       blockers(quorumsOf(this.#context, params), (id) => devices.includes(id) && online.has(id))

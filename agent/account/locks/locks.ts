@@ -5,7 +5,7 @@ import { takeLockProtocol } from "../../../protocols/index.ts";
 import type { LockParams } from "../../../protocols/index.ts";
 import { MOST_LEASE } from "../../../protocols/locking/context.ts";
 import { epochsOf } from "../../../runtime/time/durations.ts";
-import { Call, voterIds } from "../calls.ts";
+import { Call, devicesIn, voterIds } from "../calls.ts";
 import { respondTo } from "../context.ts";
 import type { AccountContext } from "../context.ts";
 import { AbandonedLocks } from "./abandoned.ts";
@@ -41,11 +41,12 @@ export class Locks {
     const call = new Call(context, `the lock "${operation}"`, options);
     const { lease: given = LEASE } = options;
     const lease = epochsOf("lease", given, context.time, { max: MOST_LEASE });
+    const devices = devicesIn(options);
     return call.retryIfStale(async () => {
       call.requireVoter();
       const { constitution } = context.ledger.state;
       const needed = (options.majority === true ? byMajority : byQuorum)(constitution);
-      const voters = this.votersOn([], options.present, needed);
+      const voters = this.votersOn([], devices, needed);
       const params = { operation, ...this.terms(lease), quorum: needed };
       if (needed < constitution.quorum) {
         const upgraded = await upgradedVoters(context, call, {
@@ -60,20 +61,20 @@ export class Locks {
     });
   }
 
-  /** The voters in `present`, or all but those in `remove`. Throws if they are too few. */
+  /** The voters in `devices`, or all but those in `remove`. Throws if they are too few. */
   votersOn(
     remove: readonly string[],
-    present?: readonly string[],
+    devices?: readonly string[],
     needed: number = this.terms().quorum,
   ): readonly string[] {
     const all = voterIds(this.#context);
-    const voters = all.filter((id) => present?.includes(id) ?? !remove.includes(id));
+    const voters = all.filter((id) => devices?.includes(id) ?? !remove.includes(id));
     if (voters.length >= needed) return voters;
     const missing = all.filter((id) => !voters.includes(id));
     throw new ProtocolError({
       code: "InvalidState",
       what: `it takes ${needed} devices with a vote, and ${voters.length} are online without ${missing.join(", ")}`,
-      todo: "Bring more devices online and list them in `present`. If a device is lost for good, remove it with Home.lost or a recovery",
+      todo: "Bring more devices online and list them in `devices`. If a device is lost for good, remove it with Home.lost or a recovery",
       where: { device: this.#context.device.id },
       missing,
     });

@@ -5,13 +5,13 @@ import { Deriver } from "../../../protocols/index.ts";
 import type { DerivedKey, DkdRequest, KeyShare } from "../../../protocols/index.ts";
 import { memorySecrets } from "../../../runtime/event/erasable.ts";
 import { DeviceAgent, MemoryLedger } from "../../../runtime/index.ts";
-import { Call, isDeviceList } from "../calls.ts";
-import type { ApprovalOptions } from "../calls.ts";
+import { Call, devicesIn, isDeviceList } from "../calls.ts";
+import type { ApprovalOptions, DeviceChoice } from "../calls.ts";
 import type { AccountContext } from "../context.ts";
 import { askPolicy } from "../policy.ts";
 import { contextFor, helpersFor, ownShare } from "../share-holders.ts";
 
-export interface DeriveOptions extends ApprovalOptions {
+export interface DeriveOptions extends ApprovalOptions, DeviceChoice {
   /** The devices that take part and learn the key, including this one. By default, the share holders that are online. */
   readonly devices?: readonly string[];
 }
@@ -37,7 +37,7 @@ export class Derivations {
   ): Promise<DerivedKey> {
     const context = await contextFor(this.#context, "dkd");
     const options: DeriveOptions = isDeviceList(given) ? { devices: given } : given;
-    const { devices, pace } = options;
+    const [devices, { pace }] = [devicesIn(options), options];
     const call = new Call(context, "key derivation", options);
     if (typeof request.application !== "string" || typeof request.context !== "string")
       throw call.error(

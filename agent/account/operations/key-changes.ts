@@ -1,5 +1,6 @@
 /** Connects the operations on keys: each drafts a plan, and carries it out once the proposer has consent. */
 import { amended } from "../../../runtime/account/constitution.ts";
+import { devicesIn, isDeviceList } from "../calls.ts";
 import { Entrusting } from "./entrust.ts";
 import { KeyGeneration } from "./keygen.ts";
 import { Removals } from "./remove.ts";
@@ -13,6 +14,7 @@ import type { KeyContext } from "../key-change/context.ts";
 import { recordOwnPackages } from "../key-change/drafts.ts";
 import { afterChoosing, beforeForcing } from "../lowered-threshold.ts";
 import { Proposer } from "../key-change/proposer.ts";
+import type { Draft, Execution } from "./proposer.ts";
 import type { Draft, Execution, Proposing } from "../key-change/proposer.ts";
 
 export class KeyChanges {
@@ -41,18 +43,18 @@ export class KeyChanges {
     return this.#propose(async () => this.#generation.draftNew(keyset, key), key);
   }
 
-  replaceKey(keyset: string, sharing: SlowSharing, present?: readonly string[]): Promise<void> {
+  replaceKey(keyset: string, sharing: SlowSharing, devices?: readonly string[]): Promise<void> {
     const draft = (): Promise<Draft> => this.#generation.draftReplacement(keyset, sharing);
-    return this.#propose(draft, { ...sharing, present }, chosenIn(keyset, sharing));
+    return this.#propose(draft, sharing, chosenIn(keyset, sharing), devices);
   }
 
-  reshare(keyset: string, sharing: SlowSharing, present?: readonly string[]): Promise<void> {
+  reshare(keyset: string, sharing: SlowSharing, devices?: readonly string[]): Promise<void> {
     const draft = (): Promise<Draft> => this.resharings.draft(keyset, sharing);
-    return this.#propose(draft, { ...sharing, present }, chosenIn(keyset, sharing));
+    return this.#propose(draft, sharing, chosenIn(keyset, sharing), devices);
   }
 
   removeDevice(id: string, given: readonly string[] | RemovalOptions = {}): Promise<void> {
-    const options: RemovalOptions = "length" in given ? { present: given } : given;
+    const options: RemovalOptions = isDeviceList(given) ? { devices: given } : given;
     const isChosen = (): boolean => options.threshold !== undefined;
     return this.#propose(() => this.removals.draft(id, options.threshold), options, isChosen);
   }
@@ -60,21 +62,28 @@ export class KeyChanges {
   async entrust(
     keysets: string | readonly string[],
     guardians: Sharing & KeyChangeOptions,
-    present?: readonly string[],
+    devices?: readonly string[],
   ): Promise<void> {
     requireMembers(guardians);
-    return this.#propose(() => this.#entrusting.draft([keysets].flat(), guardians), {
-      ...guardians,
-      present,
-    });
+    return this.#propose(
+      () => this.#entrusting.draft([keysets].flat(), guardians),
+      guardians,
+      undefined,
+      devices,
+    );
   }
 
-  /** @param isChosen whether the caller has set the key's threshold, so that a lower one is not a forced drop */
+  /**
+   * @param isChosen whether the caller has set the key's threshold, so that a lower one is not a forced drop
+   * @param listed the `devices` option as a positional argument, which takes precedence
+   */
   async #propose(
     draft: () => Promise<Draft | undefined>,
-    options: Proposing,
+    given: KeyChangeOptions,
     isChosen: (keyset: string) => boolean = () => false,
+    listed?: readonly string[],
   ): Promise<void> {
+    const options = { ...given, devices: listed ?? devicesIn(given) };
     const { ledger, device } = this.#context;
     let changed: Draft["keys"] = [];
     await this.#proposer.propose(async () => {

@@ -106,7 +106,7 @@ export class KeyGeneration {
     const voters = idsOf(ledger.state.constitution.voters).filter((id) => isReady(id, "votes"));
     const lock =
       params.operation === "replace"
-        ? await locks.lock("resharing", { present: voters, signal })
+        ? await locks.lock("resharing", { devices: voters, signal })
         : undefined;
     try {
       for (const key of params.keys) {

@@ -18,8 +18,8 @@ import type { SessionRun } from "../../../runtime/index.ts";
 import { bytes, fits, integer, record, text } from "../../../runtime/schema.ts";
 import { requireParams } from "../../../runtime/session/open/arguments.ts";
 import { deadlineOf } from "../../../runtime/time/durations.ts";
-import { Call, isDeviceList, unixClock } from "../calls.ts";
-import type { ApprovalOptions } from "../calls.ts";
+import { Call, devicesIn, isDeviceList, unixClock } from "../calls.ts";
+import type { ApprovalOptions, DeviceChoice } from "../calls.ts";
 import { declineIfImpersonated, onlineMembers, respondTo } from "../context.ts";
 import type { AccountContext } from "../context.ts";
 import type { NewStatement, SignedStatement } from "../options.ts";
@@ -28,9 +28,9 @@ import { recipientKeys } from "../secrets/recipients.ts";
 import { contextFor, ownShare, remainingHolders } from "../share-holders.ts";
 import type { Encryption } from "./encrypt.ts";
 
-export interface SignOptions extends ApprovalOptions {
+export interface SignOptions extends ApprovalOptions, DeviceChoice {
   /** The devices to ask. By default, all share holders: the first to approve sign. */
-  readonly present?: readonly string[];
+  readonly devices?: readonly string[];
 }
 
 /** Marks parameters whose message is an encrypted statement. Read as a plain statement, it has always expired. */
@@ -87,7 +87,8 @@ export class Signing {
     { purpose, message, until: expiry }: NewStatement,
     given: readonly string[] | SignOptions = {},
   ): Promise<SignedStatement> {
-    const options: SignOptions = isDeviceList(given) ? { present: given } : given;
+    const options: SignOptions = isDeviceList(given) ? { devices: given } : given;
+    const devices = devicesIn(options);
     const call = new Call(await contextFor(this.#context, "sig"), "signing", options);
     const until = deadlineOf("until", expiry, unixClock());
     if (typeof until !== "number")
@@ -103,7 +104,7 @@ export class Signing {
       const signature =
         threshold === 1
           ? signByOne(statementBytes(statement), key, this.#context.device.random)
-          : await this.#coordinate(call, key, { purpose, message, until }, options);
+          : await this.#coordinate(call, key, { purpose, message, until }, devices, options.pace);
       return { statement, signature, publicKey: signingPackage(key.publicPackage).groupKey };
     });
   }
@@ -112,12 +113,13 @@ export class Signing {
     call: Call,
     key: KeyShare,
     statement: Omit<Statement, "account">,
-    options: SignOptions,
+    devices: readonly string[] | undefined,
+    pace: number | undefined,
   ): Promise<Uint8Array> {
     const { agent, device } = this.#context;
     const { publicPackage } = key;
     const asked = remainingHolders(this.#context, call, key).filter(
-      (id) => options.present?.includes(id) ?? true,
+      (id) => devices?.includes(id) ?? true,
     );
     const sealedTo = await this.#sealableSigners(call, asked, publicPackage.threshold);
     const signer = sealedTo ?? asked;
@@ -138,7 +140,7 @@ export class Signing {
       params: { ...params, ...sealed },
       inputs,
       signal: call.signal,
-      ...present({ pace: options.pace }),
+      ...present({ pace }),
     });
     this.#forgetNonces(run);
     return maskSignature({ session: run.session.id, device: inputs }, (await run.result).signature);
