@@ -28,9 +28,11 @@ export interface Invitation<Params, Who extends Participants, Device, Result> {
   /** What it is about, and who takes part: as the one who opened it says. */
   readonly session: Session & { readonly params: Params; readonly participants: Who };
   /**
-   * What this device brought, where it took part before it went off, and that was plain data: it need not be asked again.
-   * Once the device has said something, this counts whatever it brings.
+   * After a restart: the private inputs with which this device took part, if they were plain data, so that the user need
+   * not be asked again. Once the device has sent an event, they take precedence over new ones.
    */
+  readonly inputs?: Device;
+  /** @deprecated Use `inputs`. */
   readonly brought?: Device;
   /** This device does not serve the session's version: its params are unchecked, and it can only be declined. */
   readonly outdated?: true;
@@ -169,7 +171,7 @@ export class Invitations<Params, Who extends Participants, Device, Result> {
   // The boundary between data and types: one of the same digest was typed where it was started.
   #invitationTo(
     { id, protocol, participants }: SessionState,
-    { data: brought }: { readonly data?: unknown } = {},
+    { data: inputs }: { readonly data?: unknown } = {},
   ): object | undefined {
     const { ledger, device } = this.#options;
     const { account } = ledger;
@@ -191,7 +193,7 @@ export class Invitations<Params, Who extends Participants, Device, Result> {
       };
       const outdated = version === undefined || undefined;
       const resumed = ledger.events({ session: id, authors: [device] }).length > 0 || undefined;
-      const marks = present({ brought, outdated, resumed });
+      const marks = present({ inputs, brought: inputs, outdated, resumed });
       return { protocol: version ?? this.#protocol, ...about, ...marks };
     }
     return undefined;

@@ -44,7 +44,7 @@ export function help({ home, folder, tell }: Chores): void {
     answer(secretSharing, (each) =>
       agent.join(each, {
         // The dealer has forgotten its secret, and goes on with it.
-        inputs: each.brought ?? { secret: new Uint8Array(32) },
+        inputs: each.inputs ?? { secret: new Uint8Array(32) },
         save: (result) => keep(folder, each.session.id, result),
       }),
     ),

@@ -53,7 +53,7 @@ it("with what it brought at first, whatever it brings then", async () => {
   await pass(stage, 1);
   const again = await restart(2);
   const invitation = await again.invitations(talk).next();
-  expect(invitation.brought).toEqual({ word: "blue" });
+  expect(invitation).toMatchObject({ inputs: { word: "blue" }, brought: { word: "blue" } });
   const { result } = again.join(invitation, { inputs: { word: "red" } });
   void listen(session);
   expect(await result).toEqual({ text: "blue" });
@@ -68,7 +68,7 @@ it("with what it brings then, where it had said nothing", async () => {
   await pass(stage, 1);
   const again = await restart(2);
   const invitation = await again.invitations(silent).next();
-  expect(invitation.brought).toEqual({ word: "blue" });
+  expect(invitation.inputs).toEqual({ word: "blue" });
   const { result } = again.join(invitation, { inputs: { word: "red" } });
   void stage.play({ script: found(silent.scripts["other"]), session, device: "bob" });
   expect(await result).toEqual({ text: "red" });
@@ -80,7 +80,7 @@ it("with the plain part of it, where it brought functions, too", async () => {
   await pass(stage, 1);
   const again = await restart(2);
   const invitation = await again.invitations(talk).next();
-  expect(invitation.brought).toBeUndefined();
+  expect(invitation.inputs).toBeUndefined();
   const { result } = again.join(invitation, { inputs: { ...inputs, word: "red" } });
   void listen(session);
   expect(await result).toEqual({ text: "blue" });
