@@ -2,7 +2,7 @@
 import { requireFormat, supportsFormat } from "../../runtime/ledger/format-support.ts";
 import { lossCancellations, lossReports, lossesIn } from "../../runtime/membership/loss.ts";
 import type { Loss } from "../../runtime/membership/loss.ts";
-import { withReasons } from "../../runtime/membership/proposal-notes.ts";
+import { reasonsFor } from "../../runtime/membership/proposal-notes.ts";
 import { PEER_WAIT } from "../account/calls.ts";
 import type { OpenDevice } from "./lifecycle.ts";
 import { REPORT_LIFETIME } from "./lost.ts";
@@ -137,7 +137,11 @@ export class LossReporter {
     if (signal?.aborted === true)
       throw open.aborted("Cancelled", `removing ${id} was cancelled`, todo, others);
     if (loss?.isRefused === true || (loss?.isWithdrawn === true && loss.reporter !== device.id))
-      throw open.aborted("Declined", `${withReasons(ledger, report, others)} refused to confirm that ${id} is lost`, todo);
+      throw open.aborted(
+        "Declined",
+        `${other} refused to confirm that ${id} is lost${reasonsFor(ledger, report, others)}`,
+        todo,
+      );
     throw open.error("Timeout", `${other} has not confirmed that ${id} is lost`, todo, others);
   }
 }

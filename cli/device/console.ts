@@ -8,7 +8,7 @@ import type { CommandContext, Commands } from "./command.ts";
 import { lockCommands, ticketCommands } from "./coordination.ts";
 import type { Keyboard } from "./keyboard.ts";
 import { keyCommands, linkCommands, sharingCommands } from "./keys.ts";
-import { memberCommands } from "./members.ts";
+import { memberCommands, recoveryCommands } from "./members.ts";
 import { askedPolicy } from "./policy.ts";
 import type { Ask } from "./policy.ts";
 import { Questions } from "./questions.ts";
@@ -25,6 +25,7 @@ export interface ConsoleOptions extends Omit<OpenHomeOptions, "policy" | "onErro
 const GROUPS = [
   statusCommands,
   memberCommands,
+  recoveryCommands,
   sharingCommands,
   keyCommands,
   lockCommands,

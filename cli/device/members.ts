@@ -6,12 +6,6 @@ import { durationIn } from "./command.ts";
 const LIFETIME = "3d";
 
 export function memberCommands({ home, print }: CommandContext): Commands {
-  const show = ({ code }: DeviceInvitation, lifetime: string): void => {
-    print(`On the new device: npx aura device join <its name> ${code}`);
-    print(
-      `The code works once, for ${lifetime.replace(/\d$/, "$&s")}, while this device runs. Type cancel to withdraw it.`,
-    );
-  };
   return {
     invite: {
       usage: "[guardian] [lifetime]",
@@ -27,7 +21,7 @@ export function memberCommands({ home, print }: CommandContext): Commands {
           lifetime: durationIn("lifetime", lifetime),
           signal,
         });
-        show(invitation, lifetime);
+        showCode(print, invitation, lifetime);
         print(`${await invitation.joined} has joined the account.`);
         await invitation.withdraw();
       },
@@ -62,6 +56,11 @@ export function memberCommands({ home, print }: CommandContext): Commands {
         );
       },
     },
+  };
+}
+
+export function recoveryCommands({ home, print }: CommandContext): Commands {
+  return {
     recover: {
       usage: "[lost devices]",
       summary: "on a guardian: recover the account to a new device (default: all are lost)",
@@ -74,7 +73,7 @@ export function memberCommands({ home, print }: CommandContext): Commands {
           lifetime: LIFETIME,
           signal,
         });
-        show(recovery, LIFETIME);
+        showCode(print, recovery, LIFETIME);
         await recovery.joined;
         await recovery.withdraw();
         await recovery.recovered;
@@ -82,4 +81,15 @@ export function memberCommands({ home, print }: CommandContext): Commands {
       },
     },
   };
+}
+
+function showCode(
+  print: CommandContext["print"],
+  { code }: DeviceInvitation,
+  lifetime: string,
+): void {
+  print(`On the new device: npx aura device join <its name> ${code}`);
+  print(
+    `The code works once, for ${lifetime.replace(/\d$/, "$&s")}, while this device runs. Type cancel to withdraw it.`,
+  );
 }

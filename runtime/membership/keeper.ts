@@ -19,10 +19,10 @@ import {
   blockedBy,
   expiries,
   notAgreed,
+  reasonsFor,
   refusalReasons,
   refusals,
   stillOpen,
-  withReasons,
   withdrawals,
 } from "./proposal-notes.ts";
 import { proposalEventsIn, sayingIn, votedBy } from "./proceedings.ts";
@@ -65,8 +65,6 @@ export interface ChangeOptions {
   readonly resumable?: boolean;
 }
 
-type Changing = ChangeOptions & { readonly expires?: number | undefined };
-
 /** Of one device's proposals for what comes next, so many are shown to the holder: nobody reads thousands. */
 const QUESTIONS = 64;
 
@@ -104,9 +102,9 @@ export class AccountKeeper {
    * @throws ProtocolError `InvalidInput` for a change that cannot be; `Aborted` where another change came first, too many
    * devices refused, the proposal was withdrawn, or this keeper was closed meanwhile; `NotAdmitted` where this device has no say, or none has a vote
    */
-  async change(change: ConstitutionChange, given: ChangeOptions = {}): Promise<Constitution> {
+  async change(change: ConstitutionChange, options: ChangeOptions = {}): Promise<Constitution> {
     const { ledger, time } = this.#options;
-    const options = { ...given, expires: deadlineOf("expires", given.expires, time) };
+    const expires = deadlineOf("expires", options.expires, time);
     const before = ledger.state.constitution;
     if (before.voters.length === 0) throw voteless();
     const next = amended(before, change, (id) => ledger.ends(id));
@@ -116,13 +114,13 @@ export class AccountKeeper {
     this.#wanted.add(next.hash);
     const event =
       (options.resumable === true ? this.#ownOpenProposal(next) : undefined) ??
-      this.#propose(proposal, options);
+      this.#propose(proposal, expires, options.resumable);
     this.#proposed.add(event);
     this.#look();
     const isDecided = (): boolean => ledger.state.constitution.hash !== before.hash;
     await waitUntil(() => isDecided() || blockedBy(ledger, event).length > 0, {
       watch: (wake) => this.#subscribe(wake),
-      deadline: { time: this.#options.time, epoch: options.expires ?? Infinity },
+      deadline: { time, epoch: expires ?? Infinity },
       signal: AbortSignal.any([this.#closing.signal, options.signal ?? []].flat()),
     });
     if (ledger.state.past(next.hash) !== undefined) return next;
@@ -131,7 +129,7 @@ export class AccountKeeper {
       withdrawals.write(this.#options, { event });
       const refusers = blockedBy(ledger, event);
       throw refusers.length > 0
-        ? refused(withReasons(ledger, event, refusers))
+        ? refused(refusers, reasonsFor(ledger, event, refusers))
         : withdrawn(notAgreed(ledger, next.hash), options);
     }
     throw new ProtocolError({
@@ -217,7 +215,8 @@ export class AccountKeeper {
   /** Returns the hash of the proposal event. */
   #propose(
     proposal: ReturnType<typeof successorPayload>,
-    { expires, resumable }: Changing,
+    expires?: number,
+    resumable?: boolean,
   ): string {
     const { ledger, device, time } = this.#options;
     const event = factEvent(ledger, device, "ProposeConstitution", proposal, time.epoch());
@@ -406,11 +405,11 @@ export class AccountKeeper {
   }
 }
 
-function refused(devices: string): ProtocolError {
+function refused(devices: readonly string[], reasons: string): ProtocolError {
   return new ProtocolError({
     code: "Aborted",
     reason: "Declined",
-    what: `${devices} refused the change, so it cannot reach a quorum`,
+    what: `${devices.join(", ")} refused the change, so it cannot reach a quorum${reasons}`,
     todo: "Propose it again if their users have changed their minds",
   });
 }

@@ -62,12 +62,15 @@ export function because(reason: string | undefined): string {
   return reason === undefined ? "" : ` (${JSON.stringify(reason)})`;
 }
 
-/** Names the devices that refused the event, each with its reason. */
-export function withReasons(ledger: Ledger, event: string, devices: readonly string[]): string {
+/** The reasons that these devices gave for refusing the event, to end a sentence. Empty if they gave none. */
+export function reasonsFor(ledger: Ledger, event: string, devices: readonly string[]): string {
   const notes = refusalReasons.read(ledger).filter(({ payload }) => payload.event === event);
   return devices
-    .map((id) => id + because(notes.find(({ author }) => author === id)?.payload.reason))
-    .join(", ");
+    .map((id) => {
+      const reason = notes.find(({ author }) => author === id)?.payload.reason;
+      return reason === undefined ? "" : ` (${id}: ${JSON.stringify(reason)})`;
+    })
+    .join("");
 }
 
 /** The voters who have agreed to a repeated proposal. For a format 1 device, the first agreement stands. */

@@ -111,8 +111,8 @@ it("a laptop invites a phone, and the two derive a key when both say yes", async
   phone.type("y");
   expect(await laptop.hears(/mail ada@example.org: [0-9a-f]{64}$/)).toBeDefined();
 
-  phone.type("lock backup");
-  await phone.hears(/phone holds the backup lock/);
+  phone.type("lock backup 2h");
+  await phone.hears(/phone holds the backup lock for up to 2h/);
   await laptop.answers("lock backup", /phone.*lock|lock.*phone/);
   laptop.type("derive mail again");
   await phone.hears(/mail again/);
@@ -154,6 +154,10 @@ it("who leaves something out is told what to type", async () => {
   await desktop.hears(/^Type derive <application> <context>$/);
   desktop.type("invite gaurdian");
   await desktop.hears(/^Type invite \[guardian\] \[lifetime\]$/);
+  await desktop.answers("lock backup 10x", /lease cannot be "10x"/);
+  await desktop.answers("lock backup 4d", /lease cannot be .*262144s/);
+  await desktop.answers("invite guardian 0m", /lifetime cannot be "0m"/);
+  await desktop.answers("ticket 10m", /^Ticket: /);
   desktop.type("veto");
   await desktop.hears(/^There is no command veto/);
   desktop.type("sign invoice 7");

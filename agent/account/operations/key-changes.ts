@@ -83,7 +83,8 @@ export class KeyChanges {
     isChosen: (keyset: string) => boolean = () => false,
     listed?: readonly string[],
   ): Promise<void> {
-    const options = { ...given, devices: listed ?? devicesIn(given) };
+    const { signal, pace = 1 } = given;
+    const options = { signal, pace, devices: listed ?? devicesIn(given) };
     const { ledger, device } = this.#context;
     let changed: Draft["keys"] = [];
     await this.#proposer.propose(async () => {

@@ -1,5 +1,6 @@
 /** One device in its account: it starts sessions of protocols, is invited to those of others, and plays its roles. */
 import type { Awaitable } from "../../../dsl/action.ts";
+import type { Duration } from "../../../dsl/duration.ts";
 import { ProtocolError } from "../../../dsl/errors.ts";
 import { present } from "../../../dsl/present.ts";
 import type { GivenParams, Protocol } from "../../../dsl/protocol.ts";
@@ -13,6 +14,7 @@ import { advertiseFormat } from "../../ledger/format-support.ts";
 import type { Ledger } from "../../ledger/ledger.ts";
 import { accountSays } from "../../membership/account-says.ts";
 import type { ScriptsByRole } from "../../monitor/local-types.ts";
+import { deadlineOf } from "../../time/durations.ts";
 import { openSession } from "../../origin/open-session.ts";
 import { drive } from "../../task.ts";
 import type { TimeSource } from "../../time/time-source.ts";
@@ -86,8 +88,8 @@ type Bringing<Result> = Pick<Joining<unknown, Result>, "signal" | "save" | "unti
 /** What a session is about, who plays what, and what this device brings. */
 export type Starting<Params, Who, Brought, Result> = Joining<Brought, Result> & {
   readonly participants: Who;
-  /** The first epoch in which the session has run out of time; never where absent. */
-  readonly expires?: number;
+  /** When every unfinished role aborts: a duration from now such as `"1h"`, or an epoch (not a count of epochs). By default, never. */
+  readonly expires?: number | Duration;
   /**
    * How many epochs pass for each one that the choreography counts, for devices that are seldom on at the same time:
    * 3600, where an epoch is a second, makes hours of seconds.
@@ -178,7 +180,8 @@ export class DeviceAgent {
     protocol: Protocol<Params, Who, Brought, Result, Input>,
     starting: NoInfer<Starting<GivenParams<Params, Input>, Who, Brought, Result>>,
   ): SessionRun<Result> {
-    const { params = {}, participants, expires, pace } = starting;
+    const { params = {}, participants, pace } = starting;
+    const expires = deadlineOf("expires", starting.expires, this.time);
     const { ledger, device } = this.#options;
     const { name, digest } = protocol;
     requireProtocol(protocol);

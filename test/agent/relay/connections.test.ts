@@ -119,6 +119,8 @@ it("names the cause of a failed start, without the password", async () => {
     [{ database: "mysql://u:hunter2@db" }, "postgres://"],
     [{ database: `postgres://u:hunter2@localhost/db?host=${temporaryFolder()}` }, "ENOENT"],
     [{ retentionSeconds: 0 }, "retentionSeconds"],
+    [{ retention: "-1d" }, 'retention cannot be "-1d"'],
+    [{ retention: "1d", retentionSeconds: 60 }, "retention and retentionSeconds differ"],
     [{ tls: { cert: "x", key: "hunter2" } }, "TLS"],
     [{ tls: { cert: "", key: "" } }, "TLS"],
   ] as const) {

@@ -1,0 +1,43 @@
+/** `devices` says which devices a call asks, and `present` is its deprecated alias. */
+import { expect, it } from "vitest";
+import { LOGIN, MAIL, Scene, of } from "../account/scene.ts";
+
+async function scene() {
+  const w = await Scene.create(["laptop", "phone", "tablet", "tv"]);
+  const home = w.home("laptop");
+  for (const keyset of ["dkd", "sig"])
+    await w.run(home.makeKey(keyset, of(2, "laptop", "phone", "tablet")));
+  await w.settle();
+  const calls = (options: object): readonly (() => Promise<unknown>)[] => [
+    () => home.derive(MAIL, options),
+    () => home.sign(LOGIN, options),
+    () => home.lock("backup", options),
+    () => home.reshare("dkd", options),
+    () => home.replaceKey("dkd", options),
+    () => home.makeKey("more", { ...of(1, "laptop"), ...options }),
+    () => home.removeDevice("tv", options),
+  ];
+  return { w, home, calls };
+}
+
+it.each(["devices", "present"])("asks only those in %s", async (name) => {
+  const { w, home, calls } = await scene();
+  for (const id of ["phone", "tablet"]) w.takeQuestions(id);
+  const options = { [name]: ["laptop", "tablet"] };
+  await w.run(home.derive(MAIL, options));
+  await w.run(home.sign(LOGIN, options));
+  expect([w.takeQuestions("phone"), w.takeQuestions("tablet")]).toEqual([[], ["derive", "sign"]]);
+  for (const call of calls(options).slice(2))
+    await expect(w.run(call())).rejects.toMatchObject({ missing: ["phone", "tv"] });
+});
+
+it("takes both names only if they agree, and only lists", async () => {
+  const { w, home, calls } = await scene();
+  const devices = ["laptop", "phone"];
+  for (const call of calls({ devices, present: ["laptop", "tablet"] }))
+    await expect(w.run(call())).rejects.toThrow("present differ");
+  for (const call of calls({ devices: "laptop" }))
+    await expect(w.run(call())).rejects.toThrow("devices is not a list");
+  const signed = await w.run(home.sign(LOGIN, { devices, present: devices.toReversed() }));
+  expect(signed.signature).toHaveLength(64);
+});

@@ -1,0 +1,54 @@
+/** The options of `Home` take durations, optional policy functions, and one name for the devices to ask. */
+import {
+  expectAssignable,
+  expectDeprecated,
+  expectError,
+  expectNotAssignable,
+  expectType,
+} from "tsd";
+import { startRelay } from "../../agent/relay/index.ts";
+import { checkout } from "../../examples/42-checkout/generated/checkout.protocol.ts";
+import { Home, accepted, rejected } from "../../index.ts";
+import type { Policy } from "../../index.ts";
+
+const place = { folder: "", onError: console.error };
+const home = await Home.open({ ...place, retention: "90d" });
+const login = { purpose: "login", message: new Uint8Array() };
+const order = {
+  participants: { shop: "a", customer: "b" },
+  params: { item: "" },
+  inputs: { cents: 1 },
+};
+
+expectType<number>((await home.lock("backup", { lease: "10m" })).until);
+expectType<number>((await home.sign({ ...login, until: "10m" })).statement.until);
+await home.count("bills", { lifetime: "1h" });
+await home.issueTicket({ lifetime: "30s" });
+await home.invite("device", { lifetime: "1d" });
+await home.offerLink({ until: "1d" });
+await startRelay({ retention: "30d" });
+home.start(checkout, { ...order, expires: "1h" });
+expectError(Home.open({ ...place, retention: "3 months" }));
+expectError(home.lock("backup", { lease: "600" }));
+expectError(home.lock("backup", { lease: "1.5h" }));
+expectError(home.start(checkout, { ...order, expires: "soon" }));
+
+const answer = async (): Promise<boolean | typeof accepted> => rejected("No", "not now");
+expectAssignable<Policy>({});
+expectAssignable<Policy>({ change: () => accepted, derive: () => true, keyChange: answer });
+expectAssignable<Policy>({ reshare: answer, sign: answer, link: answer });
+expectAssignable<Policy>({ recovery: { cooldown: "2d", isWanted: answer } });
+expectNotAssignable<Policy>({ change: () => undefined });
+expectNotAssignable<Policy>({ derive: () => "yes" });
+
+for (const options of [{ devices: ["laptop"] }, { present: ["laptop"] }]) {
+  await home.derive({ application: "", context: "" }, options);
+  await home.sign({ ...login, until: 0 }, options);
+  await home.lock("backup", options);
+  await home.removeDevice("phone", options);
+  await home.reshare("dkd", options);
+}
+
+const invitation = await home.account.agent.invitations(checkout).next();
+expectType<typeof invitation.brought>(invitation.inputs);
+expectDeprecated(invitation.brought);
