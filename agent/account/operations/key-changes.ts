@@ -14,8 +14,7 @@ import type { KeyContext } from "../key-change/context.ts";
 import { recordOwnPackages } from "../key-change/drafts.ts";
 import { afterChoosing, beforeForcing } from "../lowered-threshold.ts";
 import { Proposer } from "../key-change/proposer.ts";
-import type { Draft, Execution } from "./proposer.ts";
-import type { Draft, Execution, Proposing } from "../key-change/proposer.ts";
+import type { Draft, Execution } from "../key-change/proposer.ts";
 
 export class KeyChanges {
   readonly consent: Consent;
