@@ -29,7 +29,7 @@ export async function askPolicy<Name extends keyof Requests>(
 
 export function verdictOf(answer: unknown): Verdict | undefined {
   if (typeof answer === "boolean") return answer ? accepted : uncounted;
-  const verdict: { readonly accepted?: unknown; readonly reason?: unknown } = Object(answer);
+  const verdict: { readonly accepted?: unknown; readonly reason?: unknown } = answer ?? {};
   if (verdict.accepted === true) return accepted;
   if (verdict.accepted !== false) return undefined;
   return typeof verdict.reason === "string" ? refusal(verdict.reason) : uncounted;

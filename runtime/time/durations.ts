@@ -14,7 +14,7 @@ const MAX_SECONDS = 36_500 * 86_400;
  */
 export function epochsOf(
   option: string,
-  value: number | Duration,
+  value: unknown,
   { epochMs = 1000 }: TimeSource,
   { min = 1, max = Number.MAX_SAFE_INTEGER }: { readonly min?: number; readonly max?: number } = {},
 ): number {

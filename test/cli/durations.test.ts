@@ -6,7 +6,7 @@ import { addRelay } from "../../cli/relay.ts";
 
 const program = new Command();
 const host = { cwd: "", out: () => undefined, error: () => undefined };
-for (const add of [addDevice, addRelay]) add(program, host, () => undefined);
+for (const add of [addDevice, addRelay]) await add(program, host, () => undefined);
 
 function parse(flag: string, text: string): unknown {
   const commands = program.commands.flatMap((command) => [command, ...command.commands]);

@@ -13,7 +13,7 @@ async function laptopWith(epochMs: number): Promise<{ w: Scene; home: Home; now:
   const w = await Scene.create(["laptop"]);
   await w.close("laptop");
   const time = { ...w.device("laptop").options().time, epochMs };
-  return { w, home: await w.open("laptop", { time }), now: time.epoch };
+  return { w, home: await w.open("laptop", { time }), now: () => time.epoch() };
 }
 
 it.each([
@@ -116,7 +116,7 @@ it("names the option of an invalid duration, and writes nothing", async () => {
   const tooLong = [calls("4d")[0], calls("13d")[1]];
   for (const [option, method, ...args] of [...INVALID.flatMap(calls), ...lengths, ...tooLong])
     await expect(
-      w.run((async () => Reflect.apply(home[method], home, args))()),
+      w.run((async (): Promise<unknown> => Reflect.apply(home[method], home, args))()),
     ).rejects.toMatchObject({
       code: "InvalidInput",
       what: expect.stringMatching(`^${option} cannot be `),
