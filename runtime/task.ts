@@ -104,6 +104,8 @@ export async function drive<Result>(task: Task<Result>, off?: AbortSignal): Prom
     running.return();
     throw new ProtocolError({
       code: "Aborted",
+      // A signal that fires with an error says why the task will not resume.
+      reason: (off.reason instanceof ProtocolError ? off.reason.reason : undefined) ?? "Paused",
       what: "this device was switched off",
       todo: "Open it again and join the session's invitation to resume",
     });

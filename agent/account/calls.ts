@@ -166,8 +166,12 @@ export class Call {
         return await attempt();
       } catch (error) {
         if (!(error instanceof ProtocolError) || error.blamed.length > 0) throw error;
+        const { code, reason } = error;
+        // Nobody waits for the result after a restart, so the call does not resume.
+        if (reason === "Paused") throw this.#closed();
+        const isPeerOutdated = code === "Aborted" && reason === "Outdated";
         const isStale =
-          hash !== ledger.state.constitution.hash || /sealing key|"Outdated/.test(error.what);
+          hash !== ledger.state.constitution.hash || reason === "StaleKey" || isPeerOutdated;
         if (!isStale || attempts === ATTEMPTS || closing.aborted || this.signal.aborted)
           throw error;
       }

@@ -1,5 +1,6 @@
 /** Answers the invitations to an application's protocols. */
 import type { Awaitable } from "../../dsl/action.ts";
+import { ProtocolError } from "../../dsl/errors.ts";
 import type { Protocol } from "../../dsl/protocol.ts";
 import type { Participants } from "../../dsl/role.ts";
 import type { Asking } from "../../protocols/index.ts";
@@ -100,11 +101,13 @@ export class Handlers {
     try {
       if (outdated === true) {
         const what = `${from} runs version ${session.digest} of ${session.protocol}, which this device does not handle`;
-        throw this.#open.error(
-          "Outdated",
+        throw new ProtocolError({
+          code: "Outdated",
+          reason: "Declined",
           what,
-          "Upgrade the older device, or serve both versions with withVersions",
-        );
+          todo: "Upgrade the older device, or serve both versions with withVersions",
+          where: { device: this.#open.device.id },
+        });
       }
       const answer = await askWhileWanted({ ledger, signal, isLate }, (asking) =>
         handler(invitation, asking),

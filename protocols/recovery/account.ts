@@ -14,6 +14,7 @@ import { GuardianApproval, approval } from "./events.ts";
 import { recentSessions } from "../../runtime/ledger/live.ts";
 import { supportsFormat } from "../../runtime/ledger/format-support.ts";
 import type { Session } from "../../runtime/event/session.ts";
+import { showNoVeto } from "../../runtime/compat/abort-reasons.ts";
 
 /**
  * Where the account stands while guardians recover it: as before, with new devices that have no vote. Each guardian's
@@ -140,11 +141,9 @@ export function abortReasons(
  * sponsor's record has to agree.
  */
 function endedWithoutVeto(ledger: Ledger, session: Pick<Session, "id" | "participants">): boolean {
-  const isReaction = /^(Timeout|Aborted: the session was aborted by)/;
-  const isOwnDecision = /^(Timeout|Aborted: this device cancelled its part(?!: vetoed))/;
-  return (
-    abortReasons(ledger, session, "owner").every((reason) => isReaction.test(reason)) &&
-    abortReasons(ledger, session, "sponsor").every((reason) => isOwnDecision.test(reason))
+  return showNoVeto(
+    abortReasons(ledger, session, "owner"),
+    abortReasons(ledger, session, "sponsor"),
   );
 }
 

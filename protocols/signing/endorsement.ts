@@ -8,7 +8,7 @@ import { abortedStep } from "../../runtime/event/record.ts";
 import { membersOf } from "../../runtime/event/session.ts";
 import type { Session } from "../../runtime/event/session.ts";
 import type { Ledger } from "../../runtime/ledger/ledger.ts";
-import { abortPayload, fits } from "../../runtime/schema.ts";
+import { abortCauseOf } from "../../runtime/session/finish/abort-record.ts";
 import { waitUntil } from "../../runtime/time/wait-until.ts";
 
 /** Wire constant: the reason with which an approving judge leaves if it cannot sign. */
@@ -36,8 +36,8 @@ function verdictOf(judge: string, signing: Session, ledger: Ledger): Verdict | u
   const events = ledger.events({ session: signing.id, authors: [judge] });
   // A signer commits to its nonces only after it has approved.
   if (events.some(({ step }) => step === "Commit")) return accepted;
-  const left = events.find(({ step }) => step === abortedStep("signer"))?.payload;
+  const left = events.find(({ step }) => step === abortedStep("signer"));
   if (left === undefined) return undefined;
-  if (fits(abortPayload, left) && left.reason.endsWith(APPROVED_WITHOUT_SHARE)) return accepted;
+  if (abortCauseOf(left)?.detail === APPROVED_WITHOUT_SHARE) return accepted;
   return rejected("ReceiverRefused", `${judge} does not accept the event`);
 }

@@ -2,8 +2,8 @@
 import * as v from "valibot";
 import { byName } from "./by-name.ts";
 import { event } from "../../dsl/event.ts";
-import type { AbortPayload, AnyEvent } from "../../dsl/event.ts";
-import type { Blame, ProtocolError } from "../../dsl/errors.ts";
+import type { AnyEvent } from "../../dsl/event.ts";
+import type { Blame } from "../../dsl/errors.ts";
 import type { SignedEvent } from "./envelope.ts";
 import { readOrigin } from "./session.ts";
 import type { Session, SessionOrigin } from "./session.ts";
@@ -102,16 +102,8 @@ export function blamesOf(payload: unknown): readonly Blame[] {
 const longestReason = 200;
 const mostBlamed = 64;
 
-/** What the ledger is told of a failure. Errors hold no secrets, and neither do their codes. */
-export function abortRecord(error: ProtocolError, blamed: readonly Blame[]): AbortPayload {
-  return {
-    reason: shortened(`${error.code}: ${error.what}`),
-    blamed: plainBlames([...error.blamed, ...blamed]),
-  };
-}
-
-/** Cutting may split a surrogate pair, which has no encoding. */
-function shortened(reason: string): string {
+/** Cuts a text to the length that a record allows. Cutting may split a surrogate pair, which has no encoding. */
+export function shortened(reason: string): string {
   return reason.slice(0, longestReason).replaceAll(/\p{Surrogate}/gu, "\uFFFD");
 }
 

@@ -1,15 +1,9 @@
 /** The abort record of a device that does not have the session's version of the protocol. */
-import type { AbortPayload } from "../../dsl/event.ts";
 import type { SignedEvent } from "./envelope.ts";
-import { abortRecord, readRecord, recordStep } from "./record.ts";
-import { ProtocolError } from "../../dsl/errors.ts";
+import { readRecord, recordStep } from "./record.ts";
 
-const what = "it does not have this version of the protocol";
-
-export function unknownVersionRecord(reason: string | undefined): AbortPayload {
-  const whole = reason === undefined ? what : `${what}: ${reason}`;
-  return abortRecord(new ProtocolError({ code: "Outdated", what: whole, todo: "" }), []);
-}
+/** Part of the record format: devices of every release recognize the record by these words. */
+export const UNKNOWN_VERSION = "it does not have this version of the protocol";
 
 /** Such a record counts under any event name: its author cannot know the session's abort event. */
 export function isUnknownVersionRecord(event: SignedEvent): boolean {
@@ -19,6 +13,6 @@ export function isUnknownVersionRecord(event: SignedEvent): boolean {
     record.kind === "aborted" &&
     event.iteration === 0 &&
     record.blamed.length === 0 &&
-    record.reason.startsWith(`Outdated: ${what}`)
+    record.reason.startsWith(`Outdated: ${UNKNOWN_VERSION}`)
   );
 }

@@ -1,7 +1,16 @@
 /** How the aborts of a session end a wait. */
 import { ProtocolError } from "../../dsl/errors.ts";
-import type { Blame, ErrorPlace } from "../../dsl/errors.ts";
+import type { Blame, ErrorPlace, ProtocolErrorReason } from "../../dsl/errors.ts";
 import type { WaitScope, Watch } from "./watch.ts";
+
+/** What an abort record says. */
+export interface AbortCause {
+  readonly author: string;
+  readonly reason: ProtocolErrorReason;
+  readonly detail: string | undefined;
+  /** The record's text, for messages. */
+  readonly sentence: string;
+}
 
 /** The abort records of a session, from the point of view of one wait. */
 export interface Aborts {
@@ -11,6 +20,8 @@ export interface Aborts {
   readonly left: readonly string[];
   /** The first abort. Later ones usually only follow it. */
   readonly first?: { readonly author: string; readonly reason: string };
+  /** The abort that ends the session, or else the wait. If its author passed another on, that one. */
+  readonly cause?: AbortCause | undefined;
   /** Whether the aborts end the session for the waiting role. */
   readonly decided: boolean;
 }
@@ -52,14 +63,15 @@ export function abortWatch(wait: SessionWait): Watch<ProtocolError, never> {
 }
 
 export function abortedError(
-  { by, first, decided }: Aborts,
+  { by, cause, decided }: Aborts,
   where: ErrorPlace,
   blamed: readonly Blame[],
 ): ProtocolError {
-  const who = decided && first !== undefined ? first.author : by.join(", ");
-  const what = `the session was aborted by ${who}${quotedReason(first)}`;
+  const who = decided && cause !== undefined ? cause.author : by.join(", ");
+  const what = `the session was aborted by ${who}${quotedReason(cause?.sentence)}`;
   const todo = blamed.length === 0 ? startAgain : startWithoutBlamed;
-  return new ProtocolError({ code: "Aborted", what, todo, where, blamed });
+  const { reason = "Failed", detail } = cause ?? {};
+  return new ProtocolError({ code: "Aborted", reason, detail, what, todo, where, blamed });
 }
 
 /** The error, if at least `needed` members of the vetoing family have aborted. */
@@ -70,11 +82,11 @@ export function vetoError(
 ): ProtocolError | undefined {
   const by = [...new Set(left)].sort();
   if (by.length < needed) return undefined;
-  const what = `the session was vetoed by ${by.join(", ")}${quotedReason(first)}`;
-  return new ProtocolError({ code: "Aborted", what, todo: startAgain, where });
+  const what = `the session was vetoed by ${by.join(", ")}${quotedReason(first?.reason)}`;
+  return new ProtocolError({ code: "Aborted", reason: "Vetoed", what, todo: startAgain, where });
 }
 
 /** Another device wrote the text. In quotes, it cannot pass for part of the message. */
-function quotedReason(first: Aborts["first"]): string {
-  return first === undefined ? "" : `, for the reason ${JSON.stringify(first.reason)}`;
+function quotedReason(text: string | undefined): string {
+  return text === undefined ? "" : `, for the reason ${JSON.stringify(text)}`;
 }

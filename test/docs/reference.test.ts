@@ -3,6 +3,7 @@ import { existsSync, readFileSync, readdirSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { expect, it } from "vitest";
 import { diagnostics } from "../../dsl/check/diagnostics.ts";
+import { REASONS } from "../../dsl/reasons.ts";
 import manifest from "../../package.json" with { type: "json" };
 import { rules } from "../../runtime/monitor/rules.ts";
 
@@ -89,4 +90,8 @@ it("docs/api.md lists exactly the entry points", () => {
     .map((path) => manifest.name + path.slice(1));
   const listed = rowNames(prose("docs/api.md")).filter((name) => name.startsWith(manifest.name));
   expect(listed).toEqual(entries.toSorted());
+});
+
+it("lists every reason of an error", () => {
+  expect(rowNames(section("docs/errors.md", "Reasons"))).toEqual(REASONS.toSorted());
 });

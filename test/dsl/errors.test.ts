@@ -68,6 +68,14 @@ describe("a ProtocolError", () => {
     expect({ where: error.where, blamed: error.blamed }).toEqual({ where: {}, blamed: [] });
   });
 
+  it("has a reason as its own property, which defaults to a code of the same name", () => {
+    const reasonOf = (init: object) =>
+      Object.entries(new ProtocolError({ ...said, ...init })).find(([name]) => name === "reason");
+    expect(reasonOf({ reason: "Declined" })).toEqual(["reason", "Declined"]);
+    expect(reasonOf({})).toEqual(["reason", "Rejected"]);
+    expect(reasonOf({ code: "Aborted" })).toEqual(["reason", undefined]);
+  });
+
   it("has a code out of a closed list", () => {
     // The compiler refuses this object as soon as a code is added or taken away.
     const codes: Readonly<Record<ProtocolErrorCode, true>> = {

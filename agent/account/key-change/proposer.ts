@@ -41,6 +41,8 @@ export interface Execution {
 }
 
 const ATTEMPTS = 4;
+/** A peer that failed for one of these may succeed in the next attempt. */
+const TRANSIENT_REASONS = new Set<ProtocolError["reason"]>(["Timeout", "Expired", "StaleKey"]);
 
 export class Proposer {
   readonly #context: KeyContext;
@@ -232,7 +234,7 @@ export class Proposer {
         const missedLock =
           usesLock &&
           (state.nextToken("resharing") === token || state.lock("resharing")?.holder !== device.id);
-        const timedOut = error.code === "Timeout" || error.what.includes('"Timeout: ');
+        const timedOut = error.code === "Timeout" || TRANSIENT_REASONS.has(error.reason);
         const wentOffline = this.#blockers(plan, this.#isReady(plan)).length > 0;
         const isTransient =
           missedLock || wentOffline || timedOut || state.constitution.height > height;

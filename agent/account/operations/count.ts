@@ -92,7 +92,7 @@ export class Counters {
       const hasSkipped =
         others.length > 0 && floorOf(ledger, step) > ledger.state.counter(relationship).value;
       throw call.aborted(
-        hasSkipped ? "Outdated" : "Conflict",
+        hasSkipped ? "NoQuorum" : "Conflict",
         `did not get ${quorum} votes from ${voter.join(", ")}`,
         hasSkipped
           ? `The counter has skipped ahead after a recovery or a restore: upgrade aura-choreography on ${others.join(", ")}, and try again`

@@ -27,6 +27,7 @@ import {
 } from "../sharing.ts";
 import type { Resharings } from "./reshare.ts";
 import { endPostponement, postpone, postponedGuardians } from "../key-change/postponed.ts";
+import { readAbort } from "../../../runtime/session/finish/abort-record.ts";
 
 export class Entrusting {
   readonly #context: KeyContext;
@@ -105,7 +106,8 @@ export class Entrusting {
         `the ${key.keyset} key or its guardians have changed meanwhile`,
         "Check status(), and entrust it again if needed",
       );
-    const { reason = "Timeout", blamed = [] } = ledger.state.session(session.id) ?? {};
+    const { reason: record = "Timeout", blamed = [] } = ledger.state.session(session.id) ?? {};
+    const { code, reason, detail, sentence } = readAbort(record);
     const joined = authorsOf(ledger, session, "member", "Join");
     const heard =
       joined.length < key.members.length
@@ -113,8 +115,10 @@ export class Entrusting {
         : authorsOf(ledger, session, "member", "Acknowledge");
     const missing = key.members.filter((id) => !heard.includes(id));
     throw new ProtocolError({
-      code: reason.startsWith("Timeout") ? "Timeout" : "Aborted",
-      what: `the ${key.keyset} key did not reach ${missing.join(", ") || "the guardians"}: ${JSON.stringify(reason)}`,
+      code: code === "Timeout" ? code : "Aborted",
+      reason,
+      detail,
+      what: `the ${key.keyset} key did not reach ${missing.join(", ") || "the guardians"}: ${JSON.stringify(sentence)}`,
       todo: "Bring these guardians online and entrust the key again",
       missing,
       blamed,

@@ -36,6 +36,8 @@ import { SponsorAdmission } from "../recovery/admission.ts";
 import { isSuperseded } from "../recovery/superseded.ts";
 import { abortReasons, hasApproved } from "../../../protocols/recovery/account.ts";
 import { PACKAGES_SESSION } from "../packages.ts";
+import { readAbort } from "../../../runtime/session/finish/abort-record.ts";
+import { cancelRun } from "../../../runtime/session/run/cancel.ts";
 
 type RecoveryInvitation =
   typeof recoveryProtocol extends Protocol<infer Params, infer Who, infer Inputs, infer Result>
@@ -265,14 +267,18 @@ export class Recoveries {
         this.#isVetoed(attempt) &&
         recoveries.dealersOf(attempt).length < attempt.params.threshold
       )
-        run.cancel(
-          `vetoed: the user of ${abortedBy(ledger, attempt, "owner").join(", ")} does not want it${because(abortReasons(ledger, attempt, "owner")[0])}`,
+        cancelRun(
+          run,
+          "Vetoed",
+          `the user of ${abortedBy(ledger, attempt, "owner").join(", ")} does not want it${because(abortReasons(ledger, attempt, "owner")[0])}`,
         );
       else if (refusers.length > 0)
-        run.cancel(
-          `${refusers.join(", ")} refused the recovery or left it (${JSON.stringify(abortReasons(ledger, attempt, role)[0])})`,
+        cancelRun(
+          run,
+          "Declined",
+          `${refusers.join(", ")} refused the recovery or left it (${JSON.stringify(readAbort(abortReasons(ledger, attempt, role)[0] ?? "").sentence)})`,
         );
-      else if (this.#isSuperseded(attempt)) run.cancel(SUPERSEDED);
+      else if (this.#isSuperseded(attempt)) cancelRun(run, "Conflict", SUPERSEDED);
     };
     const end = (): void => {
       for (const stop of stops) stop();

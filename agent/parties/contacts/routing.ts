@@ -1,6 +1,7 @@
 /** Decides which events this device must deliver to a party. An invitation alone must not make it dial any address. */
 import type { SignedEvent } from "../../../runtime/event/envelope.ts";
-import { readRecord, recordStep } from "../../../runtime/event/record.ts";
+import { recordStep } from "../../../runtime/event/record.ts";
+import { abortCauseOf } from "../../../runtime/session/finish/abort-record.ts";
 import type { Card } from "./card.ts";
 import type { StoredPartyLedger } from "./stored-party-ledger.ts";
 
@@ -35,6 +36,6 @@ function relayOf(inbox: string): string {
 
 /** A cancellation looks the same. Timeouts and rejections come only from a party that has joined. */
 function isDecline(event: SignedEvent): boolean {
-  const record = recordStep(event.step)?.kind === "aborted" ? readRecord(event) : undefined;
-  return record?.kind === "aborted" && /^(?:Aborted|Outdated):/.test(record.reason);
+  const code = recordStep(event.step)?.kind === "aborted" && abortCauseOf(event)?.code;
+  return code === "Aborted" || code === "Outdated";
 }

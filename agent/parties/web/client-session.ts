@@ -26,6 +26,10 @@ import type { Session } from "../../../runtime/event/session.ts";
 import type { Ledger } from "../../../runtime/ledger/ledger.ts";
 import { Notifier } from "../../../runtime/time/notifier.ts";
 import { waitUntil } from "../../../runtime/time/wait-until.ts";
+import { reasonNamed } from "../../../dsl/reasons.ts";
+import { translateRefusal } from "../../../runtime/compat/abort-reasons.ts";
+import { abortCauseOf } from "../../../runtime/session/finish/abort-record.ts";
+import { cancelRun } from "../../../runtime/session/run/cancel.ts";
 
 export interface ClientSessionOptions {
   readonly url: string;
@@ -59,14 +63,14 @@ export class ClientSession {
     try {
       await this.#connect();
       await this.#until(() => this.#joined !== undefined, signal);
-      if (this.#joined === undefined) throw cancelled();
+      if (this.#joined === undefined) throw cancelled(signal);
       const { link, agent } = this.#joined;
       const participants = participantsOf(this.#protocol, [role].flat(), agent.device.id);
       const run = agent.start(this.#protocol, { ...this.#options, participants });
       const result = await run.result.finally(() => link.finish());
       await this.#until(() => false, signal);
       if (isCompleted(agent.ledger, run.session)) return result;
-      throw link.isPeerDone ? unfinished() : cancelled();
+      throw link.isPeerDone ? unfinished(agent.ledger, run.session) : cancelled(signal);
     } catch (error) {
       // An open connection stays until the server has the abort.
       if (this.#joined?.link.isDone !== true || this.#socket?.isOpen !== true) this.#close(error);
@@ -111,6 +115,7 @@ export class ClientSession {
         if (frame.type === "refusal")
           throw new ProtocolError({
             code: frame.code,
+            reason: reasonNamed(frame.reason ?? translateRefusal(frame.what)) ?? "Failed",
             what: printable(frame.what),
             todo: printable(frame.todo),
           });
@@ -159,7 +164,8 @@ export class ClientSession {
     if (this.#isClosed) return;
     [this.#isClosed, this.#failure] = [true, failure];
     this.#socket?.close(FINISHED);
-    for (const run of this.#joined?.agent.playing ?? []) run.cancel("the connection was lost");
+    for (const run of this.#joined?.agent.playing ?? [])
+      cancelRun(run, "Disconnected", "the connection was lost");
     this.#changes.notify();
   }
 
@@ -176,17 +182,25 @@ function isCompleted(ledger: Ledger, { id, participants }: Session): boolean {
   );
 }
 
-function unfinished(): ProtocolError {
+/** A server whose `save` throws writes neither a completion nor an abort. */
+function unfinished(ledger: Ledger, { id }: Session): ProtocolError {
+  const [cause] = ledger
+    .events({ session: id, authors: [SERVER] })
+    .flatMap((event) => abortCauseOf(event) ?? []);
   return new ProtocolError({
     code: "Aborted",
+    reason: cause?.reason ?? "SaveFailed",
+    detail: cause?.detail,
     what: "the server did not complete its role",
     todo: "See the server's onError for the cause",
   });
 }
 
-function cancelled(): ProtocolError {
+function cancelled(signal: AbortSignal | undefined): ProtocolError {
   return new ProtocolError({
     code: "Aborted",
+    reason: "Cancelled",
+    detail: typeof signal?.reason === "string" ? signal.reason : undefined,
     what: "the session was cancelled before the server answered",
     todo: "Call connect again to start a new one",
   });

@@ -73,6 +73,7 @@ export class ClientSocket {
     onFailure(
       new ProtocolError({
         code: "InvalidState",
+        reason: "Disconnected",
         what: `cannot connect to the server at ${new URL(url).host}${cause && ` (${cause})`}`,
         todo: "Check that it is running and serves this protocol at that URL",
       }),

@@ -1,10 +1,12 @@
 /** The server's side of one authenticated client's session. It outlives a dropped connection. */
 import type { WebSocket } from "ws";
+import type { ProtocolErrorReason } from "../../../dsl/errors.ts";
 import { present } from "../../../dsl/present.ts";
 import type { Participants } from "../../../dsl/role.ts";
 import { toHex } from "../../../runtime/crypto/hash.ts";
 import type { Device } from "../../../runtime/event/device.ts";
 import { makeReceipt } from "../../../runtime/receipt/make.ts";
+import { cancelRun } from "../../../runtime/session/run/cancel.ts";
 import { DeviceAgent } from "../../../runtime/session/open/agent.ts";
 import type { TimeSource } from "../../../runtime/time/time-source.ts";
 import { sameValue } from "../../../runtime/value/canonical.ts";
@@ -37,13 +39,10 @@ const CONNECTION_COST = 4096;
 /** How long a client may take to open its session, and to finish after the server has. */
 const [OPEN_SECONDS, FINISH_SECONDS] = [30, 3600];
 
-export function refuse(
-  socket: WebSocket,
-  code: Frame<"refusal">["code"],
-  what: string,
-  todo: string,
-): void {
-  socket.send(writeFrame({ type: "refusal", code, what, todo }));
+type Refusal = Omit<Frame<"refusal">, "type"> & { readonly reason: ProtocolErrorReason };
+
+export function refuse(socket: WebSocket, refusal: Refusal): void {
+  socket.send(writeFrame({ type: "refusal", ...refusal }));
   socket.close();
 }
 
@@ -87,7 +86,10 @@ export class ServerSession {
     this.#socket = socket;
     if (!this.#charge(CONNECTION_COST)) return;
     socket.on("message", (bytes: Buffer) => this.#socket === socket && this.#receive(bytes));
-    socket.on("close", (code) => code === FINISHED && void this.end("the client left"));
+    socket.on(
+      "close",
+      (code) => code === FINISHED && void this.end("Disconnected", "the client left"),
+    );
     send({
       type: "welcome",
       client: this.#clientId,
@@ -98,7 +100,7 @@ export class ServerSession {
     this.#link.attach(send, have);
   }
 
-  async end(reason: string): Promise<void> {
+  async end(reason: ProtocolErrorReason, why: string): Promise<void> {
     const { settings, onEnd, onError } = this.#options;
     const [socket, client, [run]] = [this.#socket, this.#client, this.#agent.playing];
     if (this.#isEnded) return;
@@ -106,13 +108,13 @@ export class ServerSession {
     this.#cancelTimer();
     onEnd();
     if (socket !== undefined && socket.readyState === socket.OPEN)
-      refuse(
-        socket,
-        "Aborted",
-        `the server ended the session: ${reason}`,
-        "Call connect again to start a new one",
-      );
-    run?.cancel(reason);
+      refuse(socket, {
+        code: "Aborted",
+        reason,
+        what: `the server ended the session: ${why}`,
+        todo: "Call connect again to start a new one",
+      });
+    if (run !== undefined) cancelRun(run, reason, why);
     await run?.result.catch(() => undefined);
     try {
       if (client !== undefined)
@@ -126,14 +128,14 @@ export class ServerSession {
     const { time } = this.#options;
     const deadline = Math.min(this.#heardAt + RESUME_SECONDS, this.#doneAt + FINISH_SECONDS);
     if (!this.#isStarted || time.epoch() >= deadline)
-      void this.end("the client was silent for too long");
+      void this.end("Disconnected", "the client was silent for too long");
     else this.#cancelTimer = time.at(deadline, () => this.#watch());
   }
 
   #charge(bytes: number): boolean {
     const { maxBytes } = this.#options;
     if ((this.#bytes += bytes) > maxBytes)
-      void this.end(`the client sent more than limits.sessionBytes (${maxBytes})`);
+      void this.end("LimitExceeded", `the client sent more than limits.sessionBytes (${maxBytes})`);
     return !this.#isEnded;
   }
 
@@ -143,11 +145,11 @@ export class ServerSession {
     try {
       const frame = readFrame(new Uint8Array(bytes));
       if (frame?.type !== "events" || !link.receive(frame))
-        return void this.end("the client sent an invalid message");
+        return void this.end("Rejected", "the client sent an invalid message");
       this.#heardAt = time.epoch();
       if (frame.isDone || frame.events.length === 0) link.flush();
     } catch {
-      return void this.end("the client sent an unreadable message");
+      return void this.end("Rejected", "the client sent an unreadable message");
     }
     if (this.#isStarted || link.party.session === undefined) return;
     this.#isStarted = true;
@@ -162,14 +164,15 @@ export class ServerSession {
   async #play(): Promise<void> {
     const { protocol, settings, hello, user } = this.#options;
     const [invitation] = this.#agent.invitations(protocol).now();
-    if (invitation === undefined) return this.end("its params are invalid, or it was cancelled");
+    if (invitation === undefined)
+      return this.end("Declined", "its params are invalid, or it was cancelled");
     const { id, params, participants, pace, digest } = invitation.session;
     const isAgreed = sameValue(
       { ...participants },
       participantsOf(protocol, hello.roles, this.#clientId),
     );
     if (!isAgreed || pace !== undefined || digest !== protocol.digest)
-      return this.end("it does not match the client's greeting");
+      return this.end("Rejected", "it does not match the client's greeting");
     const client = (this.#client = { user, params, session: id });
     let result: Promise<unknown> | undefined;
     try {
@@ -180,7 +183,7 @@ export class ServerSession {
       const joining: object = { inputs, save: (made: unknown) => settings.save?.(made, client) };
       if (!this.#isEnded) result = this.#agent.join(invitation, joining).result;
     } finally {
-      if (result === undefined) await this.end("it could not start its role");
+      if (result === undefined) await this.end("ActionFailed", "it could not start its role");
     }
     await result;
   }

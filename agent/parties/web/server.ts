@@ -116,7 +116,9 @@ class ProtocolService implements Service {
     this.#detach();
     for (const socket of this.#handshakes) socket.terminate();
     await Promise.all(
-      [...this.#sessions.values()].map((session) => session.end("it is shutting down")),
+      [...this.#sessions.values()].map((session) =>
+        session.end("ServerClosing", "it is shutting down"),
+      ),
     );
     await new Promise((resolve) => this.#sockets.close(resolve));
   }
@@ -151,12 +153,12 @@ class ProtocolService implements Service {
         await this.#greet(socket, request, readFrame(new Uint8Array(greeting)));
     } catch (error) {
       if (error instanceof ProtocolError && error.code === "Outdated")
-        refuse(
-          socket,
-          "Outdated",
-          "the server has an older version of aura-choreography",
-          "Upgrade the server",
-        );
+        refuse(socket, {
+          code: "Outdated",
+          reason: "Declined",
+          what: "the server has an older version of aura-choreography",
+          todo: "Upgrade the server",
+        });
       else socket.terminate();
     }
     if (socket.readyState !== socket.OPEN) await closed;
@@ -172,12 +174,12 @@ class ProtocolService implements Service {
     const known = this.#sessions.get(sha256Hex(frame.token));
     if (known !== undefined) return known.attach(socket, frame.type === "resume" ? frame.have : 0);
     if (frame.type === "resume")
-      return refuse(
-        socket,
-        "Aborted",
-        "the server no longer has the session: it restarted, or the connection was down too long",
-        "Call connect again to start a new one",
-      );
+      return refuse(socket, {
+        code: "Aborted",
+        reason: "ServerRestarted",
+        what: "the server no longer has the session: it restarted, or the connection was down too long",
+        todo: "Call connect again to start a new one",
+      });
     let user: unknown;
     try {
       user = await this.#settings.authenticate({ credential: frame.credential, request });
@@ -187,44 +189,44 @@ class ProtocolService implements Service {
     const isAdmitted = Boolean(user);
     if (isAdmitted) await this.#admit(socket, frame, user);
     else
-      refuse(
-        socket,
-        "NotAdmitted",
-        "the server did not authenticate this client",
-        "Pass a credential that it accepts",
-      );
+      refuse(socket, {
+        code: "NotAdmitted",
+        reason: "Declined",
+        what: "the server did not authenticate this client",
+        todo: "Pass a credential that it accepts",
+      });
   }
 
   async #admit(socket: WebSocket, hello: Frame<"hello">, user: unknown): Promise<void> {
     const [settings, token] = [this.#settings, sha256Hex(hello.token)];
     const protocol = versionsOf(this.#protocol).find(({ digest }) => digest === hello.digest);
     if (protocol === undefined)
-      return refuse(
-        socket,
-        "Outdated",
-        `the server runs another version of ${this.#protocol.name}`,
-        "Update the older side, or serve both versions with withVersions",
-      );
+      return refuse(socket, {
+        code: "Outdated",
+        reason: "Declined",
+        what: `the server runs another version of ${this.#protocol.name}`,
+        todo: "Update the older side, or serve both versions with withVersions",
+      });
     const roles = otherRoles(protocol, settings.role);
     if (!sameValue(hello.roles.toSorted(), roles.toSorted()))
-      return refuse(
-        socket,
-        "InvalidInput",
-        "the client must play exactly the roles that the server does not",
-        `Pass role: ${JSON.stringify(roles)}`,
-      );
+      return refuse(socket, {
+        code: "InvalidInput",
+        reason: "Declined",
+        what: "the client must play exactly the roles that the server does not",
+        todo: `Pass role: ${JSON.stringify(roles)}`,
+      });
     const secret = random(32);
     const sealingKey = isSealed(Object.values(protocol.scripts))
       ? await sealingKeyOf(secret)
       : undefined;
     if (socket.readyState !== socket.OPEN || this.#sessions.has(token)) return socket.terminate();
     if (this.sessions >= this.#limits.sessions)
-      return refuse(
-        socket,
-        "Aborted",
-        "the server has too many open sessions",
-        "Try again later, or raise its limits.sessions",
-      );
+      return refuse(socket, {
+        code: "Aborted",
+        reason: "ServerFull",
+        what: "the server has too many open sessions",
+        todo: "Try again later, or raise its limits.sessions",
+      });
     const session = new ServerSession({
       settings,
       protocol,

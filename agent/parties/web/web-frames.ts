@@ -29,6 +29,8 @@ const frame = v.union([
   v.object({
     type: v.literal("refusal"),
     code: v.picklist(["NotAdmitted", "Outdated", "InvalidInput", "Aborted"]),
+    /** A `ProtocolErrorReason`, perhaps of a newer release. Version 0.2 sends none, and ignores it. */
+    reason: v.optional(v.string()),
     what: v.string(),
     todo: v.string(),
   }),

@@ -128,7 +128,9 @@ export class Actions {
           ? commonContext(this.#env, known)
           : actionContext(this.#env, known, signal, receiver),
       );
-    const end = yield* answerOf(run, this.#hooks.waits.answerWatch(label, open, isWritten));
+    const end = yield* asAction(
+      answerOf(run, this.#hooks.waits.answerWatch(label, open, isWritten)),
+    );
     if ("answer" in end) return { value: end.answer };
     if (end.over instanceof ProtocolError) throw end.over;
     return undefined;
@@ -161,4 +163,24 @@ export class Actions {
 function isJournalled({ once, writes, purpose, isAgreed }: Compute): boolean {
   if (once === true || writes?.isSealed === true) return true;
   return (purpose === "value" || purpose === "branch") && isAgreed !== true;
+}
+
+/** An action's own `ProtocolError` keeps its code, and its reason unless that would promise that the session resumes. */
+function* asAction<Result>(task: Task<Result>): Task<Result> {
+  try {
+    return yield* task;
+  } catch (cause) {
+    if (!(cause instanceof ProtocolError) || (cause.reason ?? "Paused") !== "Paused") throw cause;
+    const { code, what, todo, where, blamed, missing } = cause;
+    throw new ProtocolError({
+      code,
+      reason: "ActionFailed",
+      what,
+      todo,
+      where,
+      blamed,
+      missing,
+      cause,
+    });
+  }
 }

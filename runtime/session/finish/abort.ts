@@ -1,11 +1,12 @@
 /** Aborts a role, and tells its waits about all aborts: its own, its callers' and its peers'. */
 import { ProtocolError } from "../../../dsl/errors.ts";
-import { abortRecord, abortedStep } from "../../event/record.ts";
+import { abortedStep } from "../../event/record.ts";
 import type { Aborts, SessionWait } from "../../wait/aborts.ts";
 import type { Notices } from "../observe/notices.ts";
 import { placeOf } from "../role/role-env.ts";
 import type { RoleEnv } from "../role/role-env.ts";
 import type { EventWriter } from "../send/write.ts";
+import { abortRecord } from "./abort-record.ts";
 import type { EndRecords } from "./end-records.ts";
 
 interface AbortHooks {
@@ -76,8 +77,18 @@ export class RoleAbort {
     const where = placeOf(this.env, label);
     if (thrown instanceof ProtocolError) {
       if (thrown.where.step !== undefined) return thrown;
-      const { code, what, todo, blamed, missing } = thrown;
-      return new ProtocolError({ code, what, todo, blamed, missing, where, cause: thrown });
+      const { code, reason, detail, what, todo, blamed, missing } = thrown;
+      return new ProtocolError({
+        code,
+        reason,
+        detail,
+        what,
+        todo,
+        blamed,
+        missing,
+        where,
+        cause: thrown,
+      });
     }
     return new ProtocolError({
       code: "ActionFailed",

@@ -4,10 +4,10 @@ import type { ErrorPlace } from "../../../dsl/errors.ts";
 import type { SignedEvent } from "../../event/envelope.ts";
 import { SessionCompleted, abortedStep, completedStep, recordStep } from "../../event/record.ts";
 import { isUnknownVersionRecord } from "../../event/unknown-version.ts";
-import { abortPayload, fits } from "../../schema.ts";
 import { startWithoutBlamed } from "../../wait/aborts.ts";
 import type { Aborts } from "../../wait/aborts.ts";
 import type { RoleEnv } from "../role/role-env.ts";
+import { abortCauseOf } from "./abort-record.ts";
 import type { Confirmation } from "./confirmation.ts";
 
 type Env = Pick<RoleEnv, "ledger" | "session" | "script" | "device" | "monitor" | "past">;
@@ -49,15 +49,22 @@ export class EndRecords {
     const authorsOf = (some: readonly SignedEvent[]) => some.map(({ author }) => author);
     const by = [...new Set([...authorsOf(events), ...(outer.decided ? outer.by : [])])].sort();
     const ofRole = events.filter(({ step }) => step === abortedStep(from));
-    const decided =
-      outer.decided ||
-      events.some((event) => this.#isOwn(event)) ||
-      events.some((event) => this.#isDecisive(event) && !(isOptional && ofRole.includes(event)));
-    const [{ author, payload } = { author: "", payload: undefined }] = events;
-    const aborts = { by, left: authorsOf(ofRole), decided };
-    return fits(abortPayload, payload)
-      ? { ...aborts, first: { author, reason: payload.reason } }
-      : aborts;
+    const deciding = events.find(
+      (event) =>
+        this.#isOwn(event) || (this.#isDecisive(event) && !(isOptional && ofRole.includes(event))),
+    );
+    const ending = deciding ?? (outer.decided ? undefined : (ofRole[0] ?? events[0]));
+    const last = ending === undefined ? outer.cause : abortCauseOf(ending);
+    const causes = events.flatMap((event) => abortCauseOf(event) ?? []);
+    const cause =
+      causes.find(({ reason, detail }) => reason === last?.reason && detail === last.detail) ??
+      last;
+    const decided = outer.decided || deciding !== undefined;
+    const aborts = { by, left: authorsOf(ofRole), decided, cause };
+    const [first] = causes;
+    return first === undefined
+      ? aborts
+      : { ...aborts, first: { author: first.author, reason: first.sentence } };
   }
 
   /**
@@ -104,6 +111,7 @@ export class EndRecords {
     if (!isOver || this.#hasWritten(step, iteration)) return;
     throw new ProtocolError({
       code: "Aborted",
+      reason: "Failed",
       what: "this device has already recorded the end of its role",
       todo: startWithoutBlamed,
       where,

@@ -43,6 +43,7 @@ import { Feed } from "./feed.ts";
 import { Invitations } from "./invitations.ts";
 import type { Invitation } from "./invitations.ts";
 import { ServedVersions, versionsOf } from "./versions.ts";
+import { Cancellation } from "../run/cancel.ts";
 
 export interface AgentOptions {
   readonly device: Device;
@@ -265,7 +266,7 @@ export class DeviceAgent {
       return declineUnknownVersion({ ...this.#options, session }, script, reason);
     }
     this.#play<Params, Who, Brought, Result>(protocol, session, {
-      signal: AbortSignal.abort(reason ?? "it declined the invitation"),
+      signal: AbortSignal.abort(new Cancellation("Declined", reason)),
     });
   }
 
@@ -306,7 +307,10 @@ export class DeviceAgent {
     const own = Object.entries(scripts).filter(([role]) => roles.includes(role));
     if (own.length > 0) announce({ ...this.#options, session });
     const refusal = await groupKeyFault(session, this.#options);
-    const refused = refusal === undefined ? {} : { signal: AbortSignal.abort(refusal) };
+    const refused =
+      refusal === undefined
+        ? {}
+        : { signal: AbortSignal.abort(new Cancellation("Declined", refusal)) };
     const world = {
       ...this.#options,
       ...more,

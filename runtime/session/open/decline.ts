@@ -1,15 +1,17 @@
 /** Declining a session whose scripts this device does not have. */
+import { ProtocolError } from "../../../dsl/errors.ts";
 import { event } from "../../../dsl/event.ts";
 import type { Script } from "../../../dsl/projection/script.ts";
 import { abortedStep } from "../../event/record.ts";
 import { rolesPlayedBy } from "../../event/session.ts";
-import { unknownVersionRecord } from "../../event/unknown-version.ts";
+import { UNKNOWN_VERSION } from "../../event/unknown-version.ts";
 import { abortPayload } from "../../schema.ts";
 import { drive } from "../../task.ts";
 import { hasEnded } from "../journal/secret.ts";
 import { eraseRoleSecrets } from "../run/driver.ts";
 import { writeRecord } from "../send/write.ts";
 import type { Participant } from "../send/write.ts";
+import { abortRecord } from "../finish/abort-record.ts";
 
 /**
  * Aborts each role of this device, and erases its secrets if it had joined under a version it no longer has.
@@ -22,12 +24,14 @@ export function declineUnknownVersion(
   reason?: string,
 ): void {
   const { session, device, ledger, time } = participant;
+  const what = reason === undefined ? UNKNOWN_VERSION : `${UNKNOWN_VERSION}: ${reason}`;
+  const refusal = new ProtocolError({ code: "Outdated", reason: "Declined", what, todo: "" });
   for (const role of rolesPlayedBy(session.participants, device.id)) {
     if (hasEnded({ ledger, device: device.id }, session.id, role)) continue;
     writeRecord(participant, {
       step: abortedStep(role),
       event: event(script.abort.name, abortPayload, "device"),
-      payload: unknownVersionRecord(reason),
+      payload: abortRecord(refusal, []),
       place: { protocol: session.protocol, role, device: device.id },
     });
     const ended = { session, device, ledger, time, script: { ...script, role }, inputs: undefined };

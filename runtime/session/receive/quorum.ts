@@ -87,11 +87,11 @@ function tooFew(wait: QuorumWait): ProtocolError {
   const what =
     uncounted.size === 0 ? refused : authors.length === 1 ? declined : `${few}: ${declined}`;
   const blamed = collector.blamed();
-  const [code, todo] =
+  const [code, reason, todo] =
     blamed.length === 0
-      ? (["Aborted", startAgain] as const)
-      : (["Rejected", startWithoutBlamed] as const);
-  return new ProtocolError({ code, what, todo, where: place, blamed });
+      ? (["Aborted", "NoQuorum", startAgain] as const)
+      : (["Rejected", "Rejected", startWithoutBlamed] as const);
+  return new ProtocolError({ code, reason, what, todo, where: place, blamed });
 }
 
 function timedOut(wait: QuorumWait): ProtocolError {

@@ -20,7 +20,13 @@ export function pinnedContributions(
     andThen(awaited(readPayload(pins.collect.event, payload)), (reading) => {
       if ("value" in reading) return Object.freeze({ author, payload: reading.value, hash });
       const what = `the pin names an event of ${author} that this device cannot read: ${reading.issue}`;
-      throw new ProtocolError({ code: "Aborted", what, todo: startAgain, cause: reading.cause });
+      throw new ProtocolError({
+        code: "Aborted",
+        reason: "Failed",
+        what,
+        todo: startAgain,
+        cause: reading.cause,
+      });
     });
   return allOf(pinnedBy(pin, pins, (hash) => ledger.get(hash)).map(read));
 }

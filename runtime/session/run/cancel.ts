@@ -1,6 +1,6 @@
 /** Stops a role when the application cancels it or shuts down. */
 import { ProtocolError } from "../../../dsl/errors.ts";
-import type { ErrorPlace } from "../../../dsl/errors.ts";
+import type { ErrorPlace, ProtocolErrorReason } from "../../../dsl/errors.ts";
 import { startAgain } from "../../wait/aborts.ts";
 import type { RoleAbort } from "../finish/abort.ts";
 import { placeOf } from "../role/role-env.ts";
@@ -28,8 +28,41 @@ export function obeySignals(
   };
 }
 
-function cancelled(reason: unknown, where: ErrorPlace): ProtocolError {
-  const why = typeof reason === "string" ? `: ${reason}` : "";
-  const what = `this device cancelled its part${why}`;
-  return new ProtocolError({ code: "Aborted", what, todo: startAgain, where, cause: reason });
+/** A signal's reason that only the library can make, so that no user's text passes for one. */
+export class Cancellation {
+  readonly reason: ProtocolErrorReason;
+  readonly detail: string | undefined;
+
+  constructor(reason: ProtocolErrorReason, detail?: string) {
+    [this.reason, this.detail] = [reason, detail];
+  }
+}
+
+/** Like `run.cancel(detail)`, with another reason than `Cancelled`. */
+export function cancelRun(
+  run: { cancel(reason: unknown): void },
+  reason: ProtocolErrorReason,
+  detail: string,
+): void {
+  run.cancel(new Cancellation(reason, detail));
+}
+
+/** The error of a role whose signal fired with `given`. */
+export function cancelled(given: unknown, where: ErrorPlace): ProtocolError {
+  const isOwn = given instanceof Cancellation;
+  const { reason, detail } = isOwn
+    ? given
+    : new Cancellation("Cancelled", typeof given === "string" ? given : undefined);
+  // Guardians take a sponsor that "cancelled its part" for one that was not vetoed.
+  const ending = reason === "Vetoed" ? "the session was vetoed" : "this device cancelled its part";
+  const why = detail ?? (reason === "Declined" ? "it declined the invitation" : undefined);
+  return new ProtocolError({
+    code: "Aborted",
+    reason,
+    detail,
+    what: why === undefined ? ending : `${ending}: ${why}`,
+    todo: startAgain,
+    where,
+    cause: isOwn ? why : given,
+  });
 }

@@ -19,6 +19,7 @@ export function abortAtExpiry(role: RoleAbort): () => void {
     role.abort(
       new ProtocolError({
         code: "Timeout",
+        reason: "Expired",
         what: `the session expired at epoch ${expires}`,
         todo,
         where: { protocol, role: script.role, device: device.id },

@@ -73,6 +73,7 @@ export function sealingKeysFor(
       if (!rolesPlayedBy(participants, device).some(hasSealedStep)) return [];
       throw new ProtocolError({
         code: "InvalidState",
+        reason: "StaleKey",
         what: `${device} has not published a sealing key`,
         todo: "Call offerSealingKey on that device at startup, and await whenSealable here",
         where: { device },
@@ -95,6 +96,7 @@ export function* keyFor(device: string, session: Session, wait: SessionWait): Ta
   if (name === undefined) {
     throw new ProtocolError({
       code: "InvalidInput",
+      reason: "StaleKey",
       what: `a step is sealed to ${device}, but the session has no sealing key for it`,
       todo: "Use devices of the account, and open the session with their published sealing keys",
       where: place,
@@ -109,6 +111,7 @@ export function* keyFor(device: string, session: Session, wait: SessionWait): Ta
     atDeadline: () =>
       new ProtocolError({
         code: "Timeout",
+        reason: "StaleKey",
         what: `the sealing key that the session names for ${device} is not here`,
         todo: "Start a new session, once the latest key of this device has arrived",
         where: place,

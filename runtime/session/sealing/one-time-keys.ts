@@ -66,6 +66,7 @@ export function* missingSealingKey(
   if (secret !== undefined) return undefined;
   return new ProtocolError({
     code: "Outdated",
+    reason: "StaleKey",
     what: `the session names a sealing key that ${device.id} does not have: it was already used, or belongs to another device`,
     todo: "Start a new session, once the latest key of this device has arrived",
     where: { device: device.id },

@@ -77,9 +77,9 @@ it("can be retried on the same device after a veto, and keeps the threshold with
   const w = await entrusted(["phone", "laptop"], ["bob"]);
   await w.close("phone");
   w.device("laptop").policy = { recovery: () => false };
-  await expect(w.run((await w.recover("bob", "new", ["phone"])).recovered)).rejects.toThrow(
-    /laptop does not want it/,
-  );
+  const vetoed = w.run((await w.recover("bob", "new", ["phone"])).recovered);
+  await expect(vetoed).rejects.toThrow(/laptop does not want it/);
+  await expect(vetoed).rejects.toMatchObject({ reason: "Vetoed" });
   await w.settle();
   expect(await w.on("new").shares.all()).toEqual([]);
   await w.close("new", "laptop");

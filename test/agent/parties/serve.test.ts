@@ -9,6 +9,7 @@ import { checkout } from "../../../examples/42-checkout/generated/checkout.proto
 import { checkReceipt, virtualClock } from "../../../runtime/index.ts";
 import { eventually } from "../relay/harness.ts";
 import { localServer } from "./http.ts";
+import { compute } from "../../runtime/scripts.ts";
 
 async function site() {
   const { server, url } = await localServer();
@@ -88,17 +89,66 @@ it("tells the client about a failure on the server, without its details", async 
   const { shop, customer } = await site();
   const errors: unknown[] = [];
   const failing = { ...shop, onError: (error: unknown) => void errors.push(error) };
-  for (const option of ["inputs", "authenticate", "save"]) {
+  const reasons = { inputs: "ActionFailed", authenticate: "Declined", save: "SaveFailed" };
+  for (const [option, reason] of Object.entries(reasons)) {
     const service = serve(checkout, {
       ...failing,
       [option]: () => Promise.reject(new Error("database password")),
     });
     const ending = await connect(checkout, customer).result.catch((error: unknown) => error);
     expect(ending, option).toBeInstanceOf(Error);
+    expect(ending, option).toMatchObject({ reason });
     expect(String(ending)).not.toContain("password");
     await service.close();
   }
   expect(errors).toHaveLength(3);
+});
+
+it("gives both sides the reason for which a session ended", async () => {
+  const { shop, customer } = await site();
+  const errors: unknown[] = [];
+  /** Serves the shop with an extra first step, and connects. Resolves once the server has begun. */
+  const begin = async (action: () => Promise<never>) => {
+    let hasBegun = false;
+    const first = compute("Price", () => {
+      hasBegun = true;
+      return action();
+    });
+    const scripts = Object.fromEntries(
+      Object.entries(checkout.scripts).map(([role, script]) => [
+        role,
+        role === "shop" ? { ...script, steps: [first, ...script.steps] } : script,
+      ]),
+    );
+    const service = serve(
+      { ...checkout, scripts },
+      {
+        ...shop,
+        limits: { sessions: 1 },
+        onError: (error) => void errors.push(error),
+      },
+    );
+    const run = connect(checkout, customer);
+    await eventually(() => hasBegun).toBe(true);
+    const expectBoth = async (expected: object): Promise<void> => {
+      await expect(run.result).rejects.toMatchObject({ code: "Aborted", ...expected });
+      await eventually(() => errors.length).toBe(1);
+      expect(errors.pop()).toMatchObject(expected);
+      await service.close();
+    };
+    return { service, run, expectBoth };
+  };
+  const throwing = await begin(() => Promise.reject(new Error("no price")));
+  await throwing.expectBoth({ reason: "ActionFailed" });
+
+  const cancelled = await begin(() => new Promise(() => undefined));
+  cancelled.run.cancel("Timeout: x");
+  await cancelled.expectBoth({ reason: "Cancelled", detail: "Timeout: x" });
+
+  const busy = await begin(() => new Promise(() => undefined));
+  await expect(connect(checkout, customer).result).rejects.toMatchObject({ reason: "ServerFull" });
+  await busy.service.close();
+  await busy.expectBoth({ reason: "ServerClosing" });
 });
 
 it("limits handshakes, message sizes and session bytes", async () => {
@@ -128,7 +178,9 @@ it("limits handshakes, message sizes and session bytes", async () => {
     params: { item: "tea" },
     inputs: { address: "x".repeat(9000) },
   };
-  await expect(connect(checkout, long).result).rejects.toThrow(/limits.sessionBytes/);
+  const { result } = connect(checkout, long);
+  await expect(result).rejects.toThrow(/limits.sessionBytes/);
+  await expect(result).rejects.toMatchObject({ reason: "LimitExceeded" });
 });
 
 it.each(["client", "server"])("the %s detects a half-open connection", async (side) => {
@@ -152,6 +204,9 @@ it.each(["client", "server"])("the %s detects a half-open connection", async (si
   for (let second = 0; second < 21; second += 1) clientTime.advance(1);
   expect(await run.result.then(({ order }) => order, String)).toMatch(
     side === "server" ? /no longer has the session/ : /^tea to/,
+  );
+  expect(await run.result.catch((error: unknown) => error)).toMatchObject(
+    side === "server" ? { reason: "ServerRestarted" } : {},
   );
   expect(sockets).toHaveLength(2);
 });

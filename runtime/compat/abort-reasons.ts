@@ -1,0 +1,87 @@
+/**
+ * The sentences that released devices (formats 1 and 2) write in abort records and refusals, which have no field for a
+ * reason. These patterns describe data that exists: never reword them.
+ */
+import type { ProtocolErrorReason } from "../../dsl/errors.ts";
+
+type Sentences = readonly (readonly [RegExp, ProtocolErrorReason])[];
+
+/** The first match wins. A pattern's group is the text that a user gave. */
+const RECORDS: Sentences = [
+  [/^Aborted: this device cancelled its part: it declined the invitation$/, "Declined"],
+  [/^Aborted: this device cancelled its part: (its handler failed)$/, "Declined"],
+  [/^Aborted: this device cancelled its part(?:: (.*))?$/s, "Cancelled"],
+  [/^Outdated: it does not have this version of the protocol(?:: (.*))?$/s, "Declined"],
+  [/^Rejected: this device does not approve of /, "Declined"],
+  [/^Aborted: the session was vetoed by /, "Vetoed"],
+  [/^Timeout: the session (?:expired|ran out of time) at /, "Expired"],
+  [/^(?:Outdated|Timeout|Invalid\w+): .*sealing key/, "StaleKey"],
+  [/^Aborted: (?:only \d+ of \d+ devices can|what \S+ wrote does not|a pin of ')/, "NoQuorum"],
+  [
+    /^Aborted: (?:this device has (?:already rec|written bef)|the (?:next attempt is made|pin names an|event of \S+ was ref|session was (?:aborted|given up) by))/,
+    "Failed",
+  ],
+  [/^Aborted: /, "AbortStep"],
+];
+
+/** A record that passes on another device's abort quotes it as JSON, and may be cut off inside the quotation. */
+const PASSED_ON =
+  /^Aborted: the session was (?:aborted|given up) by [^"]*"((?:[^"\\\p{Cc}]|\\["\\bfnrt]|\\u[\da-f]{4})*)/u;
+
+/** Released devices match a record's code and these words, so they must stay at its start. */
+const OPENING =
+  /^\w+:(?: this device cancelled its part| the session was aborted by| it does not have this version of the protocol)?/;
+
+const REFUSALS: Sentences = [
+  [/too many open sessions$/, "ServerFull"],
+  [/^the server no longer has/, "ServerRestarted"],
+  [/shutting down$/, "ServerClosing"],
+  [/sessionBytes/, "LimitExceeded"],
+  [/too long$/, "Disconnected"],
+  [/start its role$/, "ActionFailed"],
+  [/(?:sent an \w+ message|'s greeting)$/, "Rejected"],
+];
+
+interface Translation {
+  readonly reason?: ProtocolErrorReason | undefined;
+  readonly detail?: string | undefined;
+}
+
+function translate(sentence: string, sentences: Sentences): Translation {
+  const [pattern, reason] = sentences.find(([each]) => each.test(sentence)) ?? [];
+  return { reason, detail: pattern?.exec(sentence)?.[1] };
+}
+
+/** The reason that an abort record's sentence stands for, if it says more than its code. */
+export function translateRecord(sentence: string): Translation {
+  return translate(sentence, RECORDS);
+}
+
+/** The start of a record's sentence that released devices depend on. */
+export function openingOf(sentence: string): string {
+  return OPENING.exec(sentence)?.[0] ?? "";
+}
+
+/** The sentence of the record that this one passes on. */
+export function quotedRecord(sentence: string): string | undefined {
+  const quoted = PASSED_ON.exec(sentence)?.[1];
+  return quoted === undefined ? undefined : String(JSON.parse(`"${quoted}"`));
+}
+
+/** The reason for which a released server refused a client. */
+export function translateRefusal(sentence: string): ProtocolErrorReason {
+  return translate(sentence, REFUSALS).reason ?? "Declined";
+}
+
+/**
+ * Whether the records of a recovery's owners and sponsor show that it ended without a veto. Guardians of all releases
+ * must reach the same verdict on the same records, so this rule reads the sentences as format 2 does.
+ */
+export function showNoVeto(owners: readonly string[], sponsors: readonly string[]): boolean {
+  const isReaction = /^(Timeout|Aborted: the session was aborted by)/;
+  const isOwnDecision = /^(Timeout|Aborted: this device cancelled its part(?!: vetoed))/;
+  return (
+    owners.every((sentence) => isReaction.test(sentence)) &&
+    sponsors.every((sentence) => isOwnDecision.test(sentence))
+  );
+}

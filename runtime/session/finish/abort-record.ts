@@ -1,0 +1,67 @@
+/**
+ * Writes and reads the reason of an abort record. Released devices refuse any new field, and match how the record's
+ * sentence starts and ends. So a sentence that does not already stand for its reason gets a tag after its fixed opening,
+ * where no text that a user gave can stand:
+ *
+ *     Aborted: this device cancelled its part [reason=Declined]: not today
+ */
+import type { Blame, ProtocolError } from "../../../dsl/errors.ts";
+import type { AbortPayload } from "../../../dsl/event.ts";
+import { reasonNamed } from "../../../dsl/reasons.ts";
+import { openingOf, quotedRecord, translateRecord } from "../../compat/abort-reasons.ts";
+import type { SignedEvent } from "../../event/envelope.ts";
+import { plainBlames, readRecord, shortened } from "../../event/record.ts";
+import type { AbortCause } from "../../wait/aborts.ts";
+
+type Reading = Omit<AbortCause, "author"> & {
+  /** The code of the author's error. */
+  readonly code: string;
+};
+
+/** The payload that tells the other devices of a failure. Errors hold no secrets. */
+export function abortRecord(error: ProtocolError, blamed: readonly Blame[]): AbortPayload {
+  const { code, what, reason = "Failed" } = error;
+  const sentence = shortened(`${code}: ${what}`);
+  const opening = openingOf(sentence);
+  const tag = readAbort(sentence).reason === reason ? "" : ` [reason=${reason}]`;
+  return {
+    reason: shortened(opening + tag + sentence.slice(opening.length)),
+    blamed: plainBlames([...error.blamed, ...blamed]),
+  };
+}
+
+/** Every wait looks at all of its session's aborts after each event. */
+const causes = new WeakMap<SignedEvent, (AbortCause & Reading) | undefined>();
+
+/** Why the event's author aborted; `undefined` if it is not an abort record. */
+export function abortCauseOf(event: SignedEvent): (AbortCause & Reading) | undefined {
+  if (!causes.has(event)) {
+    const record = readRecord(event);
+    causes.set(
+      event,
+      record.kind === "aborted" ? { ...readAbort(record.reason), author: event.author } : undefined,
+    );
+  }
+  return causes.get(event);
+}
+
+/**
+ * Reads the text of an abort record from any release. The returned `sentence` has no tag.
+ *
+ * @param outerName the name in the tag of a record that quotes this one
+ */
+export function readAbort(text: string, outerName?: string): Reading {
+  const opening = openingOf(text);
+  const [tag = "", ownName] = /^ \[reason=(\w+)\]/.exec(text.slice(opening.length)) ?? [];
+  const name = outerName ?? ownName;
+  const sentence = opening + text.slice(opening.length + tag.length);
+  const [code = ""] = text.split(":", 1);
+  const quoted = quotedRecord(sentence);
+  if (quoted !== undefined) return { ...readAbort(quoted, name), code, sentence };
+  const translation = translateRecord(sentence);
+  const named = reasonNamed(name ?? translation.reason ?? code);
+  // An aborted session never resumes, whatever its record claims.
+  const reason = named === undefined || named === "Paused" ? "Failed" : named;
+  const detail = reason === "AbortStep" ? sentence.slice(code.length + 2) : translation.detail;
+  return { code, reason, detail, sentence };
+}
