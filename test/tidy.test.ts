@@ -6,6 +6,7 @@ import manifest from "../package.json" with { type: "json" };
 import { ambientUses, hostUses } from "./tidy/ambient.ts";
 import { anyTypes, lameTests, notesToSelf, silencedChecks, spreadLiterals } from "./tidy/bans.ts";
 import { castsOf } from "./tidy/casts.ts";
+import { abortsWithoutReason, branchesOnText } from "./tidy/errors.ts";
 import { circles, importsOf, wrongImports } from "./tidy/imports.ts";
 import { longFunctions } from "./tidy/size.ts";
 import * as tree from "./tidy/source.ts";
@@ -26,6 +27,14 @@ const ambientAllowed: Readonly<Record<string, readonly string[]>> = {
   "runtime/time/wall-clock.ts": ["Date.now", "performance.now", "setTimeout", "setImmediate"],
   "runtime/crypto/system-entropy.ts": ["getRandomValues"],
 };
+
+/** The files that must read a text, because nothing else carries the fact. */
+const textReaders = new Set([
+  // Its opening words are part of the record format.
+  "runtime/event/unknown-version.ts",
+  // cborg's errors have no codes.
+  "runtime/value/cbor.ts",
+]);
 
 const all = tree.readSources();
 const published: readonly string[] = tree.publishedFolders;
@@ -94,6 +103,14 @@ describe("sources", () => {
       const strangers = readdirSync(join(folder, "actions")).filter((file) => !roles.has(file));
       expect(strangers, `protocols/${name}/actions has no role's`).toEqual([]);
     }
+  });
+
+  it("never branch on the wording of an error", () => {
+    expectNone(written.filter(({ path }) => !textReaders.has(path)).flatMap(branchesOnText));
+  });
+
+  it("give every Aborted error a reason", () => {
+    expectNone(written.flatMap(abortsWithoutReason));
   });
 
   it("have no any", () => {
