@@ -3,21 +3,21 @@
  * two that run for the same device cannot both set a mark; and it is on the disk before anyone learns
  * that it was set.
  */
-import type { Files } from "../../runtime/store/files.ts";
-import { nodeFiles } from "../../runtime/store/node-files.ts";
+import type { FileAccess } from "../../runtime/store/files.ts";
+import { nodeFileAccess } from "../../runtime/store/node-file-access.ts";
 import { stored } from "./storage.ts";
 import { refuseNewerFolder } from "../../runtime/store/folder-format.ts";
 
 export class BurnFolder {
   readonly #folder: string;
-  readonly #files: Files;
+  readonly #files: FileAccess;
 
   /**
    * @param folder made where it is not there. It belongs with the device's key share: a backup of the
    *   one must never be restored with an older copy of the other
    * @param files those of Node where not given
    */
-  constructor(folder: string, files: Files = nodeFiles) {
+  constructor(folder: string, files: FileAccess = nodeFileAccess) {
     [this.#folder, this.#files] = [folder, files];
     stored(`cannot record used nonces in ${folder}`, () => {
       files.makeFolder(folder);

@@ -5,7 +5,7 @@
 import { ProtocolError } from "../../dsl/errors.ts";
 import { utf8ToBytes } from "../../runtime/crypto/hash.ts";
 import { openAtRest, passphraseKey } from "../../runtime/crypto/vault.ts";
-import type { Files } from "../../runtime/store/files.ts";
+import type { FileAccess } from "../../runtime/store/files.ts";
 
 const KEY_FILE = "machine.key";
 const SALT_FILE = "passphrase.salt";
@@ -16,7 +16,7 @@ const SALT_FILE = "passphrase.salt";
  * @throws ProtocolError `Storage` if the key or passphrase opens none of its files
  */
 export function format0Key(
-  files: Files,
+  files: FileAccess,
   folder: string,
   passphrase: string | undefined,
 ): Uint8Array | undefined {

@@ -1,7 +1,7 @@
 /** Refuses a key store that a newer release has written to, before any of its records is replaced or erased. */
 import { refuseNewerSealed } from "../../runtime/crypto/vault.ts";
 import { refuseNewerMessage } from "../../runtime/value/newer-message.ts";
-import type { Files } from "../../runtime/store/files.ts";
+import type { FileAccess } from "../../runtime/store/files.ts";
 import { refuseNewerFolder } from "../../runtime/store/folder-format.ts";
 import { SEALED } from "./vault-key.ts";
 
@@ -9,7 +9,7 @@ import { SEALED } from "./vault-key.ts";
 const KEY_FILE_VERSION = 1;
 
 /** @throws ProtocolError `Outdated` */
-export function refuseNewerKeyStore(files: Files, folder: string): void {
+export function refuseNewerKeyStore(files: FileAccess, folder: string): void {
   refuseNewerFolder(files, folder);
   for (const name of files.list(folder)) {
     const path = `${folder}/${name}`;
@@ -19,7 +19,7 @@ export function refuseNewerKeyStore(files: Files, folder: string): void {
 }
 
 /** Another process may have just erased the file. One that is unreadable is reported when it is loaded. */
-function tryRead(files: Files, path: string): Uint8Array {
+function tryRead(files: FileAccess, path: string): Uint8Array {
   try {
     return files.read(path);
   } catch {

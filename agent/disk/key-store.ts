@@ -10,8 +10,8 @@ import { decode, encode } from "../../runtime/value/cbor.ts";
 import type { CborValue } from "../../runtime/value/cbor.ts";
 import type { ErasableSecrets } from "../../runtime/event/erasable.ts";
 import { TEMPORARY, createWhole, writeWhole } from "../../runtime/store/files.ts";
-import type { Files } from "../../runtime/store/files.ts";
-import { nodeFiles } from "../../runtime/store/node-files.ts";
+import type { FileAccess } from "../../runtime/store/files.ts";
+import { nodeFileAccess } from "../../runtime/store/node-file-access.ts";
 import { stored } from "./storage.ts";
 import {
   SEALED,
@@ -39,7 +39,7 @@ const limits = Object.freeze({ maxBytes: 1 << 20, maxDepth: 16 });
 /** All of its methods throw a ProtocolError `Storage` where the disk fails, or the key is not the right one. */
 export class KeyStore {
   readonly #options: KeyStoreOptions;
-  readonly #files: Files;
+  readonly #files: FileAccess;
   #key: Uint8Array | undefined;
   /** Whether a change of key may be unfinished: at first, and after `setPassphrase`. */
   #isChangingKey = true;
@@ -50,7 +50,7 @@ export class KeyStore {
    *
    * @param files those of Node where not given
    */
-  constructor(options: KeyStoreOptions, files: Files = nodeFiles) {
+  constructor(options: KeyStoreOptions, files: FileAccess = nodeFileAccess) {
     this.#options = options;
     this.#files = files;
   }

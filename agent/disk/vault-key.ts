@@ -9,7 +9,7 @@ import { toHex } from "../../runtime/crypto/hash.ts";
 import { openAtRest, passphraseKey, sealAtRest } from "../../runtime/crypto/vault.ts";
 import { encode, readCbor } from "../../runtime/value/cbor.ts";
 import { TEMPORARY, createWhole, writeWhole } from "../../runtime/store/files.ts";
-import type { Files } from "../../runtime/store/files.ts";
+import type { FileAccess } from "../../runtime/store/files.ts";
 import { format0Key } from "./format0-key.ts";
 
 export interface Protected {
@@ -44,7 +44,7 @@ const limits = Object.freeze({ maxBytes: 1024, maxDepth: 2 });
  * @throws ProtocolError `Storage` for a store that is protected in another way, or by another passphrase, and for
  *   a key that is missing or damaged
  */
-export function vaultKey(files: Files, options: Protected): Uint8Array {
+export function vaultKey(files: FileAccess, options: Protected): Uint8Array {
   const { folder, passphrase, random } = options;
   // In this order: whoever saved something had the key first.
   const isUsed = files.list(folder).some((name) => name.endsWith(SEALED));
@@ -89,7 +89,7 @@ export function newVaultKey(
  * the store opens whole under either the old key or the new one.
  */
 export function commitKeyChange(
-  files: Files,
+  files: FileAccess,
   folder: string,
   record: Uint8Array,
   sealed: ReadonlyMap<string, Uint8Array>,
@@ -104,11 +104,11 @@ export function commitKeyChange(
   writeWhole(files, folder, NEXT_FILE, record);
 }
 
-export function isKeyChangeCommitted(files: Files, folder: string): boolean {
+export function isKeyChangeCommitted(files: FileAccess, folder: string): boolean {
   return files.list(folder).includes(NEXT_FILE);
 }
 
-export function finishKeyChange(files: Files, folder: string): void {
+export function finishKeyChange(files: FileAccess, folder: string): void {
   if (!isKeyChangeCommitted(files, folder)) return;
   files.syncFolder(folder);
   const move = (from: string, to: string): void => {
@@ -122,7 +122,7 @@ export function finishKeyChange(files: Files, folder: string): void {
   move(NEXT_FILE, FILE);
 }
 
-export function isPassphraseProtected(files: Files, folder: string): boolean {
+export function isPassphraseProtected(files: FileAccess, folder: string): boolean {
   const name = [NEXT_FILE, FILE].find((each) => files.list(folder).includes(each));
   const reading =
     name === undefined ? undefined : readCbor(files.read(`${folder}/${name}`), limits);

@@ -1,7 +1,7 @@
 /** Sets up a device's folder, by creating an account or joining one. */
 import { ProtocolError } from "../../dsl/errors.ts";
 import { DEVICE_ID } from "../../runtime/event/envelope.ts";
-import { accountRoster, keyFingerprint, makeMember, publicSide } from "../../runtime/index.ts";
+import { accountRoster, makeMember } from "../../runtime/index.ts";
 import type { Device, TimeSource } from "../../runtime/index.ts";
 import type { Disk } from "../../runtime/store/files.ts";
 import { refuseMissingRecords } from "../disk/damage.ts";
@@ -11,11 +11,11 @@ import { enableLedgerEncryption } from "../disk/ledger-keys.ts";
 import { isPassphraseProtected } from "../disk/vault-key.ts";
 import { readAddress } from "../network/pasted.ts";
 import { ROOM_KEY_BYTES } from "../network/place.ts";
-import { keepsAccount, readAccount, requireEmpty, saveAccount, storeOf } from "./folder.ts";
+import { keepsAccount, requireEmpty, saveAccount, storeOf } from "./folder.ts";
 import type { HomeFolder } from "./folder.ts";
 import { loadOnDemand } from "./load.ts";
 import { defaultTime } from "./options.ts";
-import { platformOf, relayAccess } from "./platform.ts";
+import { platformOf } from "./platform.ts";
 import { stampFolder } from "./stamp.ts";
 
 /**
@@ -61,24 +61,7 @@ export async function joinAccount(
   time: TimeSource = defaultTime(),
 ): Promise<void> {
   requireName(id);
-  const { join, readInvitationCode } = await loadOnDemand();
-  readInvitationCode(code);
-  await withDisk(home, async (disk, store) => {
-    const recovering = unfinishedRecovery(home, id, store);
-    if (recovering === undefined) requireEmpty(store, home);
-    else disk.files.makeFolder(`${home.folder}/ledger`);
-    const unlock = recovering === undefined ? undefined : disk.files.lock(`${home.folder}/ledger`);
-    try {
-      const device = await newDevice(home, id, disk, store);
-      home.onFingerprint?.(keyFingerprint(publicSide(device)));
-      const joined = await join(code, device, time, relayAccess(home, disk), home.signal);
-      if (joined.roster.account !== recovering) requireEmpty(store, home);
-      saveAccount(store, id, joined);
-      stampFolder(home, disk.files);
-    } finally {
-      unlock?.();
-    }
-  });
+  return (await loadOnDemand()).joinWithCode(home, id, code, time);
 }
 
 /** Whether the folder has a device to open. Call it before `Home.open`. */
@@ -95,7 +78,7 @@ export function needsPassphrase(home: HomeFolder): Promise<boolean> {
   );
 }
 
-async function withDisk<T>(
+export async function withDisk<T>(
   home: HomeFolder,
   use: (disk: Disk, store: KeyStore) => Promise<T>,
 ): Promise<T> {
@@ -108,7 +91,7 @@ async function withDisk<T>(
   }
 }
 
-async function newDevice(
+export async function newDevice(
   home: HomeFolder,
   id: string,
   disk: Disk,
@@ -120,15 +103,6 @@ async function newDevice(
   if (home.passphrase !== undefined) enableLedgerEncryption(store);
   await disk.settle();
   return device;
-}
-
-/** The id of the account that this device joined for a recovery that has not given it a vote. */
-function unfinishedRecovery(home: HomeFolder, id: string, store: KeyStore): string | undefined {
-  if (!keepsAccount(store)) return undefined;
-  const stored = readAccount(store, home.folder);
-  const member = stored.roster.constitution.members.find((one) => one.id === id);
-  const isMember = member?.kind === "guardian" || member?.votingKey !== undefined;
-  return stored.id === id && !isMember ? stored.roster.account : undefined;
 }
 
 function requireName(id: string): void {

@@ -1,7 +1,11 @@
-/** Code that most openings of a device never run. It is one module because each further one fragments a page's bundle. */
-export { join } from "../network/invitation.ts";
-export { readInvitationCode } from "../network/invitation-code.ts";
+/** Code that a page does not need in order to open a device. It is one module because each further one fragments a page's bundle. */
+export { nodeFiles } from "../../runtime/store/node-files.ts";
+export { openDataChannel } from "../network/data-channel.ts";
+export { listenForDevices } from "../network/listen.ts";
 export { Contacts } from "./contacts.ts";
 export { DeviceInvitations } from "./invitations.ts";
+export { joinWithCode } from "./join.ts";
 export { moveRelay } from "./move-relay.ts";
 export { LossReporter } from "./report-loss.ts";
+// Already loaded. Naming it here keeps all of a device's first load in one chunk, which saves the imports between two.
+export { Home } from "./home.ts";

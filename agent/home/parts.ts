@@ -9,14 +9,13 @@ import { reportDamage, reportMissingKeys, reportMissingLedger } from "../disk/da
 import { keptDevice } from "../disk/kept-device.ts";
 import type { KeyStore } from "../disk/key-store.ts";
 import { positionStore } from "../disk/positions.ts";
-import { openDataChannel } from "../network/data-channel.ts";
 import type { Signals } from "../network/data-channel.ts";
 import { readAddress } from "../network/pasted.ts";
 import { ROOM_KEY_BYTES } from "../network/place.ts";
 import { DeviceNetwork } from "../network/network.ts";
 import { connectRelay } from "../network/relay.ts";
 import type { RelayConnection } from "../network/relay.ts";
-import { dialDevice, listenForDevices } from "../network/web-socket.ts";
+import { dialDevice } from "../network/web-socket.ts";
 import { readAccount, saveAccount, storeOf, upgradeAccount } from "./folder.ts";
 import type { Belonging } from "./folder.ts";
 import type { HomeOptions } from "./options.ts";
@@ -39,6 +38,7 @@ import { mailboxPosition } from "../network/room/mailbox-position.ts";
 import { setPosition } from "../network/room/stored-set.ts";
 import type { RecoveryContents } from "../network/room/stored-sets.ts";
 import { bytes, record } from "../../runtime/schema.ts";
+import { loadOnDemand } from "./load.ts";
 
 /** In the order in which they are called: the part that opened last comes first. */
 export type Closers = (() => unknown)[];
@@ -115,10 +115,12 @@ export async function openNetwork(
   closers: Closers,
 ): Promise<DeviceNetwork> {
   const direct = (channel: Channel): void => network.add(channel, "direct");
-  const listening = options.listen && (await listenForDevices(options.listen, direct));
+  const listening =
+    options.listen && (await (await loadOnDemand()).listenForDevices(options.listen, direct));
   const findLine =
     "RTCPeerConnection" in globalThis
-      ? (signals: Signals, calls: boolean) => openDataChannel(signals, calls, options)
+      ? async (signals: Signals, calls: boolean) =>
+          (await loadOnDemand()).openDataChannel(signals, calls, options)
       : undefined;
   const transports = { ...present({ address: listening?.address, findLine }), dial: dialDevice };
   const network = new DeviceNetwork({ ...options, ...transports, device, ledger, afterWriting });

@@ -2,9 +2,11 @@
 import type { RandomBytes } from "../../dsl/action.ts";
 import { systemEntropy } from "../../runtime/crypto/system-entropy.ts";
 import { nodeModule } from "../../runtime/node-module.ts";
-import { openDisk } from "../../runtime/store/disk.ts";
+import { atOnce } from "../../runtime/store/files.ts";
 import type { Disk } from "../../runtime/store/files.ts";
+import { openTab } from "../../runtime/store/tab-files.ts";
 import type { RelayAccess } from "../network/place.ts";
+import { loadOnDemand } from "./load.ts";
 
 export interface Platform extends Pick<RelayAccess, "connect"> {
   readonly openDisk: typeof openDisk;
@@ -35,6 +37,19 @@ export interface PlatformOptions extends Pick<RelayAccess, "relayAdapter"> {
 
 export function platformOf(options: PlatformOptions): Platform {
   return options[PLATFORM] ?? { openDisk, random: systemEntropy, changeTime, inode };
+}
+
+/**
+ * Opens the file system, or in a browser the database of that name.
+ *
+ * @param onError called when writing has stopped
+ * @throws ProtocolError `Storage` if the browser has the database open already, or stores nothing
+ */
+async function openDisk(folder: string, onError: (error: unknown) => void): Promise<Disk> {
+  if (nodeModule("node:fs") === undefined) return openTab(folder, onError);
+  const { nodeFiles } = await loadOnDemand();
+  const settle = async (): Promise<void> => undefined;
+  return { files: nodeFiles, afterWriting: atOnce, settle, close: settle };
 }
 
 function changeTime(path: string): string {

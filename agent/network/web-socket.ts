@@ -1,7 +1,6 @@
 /** Channels over WebSockets: those of browsers, and on Node those of `ws`. */
 import WebSocket from "isomorphic-ws";
 import { ProtocolError } from "../../dsl/errors.ts";
-import { nodeModule } from "../../runtime/node-module.ts";
 import type { Channel } from "../../runtime/sync/channel.ts";
 import { MAX_FRAME_BYTES } from "../../runtime/sync/sync-frames.ts";
 import { Inbox } from "../../runtime/sync/inbox.ts";
@@ -9,8 +8,8 @@ import { Inbox } from "../../runtime/sync/inbox.ts";
 /** What a message may have more than a frame: it is sealed. */
 const SEALING_BYTES = 64;
 /** So long the other end has to open a connection, in milliseconds. */
-const OPEN_WITHIN_MS = 10_000;
-const SOCKET_OPTIONS = {
+export const OPEN_WITHIN_MS = 10_000;
+export const SOCKET_OPTIONS = {
   maxPayload: MAX_FRAME_BYTES + SEALING_BYTES,
   perMessageDeflate: false,
   handshakeTimeout: OPEN_WITHIN_MS,
@@ -20,51 +19,6 @@ const SOCKET_OPTIONS = {
 };
 /** So many bytes may wait for a slow peer; more are lost, and found missing when the ledgers are compared. */
 const MOST_WAITING = 8 * 1024 * 1024;
-
-/** Strangers who say nothing are not to keep all others out for long, and not to fill this device's memory. */
-const MOST_CONNECTIONS = 256;
-
-/** A server to which other devices connect directly. */
-export interface Listening {
-  /** For the others; see `DeviceNetworkOptions.address`. */
-  readonly address: string;
-  readonly close: () => void;
-}
-
-/**
- * Takes connections of other devices.
- *
- * @param found is given a channel to each. Nobody has proved yet who that is
- * @throws ProtocolError `InvalidInput` where it cannot listen there
- */
-export async function listenForDevices(
-  { host, port }: { readonly host: string; readonly port: number },
-  found: (channel: Channel) => void,
-): Promise<Listening> {
-  const http = nodeModule("node:http")?.createServer(({ socket }) => socket.destroy());
-  if (http === undefined) throw unreachable("cannot listen in a browser", host);
-  // Those that never become WebSockets count, too.
-  http.maxConnections = MOST_CONNECTIONS;
-  http.timeout = OPEN_WITHIN_MS;
-  const server = new WebSocket.Server({
-    server: http.listen(port, bareHost(host)),
-    ...SOCKET_OPTIONS,
-  });
-  server.on("connection", (socket) => found(channelOf(socket)));
-  await new Promise<void>((resolve, reject) => {
-    server.once("listening", resolve);
-    server.once("error", (cause) => reject(unreachable(`cannot listen at ${host}:${port}`, cause)));
-  });
-  server.on("error", () => undefined);
-  const address = server.address();
-  const close = (): void => {
-    for (const client of server.clients) client.terminate();
-    server.close();
-    http.close().closeAllConnections();
-  };
-  const at = typeof address === "object" && address !== null ? address.port : port;
-  return { address: webSocketUrl(host, at), close };
-}
 
 /**
  * Connects to a device that listens.
@@ -85,18 +39,7 @@ export async function dialDevice(url: string): Promise<Channel> {
   return channel;
 }
 
-/** A host as `listen` takes it: an IPv6 address has no brackets. */
-export function bareHost(host: string): string {
-  return host.trim().replace(/^\[(.*)\]$/, "$1");
-}
-
-/** A URL cannot carry an IPv6 zone, which has no meaning on another machine anyway. */
-export function webSocketUrl(host: string, port: number): string {
-  const bare = bareHost(host) || "localhost";
-  return `ws://${bare.includes(":") ? `[${bare.replace(/%.*/, "")}]` : bare}:${port}`;
-}
-
-function channelOf(socket: WebSocket): Channel {
+export function channelOf(socket: WebSocket): Channel {
   const inbox = new Inbox();
   socket.binaryType = "arraybuffer";
   socket.addEventListener("message", ({ data }) => {
@@ -118,7 +61,7 @@ function channelOf(socket: WebSocket): Channel {
   });
 }
 
-function unreachable(what: string, cause: unknown): ProtocolError {
+export function unreachable(what: string, cause: unknown): ProtocolError {
   const why = cause instanceof Error ? ` (${cause.message})` : "";
   return new ProtocolError({
     code: "InvalidInput",

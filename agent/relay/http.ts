@@ -4,7 +4,7 @@ import { createServer } from "node:http";
 import type { IncomingMessage, Server, ServerResponse } from "node:http";
 import { createServer as createTlsServer } from "node:https";
 import { ProtocolError } from "../../dsl/errors.ts";
-import { bareHost, webSocketUrl } from "../network/web-socket.ts";
+import { bareHost, webSocketUrl } from "../network/listen.ts";
 import type { Metrics } from "./metrics.ts";
 import type { RelayServerOptions } from "./options.ts";
 

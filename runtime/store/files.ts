@@ -26,6 +26,9 @@ export interface Files {
   lock(folder: string): () => void;
 }
 
+/** For code that never takes a folder's lock. */
+export type FileAccess = Omit<Files, "lock">;
+
 /** Where a device keeps what it has. */
 export interface Disk {
   readonly files: Files;
@@ -55,7 +58,7 @@ export const atOnce: AfterWriting = (send) => send();
  * @param writer tells apart those who may write it at once; nobody else does where not given
  */
 export function writeWhole(
-  files: Files,
+  files: FileAccess,
   folder: string,
   name: string,
   bytes: Uint8Array,
@@ -68,7 +71,7 @@ export function writeWhole(
 
 /** The same for a file that must be new; `false` where there is one of this name, which stays. */
 export function createWhole(
-  files: Files,
+  files: FileAccess,
   folder: string,
   name: string,
   bytes: Uint8Array,
@@ -82,7 +85,7 @@ export function createWhole(
   return isNew;
 }
 
-function writeAside(files: Files, folder: string, name: string, bytes: Uint8Array): string {
+function writeAside(files: FileAccess, folder: string, name: string, bytes: Uint8Array): string {
   const path = `${folder}/${name}`;
   if (files.list(folder).includes(name)) files.remove(path);
   files.create(path, bytes);

@@ -1,12 +1,12 @@
 /** The version of a folder's layout: a number in its file `format`, or 1 if there is no such file. */
 import { ProtocolError } from "../../dsl/errors.ts";
 import { newerFormat } from "../format.ts";
-import type { Files } from "./files.ts";
+import type { FileAccess } from "./files.ts";
 
 export const FORMAT_FILE = "format";
 
 /** @throws ProtocolError `Outdated` for a layout above 1, `Storage` if the file holds no version */
-export function refuseNewerFolder(files: Files, folder: string): void {
+export function refuseNewerFolder(files: FileAccess, folder: string): void {
   if (!files.list(folder).includes(FORMAT_FILE)) return;
   const path = `${folder}/${FORMAT_FILE}`;
   const text = new TextDecoder().decode(files.read(path)).trim();

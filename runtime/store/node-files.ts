@@ -1,31 +1,11 @@
-/** The files of Node. In browsers, this file can be loaded, and not be used. */
-
-import { ProtocolError } from "../../dsl/errors.ts";
+/** Node's file system with its folder lock, which a page never needs. */
 import type { Files } from "./files.ts";
 import { lockFolder } from "./folder-lock.ts";
-import { OWNER_ONLY, errorCode, fs, needed } from "./node-host.ts";
+import { nodeFileAccess } from "./node-file-access.ts";
 import { openFolder } from "./open.ts";
 import type { OpenLedger, OpenLedgerOptions } from "./open.ts";
 
-export const nodeFiles: Files = Object.freeze({
-  makeFolder,
-  list: (folder: string) =>
-    fs()
-      .readdirSync(folder, { withFileTypes: true })
-      .filter((entry) => entry.isFile())
-      .map(({ name }) => name),
-  read: (path: string) => new Uint8Array(fs().readFileSync(path)),
-  readRange,
-  create: (path: string, bytes: Uint8Array) =>
-    fs().writeFileSync(path, bytes, { flag: "wx", mode: OWNER_ONLY }),
-  append: (path: string, bytes: Uint8Array) => fs().writeFileSync(path, bytes, { flag: "a" }),
-  sync: (path: string) => syncOpened(path, "r+"),
-  syncFolder,
-  rename: (from: string, to: string) => fs().renameSync(from, to),
-  link,
-  remove: (path: string) => fs().rmSync(path),
-  lock: lockFolder,
-});
+export const nodeFiles: Files = Object.freeze({ ...nodeFileAccess, lock: lockFolder });
 
 /**
  * Opens the ledger in a folder of the disk, as {@link openFolder} does.
@@ -34,73 +14,4 @@ export const nodeFiles: Files = Object.freeze({
  */
 export function openLedger(folder: string, options: OpenLedgerOptions): OpenLedger {
   return openFolder(nodeFiles, folder, options);
-}
-
-function readRange(path: string, from: number, to: number): Uint8Array {
-  const file = fs().openSync(path, "r");
-  try {
-    const bytes = new Uint8Array(to - from);
-    return bytes.subarray(0, fs().readSync(file, bytes, 0, bytes.length, from));
-  } finally {
-    fs().closeSync(file);
-  }
-}
-
-function link(from: string, to: string): boolean {
-  try {
-    fs().linkSync(from, to);
-    return true;
-  } catch (error) {
-    if (errorCode(error) === "EEXIST") return false;
-    throw error;
-  }
-}
-
-function syncOpened(path: string, flags: string): void {
-  const file = fs().openSync(path, flags);
-  try {
-    fs().fsyncSync(file);
-  } finally {
-    fs().closeSync(file);
-  }
-}
-
-/** Windows and some network file systems cannot sync a directory. A real I/O error has another code. */
-const NO_FOLDER_SYNC: ReadonlySet<string> = new Set([
-  "EPERM",
-  "EACCES",
-  "EISDIR",
-  "EINVAL",
-  "ENOTSUP",
-  "ENOSYS",
-  "EBADF",
-]);
-
-function syncFolder(folder: string): void {
-  try {
-    syncOpened(folder, "r");
-  } catch (error) {
-    if (!NO_FOLDER_SYNC.has(errorCode(error))) throw error;
-  }
-}
-
-function makeFolder(path: string): void {
-  const paths = needed("node:path");
-  try {
-    const first = fs().mkdirSync(path, { recursive: true, mode: 0o700 });
-    if (first === undefined) return;
-    // On Windows, `first` can come back with a namespace prefix.
-    const absolute = (name: string): string => paths.toNamespacedPath(paths.resolve(name));
-    const { length } = absolute(first);
-    for (let folder = absolute(path); folder.length >= length; folder = paths.dirname(folder)) {
-      syncFolder(paths.dirname(folder));
-    }
-  } catch (cause) {
-    throw new ProtocolError({
-      code: "Storage",
-      what: `${path} is not a folder and cannot be created (${String(cause)})`,
-      todo: "name a folder that this process may write to",
-      cause,
-    });
-  }
 }

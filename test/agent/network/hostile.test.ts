@@ -8,7 +8,8 @@ import { afterEach, expect, it, vi } from "vitest";
 import { WebSocket } from "ws";
 import { DeviceNetwork } from "../../../agent/network/network.ts";
 import { startRelay } from "../../../agent/relay/server.ts";
-import { dialDevice, listenForDevices } from "../../../agent/network/web-socket.ts";
+import { listenForDevices } from "../../../agent/network/listen.ts";
+import { dialDevice } from "../../../agent/network/web-socket.ts";
 import { seededEntropy } from "../../../runtime/crypto/entropy.ts";
 import {
   DeviceAgent,

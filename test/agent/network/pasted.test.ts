@@ -1,7 +1,7 @@
 import { expect, it } from "vitest";
 import { invitationCode, readInvitationCode } from "../../../agent/network/invitation-code.ts";
 import { readAddress } from "../../../agent/network/pasted.ts";
-import { webSocketUrl } from "../../../agent/network/web-socket.ts";
+import { webSocketUrl } from "../../../agent/network/listen.ts";
 
 const token = "0123456789abcdef".repeat(2);
 const url = `ws://[::1]:4711/${token}`;
