@@ -4,7 +4,7 @@ interface Values<K, V> {
   set(key: K, value: V): unknown;
 }
 
-/** The value under a key; where there is none, the one that is made now. */
+/** The value under the key, created and stored if there is none. */
 export function getOrMake<K, V>(map: Values<K, V>, key: K, make: () => V): V {
   const found = map.get(key);
   if (found !== undefined) return found;

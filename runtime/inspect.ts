@@ -1,4 +1,4 @@
-/** What a folder holds, for people and programs to look at. Nothing in it is changed. */
+/** Reads a ledger folder of any format, without changing it. */
 
 import { ProtocolError } from "../dsl/errors.ts";
 import type { AccountRoster } from "./account/authority.ts";
@@ -17,10 +17,10 @@ import type { Origin } from "./store/schema.ts";
 import { loadLedger } from "./store/stored-ledger.ts";
 
 /**
- * Reads the ledger in a folder. Signatures are checked against the roster that the folder itself
- * names; whether that is the account's, its id tells.
+ * Describes the ledger in a folder. Signatures are checked against the roster that the folder names, so compare
+ * `account` with the id that you expect.
  *
- * @throws ProtocolError `Storage` where the folder cannot be read or holds no ledger; `Outdated` for a newer format
+ * @throws ProtocolError `Storage` if the folder cannot be read or holds no ledger; `Outdated` for a newer format
  */
 export function inspectLedger(
   folder: string,
@@ -73,7 +73,7 @@ function inspectionOf({
 }
 
 /**
- * The ledger in a folder, as it stands there: what is added to it is not stored.
+ * An in-memory copy of the ledger in a folder. Events appended to it are not stored.
  *
  * @throws ProtocolError as {@link inspectLedger}
  */
@@ -140,7 +140,7 @@ function readable<Value>(folder: string, read: () => Value): Value {
   }
 }
 
-/** The state says whose folder it is; without it, the first file of events does. Its newest file has the roster. */
+/** The state file names the device; without it, the first event file does. The newest event file has the roster. */
 function identity(folder: string, { state, events }: FolderContents) {
   const origins = events.flatMap(({ origin }) => origin ?? []);
   const own = origins.filter(({ account }) => account === (state?.account ?? account));

@@ -1,46 +1,46 @@
 /**
- * Work that says when it has to wait. It does not know who drives it: on a device promises do, and in a
- * simulation a scheduler that decides who goes on first.
+ * Tasks: generators that yield when they have to wait. Promises drive them on a device, and a deterministic scheduler
+ * does in the simulator.
  */
 import type { Awaitable } from "../dsl/action.ts";
 import { ProtocolError } from "../dsl/errors.ts";
 import type { ErrorPlace } from "../dsl/errors.ts";
 
-/** Why a task stands still. */
+/** Why a task is waiting. */
 interface Pause {
-  /** Has `resume` called once, when the task may go on; not from within this call. */
+  /** Arranges for `resume` to be called once, asynchronously, when the task can continue. */
   readonly until: (resume: () => void) => void;
-  /** What it waits for in its world; absent while the device itself is busy. */
+  /** The events or epochs that it waits for. Absent while the device is busy with local work. */
   readonly wake?: () => readonly WakeCondition[];
-  /** An action of the author's is open meanwhile, and waits for the world as well. */
+  /** A user's function is running meanwhile, and is waiting for input too. */
   readonly isAsking?: true;
-  /** Where an action of the author's keeps the device busy. */
+  /** The step whose function keeps the device busy. */
   readonly acting?: ErrorPlace;
 }
 
-/** What lets a role go on; the kinds are those of the specification, section 3.2. */
+/** What a waiting role needs in order to continue. */
 export interface WakeCondition {
   readonly kind: "EpochReached" | "TimeoutAt" | "NewEvents" | "EventMatching" | "ThresholdEvents";
   /** Label of the step that waits. */
   readonly step: string;
-  /** At this epoch it goes on in any case. */
+  /** The deadline. */
   readonly epoch: number;
-  /** The epoch at which it came to the step. */
+  /** The epoch at which the wait began. */
   readonly since: number;
-  /** Devices that have not been heard. */
+  /** The devices whose events are missing. */
   readonly from: readonly string[];
-  /** So many of those that are needed have been. */
+  /** `have` of the `need` events have arrived. */
   readonly have: number;
   readonly need: number;
 }
 
 export type Task<Result> = Generator<Pause, Result, void>;
 
-/** The value, once it is there: the task pauses only for a promise. */
+/** Awaits the value. The task pauses only for a promise. */
 export function* settled<T>(value: Awaitable<T>): Task<T> {
   if (!isPromise(value)) return value;
   let take = (): T => {
-    throw new TypeError("a task went on before what it waits for was there");
+    throw new TypeError("a task resumed before its promise settled");
   };
   const until = (resume: () => void): void => {
     const succeed = (result: T): void => void (take = () => result);
@@ -80,16 +80,16 @@ export function isPromise<T>(value: Awaitable<T>): value is Promise<T> {
   );
 }
 
-/** As long as promises take that wait for nothing but each other. */
+/** Lets a short chain of already settled promises run. */
 export async function aMoment(): Promise<void> {
   for (let turn = 0; turn < 32; turn += 1) await Promise.resolve();
 }
 
 /**
- * Runs the task to its end, as promises do: in turns of the event loop, the first of which is to come.
+ * Runs the task to its end. It starts asynchronously.
  *
- * @param off when it has fired, the task is let go as soon as it goes on
- * @throws ProtocolError `Aborted` then
+ * @param off drops the task at its next resumption
+ * @throws ProtocolError `Aborted` in that case
  */
 export async function drive<Result>(task: Task<Result>, off?: AbortSignal): Promise<Result> {
   let take = (): Result => {
@@ -113,7 +113,7 @@ export async function drive<Result>(task: Task<Result>, off?: AbortSignal): Prom
   return take();
 }
 
-/** Runs tasks side by side, to the end of all; where one throws, the others are let go. */
+/** Runs tasks concurrently until all have ended. If one throws, the others are dropped. */
 export function* sideBySide<Result>(tasks: readonly Task<Result>[]): Task<readonly Result[]> {
   const results: Result[] = [];
   const running = tasks.map((task, index) => keep(task, (result) => (results[index] = result)));
@@ -137,7 +137,7 @@ export function* sideBySide<Result>(tasks: readonly Task<Result>[]): Task<readon
       }
       if (paused.size === 0) return results;
       yield pauseOf([...paused.values()], (resume) => {
-        // One event can wake several: whoever drives this is to go on once.
+        // One event can wake several tasks, but the driver must resume only once.
         wake = () => {
           wake = () => undefined;
           resume();
@@ -153,7 +153,7 @@ function* keep<Result>(task: Task<Result>, into: (result: Result) => void): Task
   into(yield* task);
 }
 
-/** Of several tasks: busy while one of them is. */
+/** The pause of a group of tasks. It is busy while any of them is. */
 function pauseOf(pauses: readonly Pause[], until: Pause["until"]): Pause {
   const wakes = pauses.flatMap(({ wake }) => wake ?? []);
   const acting = pauses.find((pause) => pause.acting !== undefined)?.acting;

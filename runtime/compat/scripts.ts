@@ -1,8 +1,12 @@
-/** Runs regenerated scripts in sessions that were opened under the digest of format 1. */
+/**
+ * Picks the form of a script that fits a session: format 0 scripts are converted, and regenerated ones can run under
+ * their format 1 digest.
+ */
 import { changedBody } from "../../dsl/projection/script.ts";
 import type { Script } from "../../dsl/projection/script.ts";
-import type { ScriptsByRole } from "../monitor/local-types.ts";
 import { fromFormat0 } from "./format0/script.ts";
+
+type ScriptsByRole = Readonly<Record<string, Script>>;
 
 interface WithScripts {
   readonly scripts: ScriptsByRole;

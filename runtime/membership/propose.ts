@@ -1,4 +1,4 @@
-/** Saying something about the account, and reading what was said. */
+/** Writes and reads account events. */
 import { ProtocolError } from "../../dsl/errors.ts";
 import { authorizationOf, isPayloadOf, readFact, slotOf } from "../account/events.ts";
 import type { AccountEventName, AccountPayload } from "../account/events.ts";
@@ -43,11 +43,11 @@ export function factEvent<Name extends AccountEventName>(
 }
 
 /**
- * A device's vote for something that a quorum decides, under the constitution that holds.
+ * A device's vote, under the current constitution.
  *
- * @param epoch the epoch that it is written at
- * @throws ProtocolError `InvalidInput` for a payload that is not of the type, or a type that nobody votes on;
- *   `InvalidState` where this device has no vote any more at the height of the constitution
+ * @param epoch the event's epoch
+ * @throws ProtocolError `InvalidInput` for an invalid payload, or a type that is not voted on; `InvalidState` if the
+ *   device has erased its voting key for this height
  */
 export function voteEvent<Name extends AccountEventName>(
   ledger: Ledger,

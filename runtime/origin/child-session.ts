@@ -8,23 +8,23 @@ import { fromWire } from "../value/wire.ts";
 import { paramsToWire, parsedParams } from "./params.ts";
 import type { ScriptHead } from "./params.ts";
 
-/** Where in its parent a nested choreography is called, and how. */
+/** A call of a nested choreography. */
 export interface Calling {
-  /** The calling step, and its turn. */
+  /** The calling step and its iteration. */
   readonly label: string;
   readonly iteration: number;
   readonly script: ScriptHead;
   /** Role of the callee → role of the parent that plays it. */
   readonly roles: Readonly<Record<string, string>>;
-  /** Those roles of the callee that are families; as its parent has them where not given. */
+  /** The callee's roles that are families. By default, the same as in the parent. */
   readonly families?: readonly string[];
   readonly params: unknown;
 }
 
 /**
- * The session of a nested choreography, one for each turn of each place in its parent that calls it.
+ * The session of a nested choreography: one for each iteration of each step that calls it.
  *
- * @throws ProtocolError `InvalidState` where nobody plays a role, or a family one of a single device
+ * @throws ProtocolError `InvalidState` if a role has no device, or a family plays a single-device role
  */
 export function childSession(parent: Session, calling: Calling): Session {
   const { label, iteration, script, families } = calling;
@@ -39,18 +39,18 @@ export function childSession(parent: Session, calling: Calling): Session {
   );
   const { account, pace, epochMs, sealingKeys, groupKey } = parent;
   const turn = iteration === 0 ? {} : { iteration };
-  // Named here too: whoever judges an event of this session need not know its parent.
+  // Repeated here, so that an event of this session can be verified without its parent.
   const key = present({ groupKey });
   const made = { parent: parent.id, label, protocol, digest, params: wire, ...turn, ...key };
   const binding = encode({ ...made, cast: participants });
   const origin = Object.freeze({ kind: "called", bytes: binding } as const);
   const id = idOf(origin);
-  // The parent's id stands for them.
+  // Not hashed again: the parent's id covers them.
   const common = present({ pace, epochMs, sealingKeys, groupKey });
   return Object.freeze({ id, account, protocol, digest, params, participants, ...common, origin });
 }
 
-/** A single device can be a family; a family can be no single device. */
+/** A single device can play a family, but not the reverse. */
 function asKind(
   role: string,
   players: string | readonly string[],

@@ -12,31 +12,31 @@ import { paramsToWire, parsedParams } from "./params.ts";
 import type { ScriptHead } from "./params.ts";
 
 export interface SessionSpec {
-  /** The account, and who belongs to it now. */
+  /** The account and its current members. */
   readonly roster: Pick<AccountRoster, "account" | "constitution">;
   /** The script of any role of the protocol. */
   readonly script: ScriptHead;
   readonly params: unknown;
   readonly participants: Participants;
-  /** Tells two runs of the same protocol about the same thing apart; 16 random bytes will do. */
+  /** Distinguishes sessions with the same protocol, params and participants. 16 random bytes are enough. */
   readonly nonce: Uint8Array;
-  /** The first epoch in which the session has run out of time; never where absent. */
+  /** The epoch at which the session expires. By default it never does. */
   readonly expires?: number;
   /** As {@link Session.pace}. */
   readonly pace?: number;
   /** As {@link Session.epochMs}. */
   readonly epochMs?: number | undefined;
-  /** Needed where a step is sealed: what `sealingKeysFor` gives. */
+  /** From `sealingKeysFor`. Required if a step is sealed. */
   readonly sealingKeys?: Readonly<Record<string, string>> | undefined;
-  /** Needed where the group signs a step: what `groupKeyFor` gives. */
+  /** From `groupKeyFor`. Required if the group signs a step. */
   readonly groupKey?: Uint8Array | undefined;
 }
 
 /**
- * The session that `spec` describes. Every device that takes part makes it from the same values.
+ * The session that `spec` describes.
  *
- * @throws ProtocolError `InvalidInput` for participants among whom there is an unknown device, an empty family or a
- *   device that stands twice in a family, or for parameters without a canonical encoding
+ * @throws ProtocolError `InvalidInput` for an unknown or repeated device, an empty family, or params that cannot be
+ *   encoded
  */
 export function openSession(spec: SessionSpec): Session {
   const { roster, script, nonce } = spec;

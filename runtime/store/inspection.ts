@@ -5,7 +5,7 @@ import type { Quarantined } from "../ledger/quarantine.ts";
 import type { Fork } from "../ledger/session-index.ts";
 import type { FileProblem } from "./contents.ts";
 
-/** Two events that fill one place with different content. */
+/** Two different events of one author for the same step and iteration. */
 export interface Equivocation {
   readonly author: string;
   readonly step: string;
@@ -15,9 +15,9 @@ export interface Equivocation {
 
 export interface SessionInspection {
   readonly session: string;
-  /** The account's own session, or one of a protocol. */
+  /** Whether this is the account's own session, and not a protocol's. */
   readonly isAccount: boolean;
-  /** Where it stands by its records; nothing where none says what it is. */
+  /** Absent if the session has no opening record. */
   readonly status?: SessionStatus;
   readonly events: readonly EventInspection[];
   readonly heads: readonly string[];
@@ -44,13 +44,13 @@ export interface LedgerInspection {
   /** Hash of the account's state: equal on two devices that hold the same events. */
   readonly stateHash: string;
   readonly events: number;
-  /** Events that are in documents only, because the file that they were stored in is damaged. */
+  /** Events that were recovered from documents, because their log file is damaged. */
   readonly recovered: number;
-  /** Events fewer than there were when the ledger was last closed or flushed. */
+  /** How many events have gone since the ledger was last closed or flushed. */
   readonly lost: number;
   readonly sessions: readonly SessionInspection[];
   readonly quarantine: readonly Quarantined[];
-  /** Sessions that the account has closed, and of which other events are here than it says. */
+  /** Compacted sessions whose events in this folder differ from the account's record of them. */
   readonly unclosed: readonly UnclosedSession[];
   readonly problems: readonly FileProblem[];
 }

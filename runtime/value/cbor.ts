@@ -43,8 +43,7 @@ const MAX_UINT64 = 2n ** 64n - 1n;
  * @throws ProtocolError `InvalidInput` for a value outside the data model, or nested too deep
  */
 export function encode(value: unknown): Uint8Array {
-  // The library's order of keys, the shorter first, is that of the RFC where all of them are text.
-  // It may give a Node buffer out of a pool.
+  // It may return a pooled Node buffer.
   return new Uint8Array(encodeItem(plain(value, MAX_ENCODED_DEPTH)));
 }
 
@@ -140,7 +139,7 @@ function unfit(what: string): ProtocolError {
   });
 }
 
-/** The bytes stand for a value, but another form of it is the canonical one. */
+/** The bytes are valid CBOR, but not canonical. */
 class NotCanonical extends Error {}
 
 const STRICT: ConstructorParameters<typeof Tokenizer>[1] = Object.freeze({
@@ -148,12 +147,12 @@ const STRICT: ConstructorParameters<typeof Tokenizer>[1] = Object.freeze({
   allowUndefined: false,
   allowBigInt: true,
 });
-/** How the library words that a value has a shorter form. */
+/** The library's messages for a value that has a shorter form. */
 const LONG_FORM = /strict decode|indefinite length/;
-/** What it says the length of a value without one is. */
+/** The library's length for an indefinite-length item. */
 const INDEFINITE = Infinity;
 
-/** What the library reads bytes that are no UTF-8 as; or the text that has it does. */
+/** The replacement character: the library produces it for invalid UTF-8, but valid text can contain it too. */
 const REPLACEMENT = "\uFFFD";
 const utf8 = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
 
@@ -175,7 +174,7 @@ class CborReader {
   readonly #tokens: Tokenizer;
 
   constructor(bytes: Uint8Array) {
-    // A Node buffer would give away views of itself where other bytes give copies.
+    // A Node buffer's `slice` returns a view, not a copy.
     this.#bytes = isPlain(bytes)
       ? bytes
       : new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.byteLength);
@@ -285,7 +284,7 @@ function checkNesting(length: number, depth: number): void {
   if (length === INDEFINITE) throw new NotCanonical("a value of indefinite length");
 }
 
-/** Bytes before the text, by the first of them: it has the length, or says how many bytes have. */
+/** The length of a text's header, from its first byte. */
 function headLength(first: number): number {
   const minor = first & 31;
   return minor < 24 ? 1 : 1 + (1 << (minor - 24));

@@ -7,7 +7,7 @@ import { snapshotOf } from "../../value/snapshot.ts";
 
 export interface RestoredInputs {
   readonly data?: unknown;
-  /** Whether that is all that the device brought. */
+  /** Whether `data` holds all of the inputs. */
   readonly isWhole: boolean;
 }
 
@@ -15,7 +15,7 @@ export interface StoredInputs extends Pick<RestoredInputs, "isWhole"> {
   readonly snapshot?: string;
 }
 
-/** Of an object, the fields that are plain data; nothing if that is too large. */
+/** The snapshot to store. Of an object, only the fields that are plain data; nothing if that is too large. */
 export function storedInputs(inputs: unknown): StoredInputs {
   const whole = inputs === undefined ? undefined : storable(inputs);
   if (whole !== undefined) return { snapshot: whole, isWhole: true };

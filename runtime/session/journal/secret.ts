@@ -1,7 +1,6 @@
 /**
- * What a device keeps of a role as long as it plays it: what all its randomness comes from, its inputs, its journal, and when its
- * pauses end. It is there again when the device starts again, and erased when the role has ended: what the device keeps
- * for good does not give it back.
+ * A running role's private state: the seed of its randomness, its inputs, its journal, and the ends of its sleeps. It
+ * survives a restart, and is erased when the role ends. It cannot be derived from the device's long-term keys.
  */
 import { ProtocolError } from "../../../dsl/errors.ts";
 import { present } from "../../../dsl/present.ts";
@@ -39,7 +38,7 @@ import { renewedInputs, resumedInputs, storedInputs } from "./inputs.ts";
 import type { RestoredInputs } from "./inputs.ts";
 import { Journal, isStored } from "./journal.ts";
 
-interface Part {
+interface RoleIdentity {
   readonly device: Device;
   readonly ledger: Ledger;
   readonly session: Session;
@@ -48,27 +47,27 @@ interface Part {
 
 export interface RoleSecret {
   readonly derive: SecretStreams;
-  /** It was not there before. */
+  /** No earlier run had stored it. */
   readonly isNew: boolean;
-  /** What the device brings. Once it has said something, that is what it brought at first. */
+  /** The device's private inputs. Once the role has acted, the original ones. */
   readonly inputs: unknown;
   readonly journal: Journal;
   /** @throws ProtocolError `InvalidState` if the role has run before and its journal is gone */
   readonly requireJournal: () => void;
-  /** When a pause ends, which is to end at that epoch where it begins now. */
+  /** The epoch at which the named sleep ends: `end` on first use, and the stored value after a restart. */
   readonly pause: (name: string, end: number) => Task<number>;
 }
 
-/** As it is kept. */
-interface KeptRole extends RestoredInputs {
+/** The stored record. */
+interface StoredRole extends RestoredInputs {
   readonly version?: number | undefined;
-  /** Of the inputs; format 1 stored them as `data`. */
+  /** The snapshot of the inputs. Records of earlier releases have `data` instead. */
   readonly snapshot?: string | undefined;
   readonly secret: Uint8Array;
   readonly pauses: Readonly<Record<string, number>>;
 }
 
-const keptRole = record<KeptRole>({
+const storedRole = record<StoredRole>({
   version: optional(integer()),
   snapshot: optional(text()),
   secret: bytes(32),
@@ -81,84 +80,88 @@ const keptRole = record<KeptRole>({
 const MAX_INLINE_INPUTS = 128 * 1024;
 const INPUTS = "inputs";
 
-/** The secret of a role that begins, or begins again. */
-export function* beginSecret(part: Part & { readonly inputs: unknown }): Task<RoleSecret> {
-  const { device, session, script } = part;
-  const name = nameOf(session.id, script.role);
+/** Creates the role's secret, or loads it after a restart. */
+export function* beginSecret(
+  identity: RoleIdentity & { readonly inputs: unknown },
+): Task<RoleSecret> {
+  const { device, session, script } = identity;
+  const name = roleSecretName(session.id, script.role);
   const before = yield* loadRole(device, name);
-  const [isNew, isLate] = [before === undefined, hasActed(part)];
-  const isLost = isNew && isLate;
+  const [isNew, hasWritten] = [before === undefined, hasActed(identity)];
+  const isLost = isNew && hasWritten;
   // A new secret must not pass for the lost one after the next restart.
   const store = isLost ? memorySecrets() : device.erasable;
   const journal = new Journal(store, name);
   if (!isNew) yield* journal.recover();
-  const isBound = isLate || journal.keys.some((key) => key.startsWith("action "));
+  const isBound = hasWritten || journal.keys.some((key) => key.startsWith("action "));
   const inputs = (isBound ? resumedInputs : renewedInputs)(
     before && inputsIn(before, journal),
-    part.inputs,
+    identity.inputs,
   );
   const { secret = device.random(32), pauses = {} } = before ?? {};
-  let kept: KeptRole = before ?? { secret, pauses, isWhole: false };
-  const save = () => settled(store.save(name, encode(kept)));
+  let saved: StoredRole = before ?? { secret, pauses, isWhole: false };
+  const save = () => settled(store.save(name, encode(saved)));
   const pause: RoleSecret["pause"] = function* (place, end) {
-    const known = kept.pauses[place];
+    const known = saved.pauses[place];
     if (known !== undefined) return known;
-    kept = { ...kept, pauses: { ...kept.pauses, [place]: end } };
+    saved = { ...saved, pauses: { ...saved.pauses, [place]: end } };
     yield* save();
     return end;
   };
   if (!isBound) {
     const { snapshot, isWhole } = storedInputs(inputs);
     const isLong = snapshot !== undefined && snapshot.length > MAX_INLINE_INPUTS;
-    kept = { version: FORMAT, secret, pauses, isWhole, ...(isLong ? {} : present({ snapshot })) };
+    saved = { version: FORMAT, secret, pauses, isWhole, ...(isLong ? {} : present({ snapshot })) };
     yield* save();
     if (isLong) journal.record(INPUTS, snapshot);
     yield* journal.flush();
   }
-  const derive: SecretStreams = isLost ? gone(part) : (...path) => deriveEntropy(secret, ...path);
-  const requireJournal = isLost ? gone(part) : () => undefined;
+  const derive: SecretStreams = isLost
+    ? lostSecret(identity)
+    : (...path) => deriveEntropy(secret, ...path);
+  const requireJournal = isLost ? lostSecret(identity) : () => undefined;
   return { derive, isNew, inputs, pause, journal, requireJournal };
 }
 
-function inputsIn(kept: KeptRole, journal: Journal): unknown {
-  const snapshot = kept.snapshot ?? journal.recovered(INPUTS);
-  return snapshot === undefined ? mutableCopy(kept.data) : restore(snapshot);
+function inputsIn(saved: StoredRole, journal: Journal): unknown {
+  const snapshot = saved.snapshot ?? journal.recovered(INPUTS);
+  return snapshot === undefined ? mutableCopy(saved.data) : restore(snapshot);
 }
 
-function* loadRole({ erasable }: Device, name: string): Task<KeptRole | undefined> {
+function* loadRole({ erasable }: Device, name: string): Task<StoredRole | undefined> {
   const stored = yield* settled(erasable.load(name));
   const reading = stored && readCbor(stored, { maxBytes: MAX_KEPT_BYTES, maxDepth: 34 });
   if (reading?.ok === true) refuseNewer(`the stored record "${name}"`, reading.value);
-  return reading?.ok === true && fits(keptRole, reading.value) ? reading.value : undefined;
+  return reading?.ok === true && fits(storedRole, reading.value) ? reading.value : undefined;
 }
 
-/** What the device brought to a session in which it has a part that has not ended; nothing where it has none. */
+/** The stored inputs of this device's unfinished role in the session, if it has one. */
 export function* storedInputsOf(
   device: Device,
   { id, participants }: Pick<Session, "id" | "participants">,
 ): Task<RestoredInputs | undefined> {
   for (const role of rolesPlayedBy(participants, device.id)) {
-    const kept = yield* loadRole(device, nameOf(id, role));
-    if (kept === undefined) continue;
-    const journal = new Journal(device.erasable, nameOf(id, role));
-    if (kept.isWhole && kept.snapshot === undefined) yield* journal.recover();
-    const data = inputsIn(kept, journal);
-    return { data, isWhole: kept.isWhole && data !== undefined };
+    const saved = yield* loadRole(device, roleSecretName(id, role));
+    if (saved === undefined) continue;
+    const journal = new Journal(device.erasable, roleSecretName(id, role));
+    if (saved.isWhole && saved.snapshot === undefined) yield* journal.recover();
+    const data = inputsIn(saved, journal);
+    return { data, isWhole: saved.isWhole && data !== undefined };
   }
   return undefined;
 }
 
-/** The same secret, for a session that is nested in the role's. */
-export function nestedSecret(secret: RoleSecret, part: Part): RoleSecret {
-  return secret.isNew && hasActed(part)
-    ? { ...secret, derive: gone(part), requireJournal: gone(part) }
+/** The caller's secret, for a nested session. */
+export function nestedSecret(secret: RoleSecret, identity: RoleIdentity): RoleSecret {
+  return secret.isNew && hasActed(identity)
+    ? { ...secret, derive: lostSecret(identity), requireJournal: lostSecret(identity) }
     : secret;
 }
 
 /** Erases the secret, once the ledger says that the role has ended. */
-export function* eraseSecret({ device, ledger, session, script }: Part): Task<void> {
+export function* eraseSecret({ device, ledger, session, script }: RoleIdentity): Task<void> {
   if (!hasEnded({ ledger, device: device.id }, session.id, script.role)) return;
-  yield* eraseRole(device, nameOf(session.id, script.role));
+  yield* eraseRole(device, roleSecretName(session.id, script.role));
 }
 
 export function* eraseRole({ erasable }: Device, name: string): Task<void> {
@@ -167,34 +170,37 @@ export function* eraseRole({ erasable }: Device, name: string): Task<void> {
 }
 
 /**
- * Erases what a device still has for sessions that the others gave up while it was off, and for those in which it went off
- * just after its last word.
+ * Erases leftover secrets: of sessions that peers aborted while this device was offline, and of roles that crashed just
+ * after their last record.
  */
-export function* eraseLeftOver({ device, ledger }: Pick<Part, "device" | "ledger">): Task<void> {
+export function* eraseLeftOver({
+  device,
+  ledger,
+}: Pick<RoleIdentity, "device" | "ledger">): Task<void> {
   for (const { id, status, participants } of recentSessions(ledger)) {
     const roles = rolesPlayedBy(participants, device.id);
     const isDone = roles.every((role) => hasEnded({ ledger, device: device.id }, id, role));
     if (!isDone && status !== "Aborted" && status !== "TimedOut") continue;
-    for (const role of roles) yield* eraseRole(device, nameOf(id, role));
+    for (const role of roles) yield* eraseRole(device, roleSecretName(id, role));
   }
 }
 
 /** Whether the device plays a role in the session that has not ended, or may yet begin. */
 export function* hasOpenRole(
-  { device, ledger }: Pick<Part, "device" | "ledger">,
+  { device, ledger }: Pick<RoleIdentity, "device" | "ledger">,
   { id, participants }: Pick<Session, "id" | "participants">,
 ): Task<boolean> {
   const session = ledger.state.session(id);
   const isOpen = session === undefined || !isOver(session);
   for (const role of rolesPlayedBy(participants, device.id)) {
     if (hasEnded({ ledger, device: device.id }, id, role)) continue;
-    if (isOpen || (yield* settled(device.erasable.load(nameOf(id, role)))) !== undefined)
+    if (isOpen || (yield* settled(device.erasable.load(roleSecretName(id, role)))) !== undefined)
       return true;
   }
   return false;
 }
 
-/** Whether a device, by its id, has said how its role ended. */
+/** Whether the device has written the role's completion or abort. */
 export function hasEnded(
   { device, ledger }: { readonly device: string; readonly ledger: Ledger },
   session: string,
@@ -205,20 +211,23 @@ export function hasEnded(
   );
 }
 
-/** What it drew before is on the ledger in part: with another secret it would contradict itself, and be blamed. */
-function gone({ session, script, device }: Part): () => never {
+/**
+ * Stands in for a lost secret. Earlier events depend on it, so a new one would make the role contradict itself and be
+ * blamed.
+ */
+function lostSecret({ session, script, device }: RoleIdentity): () => never {
   return () => {
     throw new ProtocolError({
       code: "InvalidState",
-      what: "this device's session secret is gone: it was erased when its part ended, or was only in memory",
-      todo: "Start a new session; to resume after a restart, keep the device's erasable secrets in a key store",
+      what: "this device's session secret is gone: it was erased when its role ended, or was only in memory",
+      todo: "Start a new session; to resume after a restart, use Home, or pass a KeyStore's erasable to deviceOf",
       where: { protocol: session.protocol, role: script.role, device: device.id },
     });
   };
 }
 
-/** Whether the role has written anything but what the session is. */
-function hasActed({ ledger, device, session, script }: Part): boolean {
+/** Whether the role has written an event other than the session's opening. */
+function hasActed({ ledger, device, session, script }: RoleIdentity): boolean {
   const own = ledger.events({ session: session.id, authors: [device.id] });
   if (own.every(({ step }) => step === openedStep)) return false;
   const written = allNodes(script.steps).flatMap((node) =>
@@ -229,8 +238,6 @@ function hasActed({ ledger, device, session, script }: Part): boolean {
   return own.some(({ step }) => steps.has(step) || steps.has(step.split(".", 1)[0] ?? ""));
 }
 
-function nameOf(session: string, role: string): string {
+export function roleSecretName(session: string, role: string): string {
   return `session-${toHex(labelled("aura/session/secret/v1", session, role))}`;
 }
-
-export { nameOf as roleSecretName };

@@ -1,9 +1,9 @@
-/** What a device does in its sessions, for the log of an application. It has no payloads, since notices have none. */
+/** Writes session notices to an application's log. Notices contain no payloads. */
 import type { Notice, Observer } from "./notices.ts";
 
 type Write = (fields: object, message: string) => void;
 
-/** As Pino has it, and others do. */
+/** The methods that are needed of a logger. Pino has them. */
 export interface Logger {
   readonly debug: Write;
   readonly info: Write;

@@ -1,7 +1,7 @@
-/** What a device does in its sessions, as OpenTelemetry's spans: one a session and role, and in it one a step. */
+/** Turns session notices into OpenTelemetry spans: one for each role in a session, with a child for each step. */
 import type { Notice, Observer } from "./notices.ts";
 
-/** What is needed of a span of `@opentelemetry/api`. */
+/** The methods that are needed of an `@opentelemetry/api` span. */
 export interface SpanLike {
   updateName(name: string): unknown;
   addEvent(name: string, attributes?: Attributes): unknown;
@@ -11,12 +11,12 @@ export interface SpanLike {
 
 type Attributes = Record<string, string | number | string[]>;
 
-/** What is needed of a tracer. */
+/** The method that is needed of a tracer. */
 export interface TracerLike<Span extends SpanLike, Context> {
   startSpan(name: string, options?: { attributes?: Attributes }, context?: Context): Span;
 }
 
-/** What is needed of the module `@opentelemetry/api` itself: it says which span is in which. */
+/** The parts of `@opentelemetry/api` that nest spans. */
 export interface TracingApi<Span extends SpanLike, Context> {
   readonly context: { active(): Context };
   readonly trace: { setSpan(context: Context, span: Span): Context };
@@ -26,9 +26,9 @@ export interface TracingApi<Span extends SpanLike, Context> {
 const ERROR = 2;
 
 /**
- * An `observe` that makes spans.
+ * An `observe` function that records spans.
  *
- * @param api all of `@opentelemetry/api`
+ * @param api the `@opentelemetry/api` module
  */
 export function spansTo<Span extends SpanLike, Context>(
   tracer: TracerLike<Span, Context>,
@@ -41,39 +41,39 @@ export function spansTo<Span extends SpanLike, Context>(
     let spans = roles.get(key);
     if (spans === undefined) {
       const attributes = { "aura.session": session, "aura.device": device, "aura.role": role };
-      const whole = tracer.startSpan(protocol, { attributes });
-      const inside = api.trace.setSpan(api.context.active(), whole);
-      spans = new RoleSpans(whole, () => tracer.startSpan("end", {}, inside));
+      const root = tracer.startSpan(protocol, { attributes });
+      const inside = api.trace.setSpan(api.context.active(), root);
+      spans = new RoleSpans(root, () => tracer.startSpan("end", {}, inside));
       roles.set(key, spans);
     }
-    if (spans.tell(notice)) roles.delete(key);
+    if (spans.record(notice)) roles.delete(key);
   };
 }
 
 class RoleSpans {
-  readonly #whole: SpanLike;
+  readonly #root: SpanLike;
   readonly #begin: () => SpanLike;
-  /** Steps that wait: blocks that are side by side do so at once. */
+  /** The spans of waiting steps. Parallel blocks can have several. */
   readonly #waiting = new Map<string, SpanLike>();
-  /** The one that began when the last step ended: its name is known with the first notice of it. */
+  /** Starts when the previous step ends, and is named by its first notice. */
   #next: SpanLike | undefined;
 
-  constructor(whole: SpanLike, begin: () => SpanLike) {
-    [this.#whole, this.#begin] = [whole, begin];
+  constructor(root: SpanLike, begin: () => SpanLike) {
+    [this.#root, this.#begin] = [root, begin];
     this.#next = begin();
   }
 
   /** @returns whether the role has ended */
-  tell(notice: Notice): boolean {
+  record(notice: Notice): boolean {
     const { kind, step, epoch } = notice;
     if (kind === "blamed") {
       const { device, reason } = notice.blame;
-      this.#whole.addEvent("blamed", { "aura.blamed": device, "aura.reason": reason });
+      this.#root.addEvent("blamed", { "aura.blamed": device, "aura.reason": reason });
       return false;
     }
     if (kind === "returned" || kind === "aborted") {
-      if (kind === "aborted") this.#whole.setStatus({ code: ERROR, message: notice.reason });
-      for (const span of [...this.#waiting.values(), this.#next, this.#whole]) span?.end();
+      if (kind === "aborted") this.#root.setStatus({ code: ERROR, message: notice.reason });
+      for (const span of [...this.#waiting.values(), this.#next, this.#root]) span?.end();
       return true;
     }
     const span = this.#spanOf(step);

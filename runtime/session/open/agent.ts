@@ -1,4 +1,4 @@
-/** One device in its account: it starts sessions of protocols, is invited to those of others, and plays its roles. */
+/** A device's entry to sessions: it starts them, answers invitations, and runs its roles. */
 import type { Awaitable } from "../../../dsl/action.ts";
 import type { Duration } from "../../../dsl/duration.ts";
 import { ProtocolError } from "../../../dsl/errors.ts";
@@ -50,9 +50,9 @@ export interface AgentOptions {
   readonly ledger: Ledger;
   readonly time: TimeSource;
   readonly observe?: Observer;
-  /** Lets the device sign with the others what the account's group signs: `countersigning` makes one. */
+  /** Makes the signer for events whose authorization is `"threshold"`, for example with `countersigning`. */
   readonly group?: (agent: DeviceAgent) => Group;
-  /** The device goes off when it fires: it says nothing more, and what it takes part in goes on when it is on again. */
+  /** Shuts the agent down. It writes nothing more, and its sessions can be resumed after a restart. */
   readonly off?: AbortSignal;
 }
 
@@ -61,64 +61,65 @@ export type OutcomesByRole<Scripts extends ScriptsByRole> = {
   readonly [Role in keyof Scripts]?: Outcome<Scripts[Role]>;
 };
 
-/** What a device brings to a session. */
+/** This device's options for a session. */
 export type Joining<Brought, Result> = {
-  /** Cancels this device's part when it fires; a reason that is a text is on the ledger, for all to read. */
+  /** Cancels this device's roles. A string reason is written to the ledger, where every participant can read it. */
   readonly signal?: AbortSignal;
   /**
-   * Keeps the result where it must not be lost: until then, the device's part of the session has not ended. Called
-   * again, with the same result, where the device went off meanwhile and joins again.
+   * Stores the result before this device completes its roles. If the device stops before completing and joins again, it
+   * is called again with the same result.
    */
   readonly save?: (result: Result) => Awaitable<void>;
   /**
-   * In a session with `expires`, this device waits until then for the events that it cannot do without, whatever the
-   * steps' `within`. Unlike `pace`, it stretches no pause. At the end, it does not wait for devices that never took part.
+   * In a session with `expires`, waits for required events until then, whatever the steps' `within`. Unlike `pace`, it
+   * lengthens no `wait` step. At the end, this device does not wait for devices that never took part.
    */
   readonly untilExpiry?: boolean;
 } & (unknown extends Brought
   ? { readonly inputs?: undefined }
   : {
-      /** What the device brings and keeps to itself; the choreography's `device`. */
+      /** This device's private inputs, of the choreography's `device` type. They are never sent. */
       readonly inputs: Brought;
     });
 
-type Bringing<Result> = Pick<Joining<unknown, Result>, "signal" | "save" | "untilExpiry"> & {
+type RunOptions<Result> = Pick<Joining<unknown, Result>, "signal" | "save" | "untilExpiry"> & {
   readonly inputs?: unknown;
 };
 
-/** What a session is about, who plays what, and what this device brings. */
+/** The options of a new session: its params, its participants, and this device's own options. */
 export type Starting<Params, Who, Brought, Result> = Joining<Brought, Result> & {
   readonly participants: Who;
   /** When every unfinished role aborts: a duration from now such as `"1h"`, or an epoch (not a count of epochs). By default, never. */
   readonly expires?: number | Duration;
   /**
-   * How many epochs pass for each one that the choreography counts, for devices that are seldom on at the same time:
-   * 3600, where an epoch is a second, makes hours of seconds.
+   * Multiplies every wait and deadline, for devices that are seldom online together. For example, 3600 turns seconds
+   * into hours.
    */
   readonly pace?: number;
 } & (object extends Params ? { readonly params?: Params } : { readonly params: Params });
 
-/** This device's part of a session. */
+/** A session that this device is running. */
 export interface SessionRun<Result> {
   readonly session: Session;
   /**
-   * What the session ends with, the same on all devices. It fails with a ProtocolError that says where it
-   * was given up, why, and who is to blame.
+   * The session's result, the same on all devices. It rejects with a `ProtocolError` that gives the step, the cause and
+   * any blame.
    */
   readonly result: Promise<Result>;
-  /** What this device does, whom it waits for and until when, from the start of the session to its end. */
+  /** This device's notices, from the start of the session to its end: its steps, whom it waits for, and until when. */
   readonly events: () => AsyncIterable<Notice>;
-  /** The last of these: what this device is at. */
+  /** The most recent notice. */
   readonly latest: () => Notice | undefined;
-  /** Gives up this device's part. The reason is on the ledger, for all to read. */
+  /** Aborts this device's roles. The reason is written to the ledger, where every participant can read it. */
   readonly cancel: (reason?: string) => void;
 }
 
+/** Runs sessions for one device of an account. Applications usually use `Home`, which wraps it. */
 export class DeviceAgent {
   readonly #options: AgentOptions;
   readonly #group: Group | undefined;
   readonly #drafts = new Drafts();
-  /** By the sessions' ids. */
+  /** The running sessions, by id. */
   readonly #playing = new Map<string, SessionRun<unknown>>();
   readonly #versions = new ServedVersions();
 
@@ -140,42 +141,42 @@ export class DeviceAgent {
     return this.#options.time;
   }
 
-  /** This device's parts in the sessions that it takes part in now: to see what it is at, and to give one up. */
+  /** The sessions that this device is running. */
   get playing(): readonly SessionRun<unknown>[] {
     return [...this.#playing.values()];
   }
 
   /**
-   * Whether this device, by the roles that it plays, would count an event that another one is about to write.
+   * Whether this device's roles would accept an event that another device is about to write.
    *
-   * @returns `undefined` where no role can say before the signal fires
+   * @returns `undefined` if no role has reached the step when the signal fires
    */
   foresee(event: GroupEvent, signal: AbortSignal): Promise<DraftVerdict | undefined> {
     return this.#drafts.judge(event, signal);
   }
 
   /**
-   * Offers the others a key, so that protocols with sealed steps can send this device something; later ones follow by
-   * themselves. To be called when the device starts: it does nothing where the last key is good still.
+   * Publishes a key that sealed steps can encrypt to. Call it at startup: it does nothing if the latest key is still
+   * usable, and later keys are published automatically.
    *
-   * @throws ProtocolError `NotAdmitted` where the account does not have the device
+   * @throws ProtocolError `NotAdmitted` if the device is not a member of the account
    */
   offerSealingKey(): Promise<void> {
     return drive(offerKey(this.#options), this.#options.off);
   }
 
-  /** Waits until these devices have offered a key, too, and their offers are here. */
+  /** Waits until the sealing keys of these devices have arrived. */
   async whenSealable(devices: readonly string[]): Promise<void> {
     const { ledger } = this.#options;
     await accountSays(ledger, () => devices.every((id) => offeredBy(ledger, id).length > 0));
   }
 
   /**
-   * Opens a session and takes part in it. The other devices are invited by what stands on the ledger.
+   * Opens a session and runs this device's roles. The other participants get an invitation through the ledger.
    *
-   * @throws ProtocolError `InvalidInput` for participants or parameters that are not those of the protocol, or devices
-   *   that the account does not have; `Infeasible` for a span or a count that the parameters make impossible;
-   *   `InvalidState` where a step is sealed, and a device has offered no key
+   * @throws ProtocolError `InvalidInput` for invalid participants or params, or a device outside the account;
+   *   `Infeasible` for a duration or a count that the params make impossible; `InvalidState` if a step is sealed and a
+   *   device has published no key
    */
   start<Params, Who extends Participants, Brought, Result, Input = unknown>(
     protocol: Protocol<Params, Who, Brought, Result, Input>,
@@ -203,8 +204,8 @@ export class DeviceAgent {
   }
 
   /**
-   * Open sessions of the protocol in which this device has a role, and does not take part yet. After a restart, those
-   * that it took part in before are among them: to join one is to go on, with what it brought at first.
+   * The protocol's open sessions in which this device has a role that is not running. After a restart they include its
+   * interrupted sessions: joining one resumes it, with the original inputs.
    */
   invitations<Params, Who extends Participants, Brought, Result>(
     protocol: Protocol<Params, Who, Brought, Result>,
@@ -223,7 +224,7 @@ export class DeviceAgent {
         try {
           this.decline(invitation, reason);
         } catch (error) {
-          // Nobody can begin what such parameters make impossible, and nobody waits.
+          // No device can start a session with such params, so none is waiting.
           if (!(error instanceof ProtocolError)) throw error;
         }
       },
@@ -231,10 +232,10 @@ export class DeviceAgent {
   }
 
   /**
-   * Takes part in a session that another device has opened.
+   * Runs this device's roles in a session that another device opened.
    *
-   * @throws ProtocolError `Outdated` where that device has another version of the choreography, `InvalidState`
-   *   where this one takes part already
+   * @throws ProtocolError `Outdated` if that device has another version of the choreography; `InvalidState` if this
+   *   device is already running the session
    */
   join<Params, Who extends Participants, Brought, Result>(
     invitation: Invitation<Params, Who, Brought, Result>,
@@ -248,11 +249,11 @@ export class DeviceAgent {
   }
 
   /**
-   * Says no to an invitation, so that nobody waits for this device: as if it joined and cancelled. This also works for
-   * a version that the device does not have.
+   * Declines an invitation, so that peers do not wait for this device. It also works for a version that the device does
+   * not have.
    *
-   * @param reason stands on the ledger, for all to read
-   * @throws ProtocolError `InvalidState` where this device takes part already
+   * @param reason written to the ledger, where every participant can read it
+   * @throws ProtocolError `InvalidState` if this device is already running the session
    */
   decline<Params, Who extends Participants, Brought, Result>(
     invitation: Invitation<Params, Who, Brought, Result>,
@@ -262,7 +263,7 @@ export class DeviceAgent {
     const { protocol, session } = invitation;
     const [script] = Object.values(protocol.scripts);
     if (session.digest !== protocol.digest && script !== undefined) {
-      this.#requirePart(session);
+      this.#requireFreeRole(session);
       return declineUnknownVersion({ ...this.#options, session }, script, reason);
     }
     this.#play<Params, Who, Brought, Result>(protocol, session, {
@@ -271,14 +272,13 @@ export class DeviceAgent {
   }
 
   /**
-   * Takes part in a session: runs the script of every role that this device plays, side by side.
+   * Runs the scripts of all roles that this device plays, concurrently.
    *
-   * @param inputs what the device brings and keeps to itself; the choreography's `device`
-   * @param signal gives up the roles of this device: the word of a role that one device plays ends the session,
-   *   and a member of a family leaves it
+   * @param inputs this device's private inputs, of the choreography's `device` type
+   * @param signal aborts this device's roles. A single-device role ends the session; a family member only leaves it
    * @returns the outcome of each role, by its name
-   * @throws ProtocolError of the first role that failed, once all have ended; `InvalidInput` at once where
-   *   nobody plays a role of `scripts`
+   * @throws ProtocolError of the first role that failed, once all have ended; `InvalidInput` at once if a role of
+   *   `scripts` has no device
    */
   async run<const Scripts extends ScriptsByRole>(
     session: Session,
@@ -311,20 +311,20 @@ export class DeviceAgent {
       refusal === undefined
         ? {}
         : { signal: AbortSignal.abort(new Cancellation("Declined", refusal)) };
-    const world = {
+    const common = {
       ...this.#options,
       ...more,
       ...refused,
       group: this.#group,
       drafts: this.#drafts,
-      // One of its own: many that listen to one signal look like a leak.
+      // A derived signal: Node warns of a leak when one signal has many listeners.
       ...(off === undefined ? {} : { off: AbortSignal.any([off]) }),
     };
-    const parts = own.map(([, script]) => ({ ...world, session, script, scripts, inputs }));
-    const endings = await Promise.allSettled(parts.map((part) => drive(roleTask(part), off)));
+    const roleOptions = own.map(([, script]) => ({ ...common, session, script, scripts, inputs }));
+    const endings = await Promise.allSettled(roleOptions.map((role) => drive(roleTask(role), off)));
     const failure = endings.find((ending) => ending.status === "rejected");
     const outcomes = endings.flatMap((each) => (each.status === "fulfilled" ? [each.value] : []));
-    if (off?.aborted !== true) for (const part of parts) await drive(eraseRoleSecrets(part));
+    if (off?.aborted !== true) for (const role of roleOptions) await drive(eraseRoleSecrets(role));
     if (failure !== undefined) throw failure.reason;
     const byRole = own.map(([role], index) => [role, outcomes[index]] as const);
     return Object.fromEntries<unknown>(byRole) as OutcomesByRole<Scripts>;
@@ -333,16 +333,16 @@ export class DeviceAgent {
   #play<Params, Who extends Participants, Brought, Result>(
     protocol: Protocol<Params, Who, Brought, Result>,
     session: Session,
-    brought: Bringing<Result>,
+    options: RunOptions<Result>,
   ): SessionRun<Result>;
-  // The boundary between data and types: all roles return what the protocol does.
+  // The implementation is untyped: every role returns the result of the protocol.
   #play(
     { scripts }: { readonly scripts: ScriptsByRole },
     session: Session,
-    { inputs, signal, save, untilExpiry }: Bringing<unknown>,
+    { inputs, signal, save, untilExpiry }: RunOptions<unknown>,
   ): SessionRun<unknown> {
     requireRunnable(Object.values(scripts), session);
-    this.#requirePart(session);
+    this.#requireFreeRole(session);
     const feed = new Feed<Notice>();
     const observe = (notice: Notice): void => {
       feed.push(notice);
@@ -358,7 +358,7 @@ export class DeviceAgent {
       latest: () => feed.latest,
       cancel: (reason) => cancelling.abort(reason),
     };
-    // Before anybody hears of the session: it is no invitation.
+    // Registered before the session is announced, so that it never appears as an invitation.
     this.#playing.set(session.id, run);
     let saving: Promise<void> | undefined;
     const signals = [cancelling.signal, ...(signal === undefined ? [] : [signal])];
@@ -366,7 +366,7 @@ export class DeviceAgent {
       observe,
       signal: AbortSignal.any(signals),
       waitUntil: untilExpiry === true ? session.expires : undefined,
-      // All roles return the same.
+      // All of this device's roles have the same result, so it is saved once.
       save: (made) => (saving ??= Promise.resolve(save?.(made))),
     });
     const result = running
@@ -375,18 +375,18 @@ export class DeviceAgent {
         this.#playing.delete(session.id);
         feed.end();
       });
-    // Who does not ask for the result need not handle its failure; who asks, however late, gets it.
+    // Avoids an unhandled rejection if the application never reads `result`.
     result.catch(() => undefined);
     return run;
   }
 
-  #requirePart({ id: session, protocol, participants }: Session): void {
+  #requireFreeRole({ id: session, protocol, participants }: Session): void {
     const { id } = this.device;
     if (this.#playing.has(session)) {
       throw new ProtocolError({
         code: "InvalidState",
         what: `${id} takes part in the session already`,
-        todo: "Use what start or join gave you for it: its result, its events, and cancel",
+        todo: "Use the run that start or join returned",
         where: { protocol, device: id },
       });
     }
@@ -404,8 +404,8 @@ function requireAwaited(invitation: object, device: string): void {
   if ("then" in invitation) {
     throw new ProtocolError({
       code: "InvalidInput",
-      what: "the invitation is still to come: next() gives a promise of it",
-      todo: "Write await before it",
+      what: "expected an invitation, but got a promise",
+      todo: "Write await before next()",
       where: { device },
     });
   }

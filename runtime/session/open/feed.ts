@@ -1,4 +1,4 @@
-/** What happens, one after the other, for whoever reads along: each reader gets all of it, from the start. */
+/** An append-only list as an async iterable. Each reader gets all items, from the start. */
 export class Feed<Item> implements AsyncIterable<Item> {
   readonly #items: Item[] = [];
   readonly #readers = new Set<() => void>();
@@ -13,7 +13,7 @@ export class Feed<Item> implements AsyncIterable<Item> {
     this.#wake();
   }
 
-  /** Nothing more will come. */
+  /** Ends all readers once they have every item. */
   end(): void {
     this.#isOver = true;
     this.#wake();

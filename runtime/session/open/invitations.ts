@@ -1,4 +1,4 @@
-/** Sessions that others have opened, and that this device can take part in: the ledger says what each is. */
+/** Finds the sessions on the ledger that this device is invited to. */
 import { ProtocolError } from "../../../dsl/errors.ts";
 import { present } from "../../../dsl/present.ts";
 import type { Protocol } from "../../../dsl/protocol.ts";
@@ -17,15 +17,15 @@ import { paramsFault } from "./arguments.ts";
 import { isStillAwaited } from "./awaited.ts";
 import { versionFor } from "./versions.ts";
 
-/** A session that waits for this device. */
+/** A session in which this device has a role that is not running. */
 export interface Invitation<Params, Who extends Participants, Device, Result> {
   /** The version that the session runs, if this device serves it. */
   readonly protocol: Protocol<Params, Who, Device, Result>;
-  /** Device id of who opened the session. */
+  /** The device that opened the session. */
   readonly from: string;
   /** The roles that this device is to play. */
   readonly roles: readonly string[];
-  /** What it is about, and who takes part: as the one who opened it says. */
+  /** The session, with the params and participants that its opener chose. */
   readonly session: Session & { readonly params: Params; readonly participants: Who };
   /**
    * After a restart: the private inputs with which this device took part, if they were plain data, so that the user need
@@ -42,27 +42,28 @@ export interface Invitation<Params, Who extends Participants, Device, Result> {
 
 export interface InvitationsOptions<Params, Who extends Participants, Device, Result> {
   readonly ledger: Ledger;
-  /** Id of the device that is invited. */
+  /** The invited device's id. */
   readonly device: string;
   /** If it fires with a ProtocolError, the agent is being replaced: loops end, and `next` rejects. */
   readonly off?: AbortSignal | undefined;
-  /** Whether it takes part in the session now. */
+  /** Whether the device is running the session. */
   readonly isPlaying: (session: string) => boolean;
   /** Whether another listener of the agent serves this version. */
   readonly isServedElsewhere: (digest: string) => boolean;
-  /** What it brought to a session that it was in when it went off. */
+  /** The stored inputs of a session that a restart interrupted. */
   readonly storedInputsOf: (
     session: Pick<Session, "id" | "participants">,
   ) => Promise<RestoredInputs | undefined>;
-  /** Declines what is none, so that the others hear why. */
+  /** Declines an invalid invitation, so that its opener learns why. */
   readonly refuse: (invitation: Invitation<Params, Who, Device, Result>, reason: string) => void;
 }
 
+/** The invitations to one protocol. Iterate it, or call `next`. */
 export class Invitations<Params, Who extends Participants, Device, Result> {
   readonly #protocol: Protocol<Params, Who, Device, Result>;
   readonly #options: InvitationsOptions<Params, Who, Device, Result>;
-  /** Ids of the sessions that were given out, one after the other. */
-  readonly #told = new Set<string>();
+  /** The sessions that have been yielded. */
+  readonly #yielded = new Set<string>();
 
   constructor(
     protocol: Protocol<Params, Who, Device, Result>,
@@ -72,7 +73,7 @@ export class Invitations<Params, Who extends Participants, Device, Result> {
     this.#options = options;
   }
 
-  /** Those that are open now, and whose parameters are those of the protocol. */
+  /** The open invitations with valid params. */
   now(): readonly Invitation<Params, Who, Device, Result>[] {
     return this.#open().filter((invitation) => this.#faultOf(invitation) === undefined);
   }
@@ -82,22 +83,22 @@ export class Invitations<Params, Who extends Participants, Device, Result> {
     return recentSessions(ledger).flatMap((session) => {
       if (this.#isClosed(session) || isPlaying(session.id)) return [];
       const invitation = this.#invitationTo(session);
-      return invitation === undefined || this.#isOfOther(invitation) ? [] : invitation;
+      return invitation === undefined || this.#isServedElsewhere(invitation) ? [] : invitation;
     });
   }
 
-  /** The next that is open, or else the first that comes: each once. */
+  /** The next invitation, waiting for one if necessary. Each is returned once. */
   async next(): Promise<Invitation<Params, Who, Device, Result>> {
     for await (const invitation of this) return invitation;
     throw this.#options.off?.reason;
   }
 
-  /** Those that are open now, and then each that comes: each once, whoever reads them here. */
+  /** The open invitations, then each new one. Each is yielded once, across all loops over this object. */
   [Symbol.asyncIterator](): AsyncGenerator<Invitation<Params, Who, Device, Result>, void> {
     return this.until();
   }
 
-  /** The same, until the signal fires: then this ends at once. */
+  /** Like iterating this object, but ends as soon as the signal fires. */
   async *until(
     signal?: AbortSignal,
   ): AsyncGenerator<Invitation<Params, Who, Device, Result>, void> {
@@ -112,10 +113,10 @@ export class Invitations<Params, Who extends Participants, Device, Result> {
     try {
       for (;;) {
         if (signal?.aborted === true || off?.reason instanceof ProtocolError) return;
-        const coming = new Promise<void>((resolve) => (wake = resolve));
+        const changed = new Promise<void>((resolve) => (wake = resolve));
         const invitation = await this.#first();
         if (invitation === undefined) {
-          await coming;
+          await changed;
           continue;
         }
         const fault = this.#faultOf(invitation);
@@ -128,18 +129,18 @@ export class Invitations<Params, Who extends Participants, Device, Result> {
     }
   }
 
-  /** One that was not told yet. Whoever was in a session can end it, too, where the others have completed it meanwhile. */
+  /** The first invitation that has not been yielded. An interrupted role can resume even if its peers have completed. */
   async #first(): Promise<Invitation<Params, Who, Device, Result> | undefined> {
     const { ledger, isPlaying, storedInputsOf } = this.#options;
     for (const session of recentSessions(ledger)) {
       const { id, status } = session;
-      if (this.#told.has(id) || isPlaying(id)) continue;
+      if (this.#yielded.has(id) || isPlaying(id)) continue;
       if (status === "Aborted" || status === "TimedOut" || !this.#invitationTo(session)) continue;
-      this.#told.add(id);
+      this.#yielded.add(id);
       const brought = await storedInputsOf(session);
       if (isPlaying(id) || (brought === undefined && this.#isClosed(session))) continue;
       const invitation = this.#invitationTo(session, brought?.isWhole === true ? brought : {});
-      if (invitation === undefined || this.#isOfOther(invitation)) continue;
+      if (invitation === undefined || this.#isServedElsewhere(invitation)) continue;
       return brought === undefined ? invitation : { ...invitation, resumed: true };
     }
     return undefined;
@@ -152,12 +153,12 @@ export class Invitations<Params, Who extends Participants, Device, Result> {
     return !isStillAwaited(this.#options, invitation.session, invitation.protocol.scripts);
   }
 
-  /** Whether it comes by another version of the choreography, which this device has, too. */
-  #isOfOther({ session: { digest } }: { readonly session: Session }): boolean {
+  /** Whether another listener of this device serves its version. */
+  #isServedElsewhere({ session: { digest } }: { readonly session: Session }): boolean {
     return this.#options.isServedElsewhere(digest);
   }
 
-  /** Another device wrote the parameters. Of another version of the choreography, `join` says that it is one. */
+  /** Why the opener's params are invalid. Those of an unknown version are not checked, because `join` refuses it. */
   #faultOf({ protocol, session }: Invitation<Params, Who, Device, Result>): string | undefined {
     return session.digest === protocol.digest
       ? paramsFault(protocol, readOrigin(session.origin)?.params)
@@ -168,7 +169,7 @@ export class Invitations<Params, Who extends Participants, Device, Result> {
     state: SessionState,
     before?: { readonly data?: unknown },
   ): Invitation<Params, Who, Device, Result> | undefined;
-  // The boundary between data and types: one of the same digest was typed where it was started.
+  // The implementation is untyped: a session with the same digest was type-checked by its opener.
   #invitationTo(
     { id, protocol, participants }: SessionState,
     { data: inputs }: { readonly data?: unknown } = {},
@@ -177,7 +178,7 @@ export class Invitations<Params, Who extends Participants, Device, Result> {
     const { account } = ledger;
     if (protocol !== this.#protocol.name) return undefined;
     const roles = rolesPlayedBy(participants, device);
-    // A member of a family can leave what goes on.
+    // A family member may have left a session that continues.
     if (roles.every((role) => hasEnded(this.#options, id, role))) return undefined;
     for (const event of ledger.events({ session: id, step: openedStep })) {
       const record = readRecord(event);

@@ -1,4 +1,4 @@
-/** Devices of a new account in this process, each with keys and a ledger of its own, connected each with each. */
+/** A new account whose devices all run in this process, each with its own keys and ledger. */
 import { accountRoster } from "../../account/authority.ts";
 import { systemEntropy } from "../../crypto/system-entropy.ts";
 import { deviceOf, drawDeviceSecrets, publicSide } from "../../event/device.ts";
@@ -9,7 +9,7 @@ import { replicate } from "../../sync/replicator.ts";
 import { wallClock } from "../../time/wall-clock.ts";
 import { DeviceAgent } from "./agent.ts";
 
-/** To try a protocol out: real keys and real time, and nothing is kept when the process ends. */
+/** Connected devices for trying a protocol out, with real keys and a real clock. Nothing is stored. */
 export function localAgents<const Names extends readonly string[]>(
   ...names: Names
 ): { readonly [At in keyof Names]: DeviceAgent };

@@ -14,7 +14,7 @@ export function epochLengthFor(
   return epochMs !== 1000 && hasDurations(scripts) ? epochMs : undefined;
 }
 
-/** Why a device with this clock cannot keep the session's deadlines. */
+/** The error, if this device's epoch length differs from the session's. */
 export function clockMismatch(
   scripts: readonly Script[],
   session: Session,

@@ -5,19 +5,17 @@ import type { AnyEvent, PayloadOf } from "../../../dsl/event.ts";
 import type { Script, ScriptBody } from "../../../dsl/projection/script.ts";
 import type { Facts } from "../../interpreter/instruction.ts";
 
+/** What a role ends with. */
 export interface Outcome<S extends Script = Script> {
   /** The choreography's result. */
   readonly result: ResultOf<S>;
-  /** Everything that the role knows at the end, by label; some of it is this device's own. */
+  /** The role's values by label, including those that are private to this device. */
   readonly facts: FactsOf<S>;
-  /** Who was caught cheating on the way, with evidence. */
+  /** The devices that were blamed during the session, with evidence. */
   readonly blamed: readonly Blame[];
 }
 
-/**
- * What the role of script `S` knows at the end, by label. What is learnt in a branch is missing
- * where another was taken.
- */
+/** The values that the role of script `S` ends with, by label. Those of a branch that was not taken are `undefined`. */
 export type FactsOf<S extends Script> = ScriptBody extends S["steps"]
   ? Facts
   : {
@@ -31,7 +29,7 @@ export type ResultOf<S extends Script> = ScriptBody extends S["steps"]
   ? unknown
   :
       | Returned<Always<S["steps"][number]>, FactsOf<S>>
-      // A branch that returns has learnt what it returns.
+      // A branch that returns always has the value that it returns.
       | Returned<
           Perhaps<S["steps"][number]>,
           { readonly [L in LabelOf<Learning<S>>]: ValueAt<Learning<S>, L> }
@@ -64,14 +62,14 @@ type Perhaps<Node> = Node extends { readonly instruction: "Loop"; readonly steps
       ? Always<NodesOf<Branches[keyof Branches]>> | Perhaps<NodesOf<Branches[keyof Branches]>>
       : never;
 
-/** The nodes of a list of which the type knows them. */
+/** The nodes of a body, if its type lists them. */
 type NodesOf<Body> = Body extends ScriptBody
   ? ScriptBody extends Body
     ? never
     : Body[number]
   : never;
 
-/** The nodes of `S` that make something known. A family's own write is part of its collect. */
+/** The nodes of `S` that give a value. A family member's own write is part of its collect. */
 type Learning<S extends Script> = Learns<Always<S["steps"][number]> | Perhaps<S["steps"][number]>>;
 
 type Learns<Node> = Exclude<

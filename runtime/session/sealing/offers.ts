@@ -1,6 +1,6 @@
 /**
- * One-time sealing keys: each device offers one on the ledger, and a session names those that its devices have
- * offered last. When its part begins, a device offers another; when it has ended, it erases the secret of the old one.
+ * The one-time sealing keys on the ledger. Each device publishes one, and a session names the latest key of each
+ * participant. A device publishes the next key when its role begins, and erases the old secret when it ends.
  */
 import { ProtocolError } from "../../../dsl/errors.ts";
 import type { Script } from "../../../dsl/projection/script.ts";
@@ -23,15 +23,15 @@ interface Offered {
   readonly key: Uint8Array;
 }
 
-/** Whether any step is sealed, in a nested choreography too. */
+/** Whether any step is sealed, including those of calls. */
 export function isSealed(scripts: readonly Script[]): boolean {
   return nodesWithin(scripts).some((node) => "sealed" in node || "sealedTo" in node);
 }
 
-/** By key: a device has offered one for each of its sessions, and looks through all of them in each. */
+/** Cached, because each session reads all keys that a device has published. */
 const names = new WeakMap<Uint8Array, string>();
 
-/** What a session calls a key: its hash. */
+/** A session names a key by its hash. */
 export function nameOfKey(key: Uint8Array): string {
   return getOrMake(names, key, () => toHex(labelled("aura/sealing/key/v1", key)));
 }
@@ -39,7 +39,7 @@ export function nameOfKey(key: Uint8Array): string {
 /** Ledgers between parties, whose sealing keys come with the roster and are never renewed. By device id. */
 export const fixedKeys: WeakMap<Ledger, ReadonlyMap<string, Offered>> = new WeakMap();
 
-/** The keys that the device has offered, the latest first. */
+/** The keys that the device has published, the latest first. */
 export function offeredBy(ledger: Ledger, device: string): readonly Offered[] {
   const fixed = fixedKeys.get(ledger)?.get(device);
   if (fixed !== undefined) return [fixed];
@@ -50,9 +50,9 @@ export function offeredBy(ledger: Ledger, device: string): readonly Offered[] {
 }
 
 /**
- * The keys that a session of these scripts names; nothing where no step is sealed.
+ * The sealing keys for a new session of these scripts; `undefined` if no step is sealed.
  *
- * @throws ProtocolError `InvalidState` for a device that has a sealed step and has offered no key yet
+ * @throws ProtocolError `InvalidState` if a device with a sealed step has published no key
  */
 export function sealingKeysFor(
   scripts: readonly Script[],
@@ -60,7 +60,7 @@ export function sealingKeysFor(
   ledger: Ledger,
 ): Session["sealingKeys"] {
   if (!isSealed(scripts)) return undefined;
-  // Of others, the session says that the account does not have them.
+  // Non-members are left for openSession to report.
   const devices = ledger.state.constitution.members
     .map(({ id }) => id)
     .filter((id) => Object.values(participants).flat().includes(id));
@@ -82,13 +82,13 @@ export function sealingKeysFor(
   );
 }
 
-/** Epochs in which an offer comes that somebody else had before the session began. */
-const patience = 10;
+/** Epochs to wait for a key that the session's opener knew before this device did. */
+const KEY_PATIENCE = 10;
 
 /**
- * The key that the session names for a device. Whoever opened the session has the offer; here it may come later.
+ * The key that the session names for a device. It may reach this device after the session does.
  *
- * @throws ProtocolError `InvalidInput` where the session names none; `Timeout` where the offer does not come
+ * @throws ProtocolError `InvalidInput` if the session names none; `Timeout` if it does not arrive
  */
 export function* keyFor(device: string, session: Session, wait: SessionWait): Task<Uint8Array> {
   const { ledger, time, place } = wait;
@@ -107,12 +107,12 @@ export function* keyFor(device: string, session: Session, wait: SessionWait): Ta
     ...aborted,
     sessions: [...wait.sessions, ledger.account],
     check: () => offeredBy(ledger, device).find((each) => each.name === name) ?? aborted.check(),
-    deadline: time.epoch() + patience,
+    deadline: time.epoch() + KEY_PATIENCE,
     atDeadline: () =>
       new ProtocolError({
         code: "Timeout",
         reason: "StaleKey",
-        what: `the sealing key that the session names for ${device} is not here`,
+        what: `the sealing key that the session names for ${device} has not arrived`,
         todo: "Start a new session, once the latest key of this device has arrived",
         where: place,
       }),

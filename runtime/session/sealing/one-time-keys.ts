@@ -1,4 +1,4 @@
-/** The sealing keys of this device: each for the sessions that name it, and its secret erased after them. */
+/** Publishes this device's sealing keys, and erases each secret after the sessions that use it. */
 import { ProtocolError } from "../../../dsl/errors.ts";
 import { sealingKeyOf } from "../../crypto/hpke.ts";
 import type { Device } from "../../event/device.ts";
@@ -23,18 +23,18 @@ export interface Keyholder {
 }
 
 /**
- * Offers a key, unless the latest is good still.
+ * Publishes a key, unless the latest one is still usable.
  *
- * @throws ProtocolError `NotAdmitted` where the account does not have the device
+ * @throws ProtocolError `NotAdmitted` if the device is not a member of the account
  */
 export function* offerKey(holder: Keyholder): Task<void> {
   const { device, ledger } = holder;
   yield* eraseLeftOver(holder);
   const [latest] = offeredBy(ledger, device.id);
-  const isGood =
+  const isUsable =
     latest !== undefined &&
     (yield* settled(device.erasable.load(secretOfKey(latest.name)))) !== undefined;
-  if (!isGood) yield* offerNext(holder);
+  if (!isUsable) yield* offerNext(holder);
 }
 
 export function* offerNext({ device, ledger, time }: Keyholder): Task<void> {
@@ -54,7 +54,7 @@ export function* offerNext({ device, ledger, time }: Keyholder): Task<void> {
   });
 }
 
-/** Why this device cannot be sealed to in the session; nothing where it can, or need not. */
+/** The error, if this device lacks the secret of the key that the session names for it. */
 export function* missingSealingKey(
   { sealingKeys }: Session,
   device: Device,
@@ -74,8 +74,8 @@ export function* missingSealingKey(
 }
 
 /**
- * When a session begins that names the latest key: offers the next. Whoever hears how this session went has that
- * offer too, and can open another at once.
+ * Publishes the next key when a session uses the latest. A peer that sees this session's events also has the new key,
+ * so it can open another session at once.
  */
 export function* renewKey(holder: Keyholder, { sealingKeys }: Session): Task<void> {
   const { device, ledger } = holder;
@@ -84,28 +84,28 @@ export function* renewKey(holder: Keyholder, { sealingKeys }: Session): Task<voi
   if (latest !== undefined && sealingKeys?.[device.id] === latest.name) yield* offerNext(holder);
 }
 
-/** So many earlier keys are kept for sessions that are open: nobody can keep one from being erased for ever. */
-const KEPT = 8;
+/** At most this many earlier keys are kept for open sessions, so that a peer cannot delay an erasure for ever. */
+const MAX_KEPT_KEYS = 8;
 
-/** Names of those that this process has erased: after a year, to do that again after each session would take seconds. */
-const gone = new WeakMap<Ledger, Set<string>>();
+/** The keys that this process has erased. Erasing all old keys again after each session would eventually take seconds. */
+const erasedKeys = new WeakMap<Ledger, Set<string>>();
 
-/** After a session: erases the keys that no open session names, but for the latest. */
+/** Call after a session. Erases the keys that no open session names, except the latest. */
 export function* eraseKeys(holder: Keyholder, session: Session): Task<void> {
   const { device, ledger } = holder;
   if (session.sealingKeys?.[device.id] === undefined || (yield* hasOpenRole(holder, session)))
     return;
   const named = yield* namedByOpen(holder);
-  const erased = getOrMake(gone, ledger, () => new Set());
+  const erased = getOrMake(erasedKeys, ledger, () => new Set());
   for (const [age, { name }] of offeredBy(ledger, device.id).entries()) {
-    const isKept = age === 0 || (age <= KEPT && named.has(name));
+    const isKept = age === 0 || (age <= MAX_KEPT_KEYS && named.has(name));
     if (isKept || erased.has(name)) continue;
     yield* settled(device.erasable.erase(secretOfKey(name)));
     erased.add(name);
   }
 }
 
-/** The keys of this device that sessions name in which it takes part, or may yet. */
+/** This device's keys in sessions that it runs or may still join. */
 function* namedByOpen(holder: Keyholder): Task<ReadonlySet<string>> {
   const { device, ledger } = holder;
   const names = new Set<string>();

@@ -114,5 +114,5 @@ it("says what is wrong to whoever was not told by the compiler", () => {
   const todo = "Import it from generated/auction.protocol";
   expect(() => alice.start(choreography as never, given)).toThrow(todo);
   const coming = alice.invitations(auction).next() as never;
-  expect(() => alice.join(coming, {})).toThrow("Write await before it");
+  expect(() => alice.join(coming, {})).toThrow("Write await before next()");
 });
