@@ -83,7 +83,7 @@ class ChoreographyReader {
       label: step.label,
       kind: kinds[step.verb],
       ...this.#whoIn(step),
-      isByOne: "only" in step,
+      ...(isEventStep(step) && quorumShown(step)),
       says: sentenceOf(step, global.roles),
       about: commentOn(purposeOf(step)),
       does: this.#does(step.label),
@@ -185,6 +185,14 @@ function purposeOf(step: Step): SourceCode | undefined {
 }
 
 type EventStep = Extract<Step, { readonly event: SourceCode }>;
+
+function quorumShown(step: EventStep): Pick<ShownStep, "need" | "isOptional"> {
+  const need = "only" in step ? 1 : "atLeast" in step ? step.atLeast : "all";
+  return {
+    isOptional: canBeMissing(step),
+    ...((typeof need === "number" || need === "all") && { need }),
+  };
+}
 
 function ruleOf({ accept }: EventStep): string | undefined {
   if (accept === undefined) return undefined;

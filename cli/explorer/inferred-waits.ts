@@ -1,4 +1,6 @@
 /** Whose events each device lacked, in a run of which only the writes are known: a ledger, or a counterexample. */
+import { waitStatus } from "../../runtime/interpreter/wait-rule.ts";
+import type { Quorum } from "../../runtime/interpreter/wait-rule.ts";
 import { flatSteps } from "./model.ts";
 import type { ShownRun, ShownStep, ShownWait } from "./model.ts";
 
@@ -20,7 +22,7 @@ export function inferredWaits(run: Written, steps: readonly ShownStep[]): readon
     );
     const waits: ShownWait[] = [];
     let now = 0;
-    for (const { label, kind, from, to, writes, authors, need, end } of path) {
+    for (const { label, kind, from, to, writes, authors, need, end, fails } of path) {
       if (from.includes(role)) now = Math.max(now, writes.get(lane) ?? end);
       if (!to.includes(role) || kind !== "tells") continue;
       const stop = Math.min(end, last < 0 ? Infinity : last);
@@ -32,27 +34,68 @@ export function inferredWaits(run: Written, steps: readonly ShownStep[]): readon
         waits.push(next === Infinity ? wait : { ...wait, to: next });
         now = next;
       }
+      if (fails) break;
     }
     return waits;
   });
 }
 
-/** A step is over once all have written it, or a role that waits for it has gone on: a quorum was enough, or time was up. */
-function withEnds(path: readonly Visit[], { lanes }: Written) {
+/**
+ * A step is over when the wait rule says so, or when a role that waits for it has continued, for example after a
+ * timeout.
+ */
+function withEnds(path: readonly Visit[], { lanes, moments }: Written) {
   const wentOn = new Map<string, number>();
   const first = (roles: readonly string[]): number =>
     Math.min(...roles.map((role) => wentOn.get(role) ?? Infinity));
+  const leftAt = (lane: number): number => {
+    const at = moments.findIndex((moment) => moment.lane === lane && moment.kind === "gave up");
+    return at < 0 ? Infinity : at;
+  };
   const backwards = path.toReversed().map((visit) => {
+    // Whether an abort ends the wait cannot be told without the size of the quorum.
     const authors = lanes.flatMap(({ device, role }, lane) =>
-      visit.from.includes(role) ? [{ device, role, at: visit.writes.get(lane) ?? Infinity }] : [],
+      visit.from.includes(role)
+        ? [
+            {
+              device,
+              role,
+              at: visit.writes.get(lane) ?? Infinity,
+              leftAt: visit.need === undefined ? Infinity : leftAt(lane),
+            },
+          ]
+        : [],
     );
-    const need = visit.isByOne === true ? 1 : authors.length;
-    const complete = authors.map(({ at }) => at).toSorted((a, b) => a - b)[need - 1] ?? 0;
-    const end = Math.min(complete, first(visit.kind === "tells" ? visit.to : visit.from));
+    const { isOptional = false } = visit;
+    const need = typeof visit.need === "number" ? visit.need : authors.length;
+    const over = earliestEnd(
+      { authors: authors.map(({ device }) => device), need, isOptional },
+      authors,
+    );
+    const continued = first(visit.kind === "tells" ? visit.to : visit.from);
+    const end = Math.min(over.at, continued);
+    const fails = over.isShort && !isOptional && continued === Infinity;
     for (const { role, at } of authors) wentOn.set(role, Math.min(at, first([role])));
-    return { ...visit, authors, need, end };
+    return { ...visit, authors, need, end, fails };
   });
   return backwards.toReversed();
+}
+
+/** The first moment at which the wait can be over, given when each author wrote or aborted. */
+function earliestEnd(
+  quorum: Quorum,
+  authors: readonly { readonly at: number; readonly leftAt: number }[],
+): { readonly at: number; readonly isShort: boolean } {
+  const changes = authors
+    .map(({ at, leftAt }) => Math.min(at, leftAt))
+    .filter((at) => at < Infinity);
+  for (const now of [0, ...changes.toSorted((a, b) => a - b)]) {
+    const counted = authors.filter(({ at }) => at <= now).length;
+    const absent = authors.filter(({ at, leftAt }) => at > now && leftAt <= now).length;
+    const status = waitStatus(quorum, { counted, declined: 0, absent });
+    if (status !== "open") return { at: now, isShort: status === "short" };
+  }
+  return { at: Infinity, isShort: false };
 }
 
 /** The steps that take time, along the branches and turns that were taken, up to the first choice that is still open. */

@@ -49,8 +49,10 @@ export interface ShownStep {
   /** Who does it, and who is told. */
   readonly from: readonly string[];
   readonly to: readonly string[];
-  /** Only one device of the family does it. */
-  readonly isByOne?: boolean;
+  /** How many events its receivers need. Absent if that depends on the params. */
+  readonly need?: number | "all";
+  /** Its receivers can continue without those events. */
+  readonly isOptional?: boolean;
   /** What happens, in a sentence without its full stop. */
   readonly says: string;
   /** What for, in the words of its author. */

@@ -11,6 +11,7 @@ import type {
   Step,
 } from "../interpreter/instruction.ts";
 import { proceed } from "../interpreter/interpreter.ts";
+import type { EventsWait } from "../interpreter/wait-rule.ts";
 
 export type LocalState = Single | Forked;
 
@@ -51,10 +52,11 @@ export interface World {
   readonly branches: (
     offer: Extract<Instruction, { readonly kind: "AwaitBranch" }>,
   ) => readonly string[];
-  /** Whether enough is seen for the wait to end; "late" if only its deadline can have ended it. */
-  readonly awaited: (
-    wait: Exclude<AwaitInstruction, { readonly kind: "AwaitBranch" }>,
-  ) => "met" | "hopeless" | "late" | "missing";
+  /**
+   * How the wait can have ended: `"met"` or `"short"` as in `waitStatus`, `"late"` only at its deadline, or `"missing"`
+   * not at all.
+   */
+  readonly awaited: (wait: EventsWait) => "met" | "short" | "late" | "missing";
   /** The search goes past this instruction, which the role cannot. */
   readonly passes: (instruction: Passed) => boolean;
 }
@@ -172,15 +174,12 @@ class Search {
     }
   }
 
-  #await(
-    here: Single,
-    wait: Extract<AwaitInstruction, { readonly kind: "AwaitEvent" | "AwaitThreshold" }>,
-  ): readonly LocalState[] {
+  #await(here: Single, wait: EventsWait): readonly LocalState[] {
     const answer: InstructionResult =
       wait.kind === "AwaitThreshold" ? { kind: "CollectedEvents", events: [] } : something;
     switch (this.#world.awaited(wait)) {
       case "met":
-      case "hopeless":
+      case "short":
         return this.#answer(here, answer);
       case "late": {
         const deadline = (here.cameAt ?? here.since) + wait.within;

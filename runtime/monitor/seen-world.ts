@@ -1,9 +1,9 @@
-/** What a search over the states of a role goes by: what the author of an event had seen. */
+/** What an event's author had seen, as the search over its role's states needs it. */
 import { addressedStep } from "../event/addressed.ts";
 import { abortedStep } from "../event/record.ts";
 import type { Session } from "../event/session.ts";
-import { membersOf } from "../event/session.ts";
 import type { Wanted } from "../interpreter/instruction.ts";
+import { authorsOf, quorumOf, waitStatus } from "../interpreter/wait-rule.ts";
 import type { World } from "./local-state.ts";
 import type { LocalTypes } from "./local-types.ts";
 import { inSlot, slotKey, unseen } from "./seen.ts";
@@ -17,30 +17,28 @@ export interface SeenBy {
   readonly types: LocalTypes;
 }
 
-/** The same, with what is seen of a branch. */
+/** Adds the details that an explanation needs. */
 export interface SeenWorld extends World {
-  /** Hash of an event that is seen where the wait looks; `undefined` where none is. */
+  /** The hash of an event of the step that the author had seen, if there is one. */
   readonly witness: (wanted: Wanted) => string | undefined;
-  /** How many of how many are seen. */
+  /** How many events of the step the author had seen, and how many devices may write it. */
   readonly tally: (wanted: Wanted) => { readonly have: number; readonly of: number };
 }
 
 export function worldOf({ session: { participants }, seen, author, types }: SeenBy): SeenWorld {
   const slotOf = ({ label, iteration, addressed }: Wanted): string =>
     slotKey(addressed === undefined ? label : addressedStep(label, author), iteration);
-  const marks = ({ from, only }: Wanted): readonly Mark[] =>
-    membersOf(participants, from)
-      .filter((member) => only === undefined || member === only)
-      .map((member) => seen.get(member) ?? unseen);
-  // Of an author that ran from two states, everything may have been seen.
+  const marks = (wanted: Wanted): readonly Mark[] =>
+    authorsOf(wanted, participants).map((member) => seen.get(member) ?? unseen);
+  // Any event of a forked device may have been seen.
   const isSeen = ({ point, forked }: Mark, slot: string): boolean =>
     forked || inSlot(point, slot) !== undefined;
   const countOf = (wanted: Wanted): number => {
     const slot = slotOf(wanted);
     return marks(wanted).filter((mark) => isSeen(mark, slot)).length;
   };
-  /** Those whose event may still have been on its way: nothing speaks against them. */
-  const able = (wanted: Wanted): number => {
+  /** How many authors could still write the step. */
+  const silentOf = (wanted: Wanted): number => {
     const slot = slotOf(wanted);
     return marks(wanted).filter((mark) => !mark.faulty && !isSeen(mark, slot) && !hasLeft(mark))
       .length;
@@ -51,10 +49,14 @@ export function worldOf({ session: { participants }, seen, author, types }: Seen
     branches: ({ alternatives }) =>
       alternatives.filter(({ wanted }) => countOf(wanted) > 0).map(({ branch }) => branch),
     awaited: (wait) => {
-      const count = wait.kind === "AwaitThreshold" ? wait.count : 1;
-      if (countOf(wait.wanted) >= count) return "met";
-      if (wait.onTimeout === undefined) return "missing";
-      return able(wait.wanted) < count ? "hopeless" : "late";
+      // The author's own verdicts are unknown, so it gets the benefit of the doubt: first that every event it had seen
+      // counted, then that every device that is no longer silent declined.
+      const quorum = quorumOf(wait, participants);
+      const counted = countOf(wait.wanted);
+      if (waitStatus(quorum, { counted, declined: 0, absent: 0 }) === "met") return "met";
+      if (!quorum.isOptional) return "missing";
+      const declined = quorum.authors.length - silentOf(wait.wanted);
+      return waitStatus(quorum, { counted: 0, declined, absent: 0 }) === "open" ? "late" : "short";
     },
     passes: () => false,
     witness: (wanted) => {

@@ -1,15 +1,17 @@
 /** What a device can do at one place, and what must be so on the ledger for it. */
-import { ProtocolError } from "../../dsl/errors.ts";
 import type { Contribution } from "../../dsl/action.ts";
+import { ProtocolError } from "../../dsl/errors.ts";
 import { addressedStep } from "../event/addressed.ts";
 import { membersOf } from "../event/session.ts";
 import type { InstructionResult, Wanted } from "../interpreter/instruction.ts";
+import { authorsOf, quorumOf } from "../interpreter/wait-rule.ts";
+import type { Condition } from "./condition.ts";
 import { activePlaces, allPlaces } from "./place.ts";
-import type { PlacePath, Pending, Place, Standing } from "./place.ts";
-import { abortSlot, heldSlot, playersOf, eventSlot, toldBy } from "./stride.ts";
+import type { Pending, Place, PlacePath, Standing } from "./place.ts";
+import { shortConditions } from "./short-wait.ts";
+import { abortSlot, eventSlot, heldSlot, playersOf, toldBy } from "./stride.ts";
 import type { Act, Stride } from "./stride.ts";
 import { badWorld } from "./world.ts";
-import type { Condition } from "./condition.ts";
 import type { StepMeaning, WorldSetting } from "./world.ts";
 
 /** A move before its outcome is worked out. */
@@ -170,7 +172,7 @@ export class Planner {
     if (branches.length !== 2 || other === undefined || !branches.includes(picks)) {
       throw badWorld(`'${label}' must have two branches, one of them ${picks}`, "Name a branch");
     }
-    const candidates = (from ?? []).flatMap((each) => authorsOf(pending.facts[each]));
+    const candidates = (from ?? []).flatMap((each) => contributorsTo(pending.facts[each]));
     return plans(candidates, (picked) => (picked === this.#self ? picks : other));
   }
 
@@ -180,16 +182,11 @@ export class Planner {
     pending: Waiting,
     written: ReadonlySet<string>,
   ): readonly PlannedMove[] {
-    const { wanted, onTimeout } = pending;
-    const { slot, members } = this.#wantedBy(wanted, place);
-    const count = pending.kind === "AwaitThreshold" ? pending.count : 1;
-    const left = abortSlot(place.session);
-    // What a check looks at may not count, and nobody be to blame.
-    const gone =
-      wanted.accept === undefined ? { slots: [left], without: [slot] } : { slots: [left, slot] };
-    const isAll = count === members.length;
-    const tooMany = members.length - count + 1;
-    const isOptional = onTimeout !== undefined;
+    const { wanted } = pending;
+    const { slot } = this.#wantedBy(wanted, place);
+    const quorum = quorumOf(pending, place.state.session.participants);
+    const { authors: members, need, isOptional } = quorum;
+    const slots = { slot, left: abortSlot(place.session), isChecked: wanted.accept !== undefined };
     const isOwn = members.includes(this.#self) && written.has(slot);
     const answer = (authors: readonly string[] | undefined): PlannedMove["go"] => {
       const events = (authors ?? []).map((author) => eventOf(slot, author));
@@ -205,25 +202,27 @@ export class Planner {
     if (!this.#setting.isTracked(wanted.label)) {
       const go = answer(undefined);
       const act = { ...reads, heard: { slot, among: members } };
-      const enough = { when: [{ slots: [slot], among: members, least: count }], act, go };
+      const enough = { when: [{ slots: [slot], among: members, least: need }], act, go };
       if (!isOptional) return [enough];
-      const over = isAll
-        ? { slots: [slot, left], among: members, least: members.length }
-        : { ...gone, among: members, least: tooMany };
-      return [enough, { when: [over], act, go }, ...this.#late([{ when: [], act, go }])];
+      const short = shortConditions(quorum, slots).map((each) => ({ when: [each], act, go }));
+      return [enough, ...short, ...this.#late([{ when: [], act, go }])];
     }
     const sets = subsets(members).filter((set) => !isOwn || set.includes(this.#self));
     return sets.flatMap((set) => {
       const [go, rest] = [answer(set), members.filter((member) => !set.includes(member))];
       const act = { ...reads, heard: { slot, among: set } };
       const here = { slots: [slot], among: set, least: set.length };
-      if (set.length >= count) return [{ when: [here], act, go }];
+      if (set.length >= need) return [{ when: [here], act, go }];
       if (!isOptional) return [];
-      const over = { ...gone, among: rest, least: isAll ? rest.length : tooMany };
+      const short = shortConditions(quorum, slots, set).map((each) => ({
+        when: [here, each],
+        act,
+        go,
+      }));
       const silent = { slots: [slot], among: rest, least: 0, most: 0 };
       const isExact = this.#setting.timeouts === "late";
       const late = this.#late([{ when: isExact ? [here, silent] : [here], act, go }]);
-      return [{ when: [here, over], act, go }, ...late];
+      return [...short, ...late];
     });
   }
 
@@ -342,10 +341,13 @@ export class Planner {
     const left = { slots, without: waited === undefined ? [] : [waited.slot] };
     const decided = { ...left, among, least: 1 };
     const over = this.#fails(standing, [decided], "Aborted", "receives an abort");
-    if (pending === undefined || isOptional) return [over];
-    const count = pending.kind === "AwaitThreshold" ? pending.count : 1;
-    const gone = { ...left, among: members, least: members.length - count + 1 };
-    return [over, this.#fails(standing, [gone], "Aborted", "sees that too many members aborted")];
+    if (pending === undefined || waited === undefined || isOptional) return [over];
+    // The model assumes that an event counts if a required wait needs it.
+    const step = { slot: waited.slot, left: abortSlot(place.session), isChecked: false };
+    const short = shortConditions(quorumOf(pending, participants), step).map((gone) =>
+      this.#fails(standing, [gone], "Aborted", "sees that too many members aborted"),
+    );
+    return [over, ...short];
   }
 
   #fails(
@@ -374,9 +376,10 @@ export class Planner {
     }
   }
 
-  #wantedBy({ label, iteration, from, only, addressed }: Wanted, { state, session }: Place) {
+  #wantedBy(wanted: Wanted, { state, session }: Place) {
+    const { label, iteration, addressed } = wanted;
     const step = addressed === undefined ? label : addressedStep(label, this.#self);
-    const members = only === undefined ? membersOf(state.session.participants, from) : [only];
+    const members = authorsOf(wanted, state.session.participants);
     return { slot: eventSlot(session, { label: step, iteration }), members };
   }
 }
@@ -413,7 +416,7 @@ function eventOf(slot: string, author: string): Contribution<unknown> {
 }
 
 /** The devices whose contributions a fact holds. */
-function authorsOf(fact: unknown): readonly string[] {
+function contributorsTo(fact: unknown): readonly string[] {
   if (!Array.isArray(fact)) return [];
   return fact.flatMap((each: unknown) => {
     const isOne = typeof each === "object" && each !== null && "author" in each;

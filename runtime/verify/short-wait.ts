@@ -1,0 +1,35 @@
+/** Translates the rule for a wait that ends below its quorum into conditions on the model's ledger. */
+import { shortfallsOf } from "../interpreter/wait-rule.ts";
+import type { Quorum } from "../interpreter/wait-rule.ts";
+import type { Condition, Trait } from "./condition.ts";
+
+export interface StepSlots {
+  /** The slot of the step's events, and that of the session's aborts. */
+  readonly slot: string;
+  readonly left: string;
+  /** Whether an `accept` may refuse an event, so that its author may be in any state. */
+  readonly isChecked: boolean;
+}
+
+/**
+ * Each condition alone ends the wait.
+ *
+ * @param counted the authors whose events count, if the model tracks them
+ */
+export function shortConditions(
+  quorum: Quorum,
+  { slot, left, isChecked }: StepSlots,
+  counted?: readonly string[],
+): readonly Condition[] {
+  const among = quorum.authors.filter((author) => counted?.includes(author) !== true);
+  return shortfallsOf(quorum).flatMap(({ states, least }) => {
+    const hasCounted = states.includes("counted");
+    const byWriting = isChecked || (hasCounted && counted === undefined);
+    const byLeaving = states.includes("absent");
+    if (!byWriting && !byLeaving) return [];
+    const trait: Trait = byWriting
+      ? { slots: byLeaving ? [slot, left] : [slot] }
+      : { slots: [left], without: [slot] };
+    return [{ ...trait, among, least: least - (hasCounted ? (counted?.length ?? 0) : 0) }];
+  });
+}
