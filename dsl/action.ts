@@ -7,13 +7,13 @@ export type RandomBytes = (length: number) => Uint8Array;
 /** A value now or later: actions may be asynchronous. */
 export type Awaitable<T> = T | Promise<T>;
 
-/** What an action is given that every device computes the same from. */
+/** The part of an action's context that is the same on every device. */
 export interface CommonContext<Params, Who = Participants> {
   /** The session's public parameters, the same on every device. */
   readonly params: Params;
   /** The session's id, hex. */
   readonly session: string;
-  /** Who plays what. */
+  /** The device ids that play each role. */
   readonly participants: Who;
   /** @deprecated Use `participants`. */
   readonly cast: Who;
@@ -25,71 +25,74 @@ export interface CommonContext<Params, Who = Participants> {
   readonly idempotencyKey: string;
 }
 
-/** What an action in a recursion is given beside, where its role is told of each turn. */
+/** The extra context of an action in a loop, for a role that learns of each iteration. */
 export interface TurnContext {
-  /** Which turn of the innermost recursion this is, from 0. */
+  /** The iteration of the innermost loop, from 0. */
   readonly turn: number;
 }
 
-/** The same in a recursion that says what the next turn reads of the one before. */
+/** The extra context of an action in a loop that declares `last`. */
 export interface LastTurnContext<Last> extends TurnContext {
-  /** What the steps of the turn before made known, by their labels; nothing in the first. */
+  /** The values of the previous iteration's steps, by label. Empty in the first iteration. */
   readonly last: Partial<Last>;
 }
 
 /**
- * What an action of a role is given, beside the facts that the role knows at that step (each under
- * its label). Names here are lower-case and labels start with a capital letter, so the two cannot
- * meet.
+ * The context of a role's action. It also holds the values that the role knows at that step, each under its label.
+ * Labels start with a capital letter, so they cannot collide with these fields.
  */
 export interface ActionContext<Params, Device, Who = Participants> extends CommonContext<
   Params,
   Who
 > {
-  /** What this device keeps to itself: key shares, secret keys. Never written to the ledger. */
+  /** This device's private inputs, such as key shares. They are never written to the ledger. */
   readonly device: Device;
   /** This device's id. */
   readonly self: string;
   /**
-   * Randomness of this session on this device, secret and reproducible: the same `purpose` and
-   * `bound` bytes give the same stream again, after a restart too. A value that must never be
-   * used with two different inputs (a nonce) is bound to its input by passing it in `bound`.
+   * A secret, reproducible random stream for this session and device: the same `purpose` and `bound` bytes give the
+   * same stream, even after a restart. For a nonce, which must never be used with two different inputs, pass its input
+   * in `bound`.
    */
   readonly entropy: (purpose: string, ...bound: readonly Uint8Array[]) => RandomBytes;
   /**
-   * Fires when the answer is not wanted any more: it is there, the step is over without it, or the session is
-   * over. Pass it on to whatever the action waits for; what the action does then is no error.
+   * Fires when the answer is no longer needed: the action has returned, or the step or session has ended. Pass it to
+   * anything that the action waits for. An error thrown after it fires is ignored.
    */
   readonly signal: AbortSignal;
-  /** The account, as far as this device has heard of it: another may know of more. */
+  /** This device's view of the account. Other devices may know of later changes. */
   readonly account: Account;
   /** The epoch on this device's clock. */
   readonly epoch: number;
 }
 
-/** What the ledger says of the account now. */
+/** The account's current state on this device's ledger. */
 export interface Account {
-  /** Hex hash of the constitution that holds: another one whenever somebody joins or leaves. */
+  /** Hex hash of the current constitution. It changes whenever a member joins or leaves. */
   readonly constitution: string;
-  /** Devices and guardians that belong to it, in ascending order of id. */
+  /** The devices and guardians, sorted by id. */
   readonly members: readonly AccountMember[];
-  /** The operation lock, where somebody holds it. */
+  /** The current grant of the named lock, if a device holds it. */
   readonly lock: (operation: string) => LockGrant | undefined;
-  /** The highest value of a relationship's counter that is given out. */
+  /** The highest value of the relationship's counter that has been given out. */
   readonly counter: (relationship: string) => number;
 }
 
+/** A device or guardian of the account. */
 export interface AccountMember {
+  /** The member's device id. */
   readonly id: string;
+  /** A `device` can vote; a `guardian` only helps with recovery. */
   readonly kind: "device" | "guardian";
 }
 
+/** A lock that a device holds. */
 export interface LockGrant {
-  /** Device id of who holds it. */
+  /** Id of the device that holds it. */
   readonly holder: string;
-  /** Fencing token: it rises with each grant, so an old one is known by it. */
+  /** The fencing token. It increases with each grant, so a stale holder can be rejected. */
   readonly token: number;
-  /** The first epoch in which it is no longer held. */
+  /** The epoch at which the lease expires. */
   readonly until: number;
 }
 
@@ -108,36 +111,35 @@ export interface ViewMark {
 /** No value: it carries no mark, and marked it would be `never`, which fits everywhere. */
 type NoValue = null | undefined | void;
 
-/** All devices of the session that hold this value hold the same one. */
+/** A value that is the same on all devices of the session that hold it. */
 export type Agreed<T> = (T & AgreedMark) | (T & NoValue);
 
-/** Devices may hold different values of this: never decide for others by it. */
+/** A value that may differ between devices. Actions at `everyone` cannot read it, except through `combines`. */
 export type View<T> = (T & ViewMark) | (T & NoValue);
 
-/** What one member of a family wrote in a `collect`. */
+/** One family member's event in a `collect` or `distribute`. */
 export interface Contribution<Payload> {
   /** Device id of the author. */
   readonly author: string;
+  /** The event's validated payload. */
   readonly payload: Payload;
   /** Hex hash of the signed ledger event. */
   readonly hash: string;
 }
 
-/** The value of a `collect`: one contribution an author, ordered by author. */
+/** The value of a `collect`: one contribution per author, sorted by author. */
 export type Collected<Payload> = readonly Contribution<Payload>[];
 
-/**
- * Answers of a step's `accept`: the event counts; or it does not, and nobody is to blame; or it is refused
- * and its author blamed.
- */
+/** The result of an `accept` or policy function: `accepted`, `uncounted` or `rejected(reason, detail)`. */
 export type Verdict = { readonly accepted: true } | Uncounted | Rejection;
 
-/** An honest "no": what its author says is in order, and is not what the step counts. */
+/** The verdict `uncounted`: the event is valid, but the step does not count it. */
 export interface Uncounted {
   readonly accepted: false;
   readonly reason?: never;
 }
 
+/** The verdict that `rejected` returns. */
 export interface Rejection {
   readonly accepted: false;
   /** One word of the protocol's abort reasons, for example `BadProof`. */
@@ -146,12 +148,18 @@ export interface Rejection {
   readonly detail: string;
 }
 
+/** The verdict that an event counts, or that a policy consents. */
 export const accepted: Verdict = Object.freeze({ accepted: true });
 
-/** The event does not count, and its author is not to blame: a "no" where approvals are counted. */
+/** The verdict that an event is valid but does not count, such as a "no" among approvals. It blames nobody. */
 export const uncounted: Verdict = Object.freeze({ accepted: false });
 
-/** Refuses an event and blames its author. */
+/**
+ * The verdict that an event is invalid, which blames its author. From a policy, it is a refusal and blames nobody.
+ *
+ * @param reason one word, such as `BadProof`; other devices can read it
+ * @param detail a sentence for a person
+ */
 export function rejected(reason: string, detail: string): Rejection {
   return Object.freeze({ accepted: false, reason, detail });
 }
@@ -165,17 +173,17 @@ export type Accept<Payload, Context> = (
 /** Any `accept`, whatever it is given. */
 export type AnyAccept = (payload: never, context: never) => Awaitable<Verdict>;
 
-/** Whose event an `accept` judges. */
+/** Identifies the sender of the event that an `accept` function checks. */
 export interface Authored {
-  /** Device id. */
+  /** Device id of the event's sender. */
   readonly author: string;
 }
 
-/** What an `accept` is told of the event before it, beside what the judging device knows. */
+/** The extra context of an `accept` function, about the event that it checks. */
 export interface Judged<Context> extends Authored {
   /**
-   * What this author itself wrote at an earlier collect, whether or not it is in the judge's own
-   * view; `undefined` if it wrote nothing there, or two different things.
+   * The author's own payload in an earlier `collect`, even if it is not in this device's view of that step. `undefined`
+   * if the author sent nothing there, or equivocated.
    */
   readonly earlier: <L extends keyof Context>(label: L) => ContributedBy<Context[L]> | undefined;
 }
@@ -183,7 +191,7 @@ export interface Judged<Context> extends Authored {
 /** The payload of one contribution to a collected value. */
 type ContributedBy<Value> = Value extends Collected<infer P> ? P : never;
 
-/** What the payload of a send to a family is told beside: whom it is for. */
+/** The extra context of a `payload` function that runs once for each receiver. */
 export interface Addressee {
   /** Device id of the receiver. */
   readonly to: string;

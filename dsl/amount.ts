@@ -4,11 +4,11 @@
 export interface AmountContext<Params> {
   /** The session's public parameters. */
   readonly params: Params;
-  /** Which turn of the innermost recursion this is, from 0; 0 outside of recursions. */
+  /** The iteration of the innermost loop, from 0. It is 0 outside a loop. */
   readonly turn: number;
 }
 
-/** Gives a whole number. */
+/** Computes a timeout in epochs or a count, as a whole number. */
 export type AmountFunction<Params> = (context: AmountContext<Params>) => number;
 
 /** Names of the numeric parameters in `Params`. */

@@ -72,11 +72,11 @@ export interface NoPayload {
   readonly [field: string]: never;
 }
 
-/** The payload that an event type carries. */
+/** The payload that devices read from an event: the output type of its schema. */
 export type PayloadOf<E extends AnyEvent> =
   E extends EventType<string, infer Payload> ? Payload : never;
 
-/** What a step's `payload` function returns: the input type of the event's schema. */
+/** The type that a step's `payload` function returns: the input type of the event's schema. */
 export type InputOf<E> =
   E extends EventType<string, infer Payload, infer Input> ? SenderType<Input, Payload> : never;
 
@@ -89,13 +89,13 @@ export const accountEvents: ReadonlySet<string> = new Set([
 ]);
 
 /**
- * Declares a ledger event.
+ * Declares a message type.
  *
  * @param name the event's type on the ledger, unique in the account
- * @param schema validates the payload, on writing and on reading
- * @param authorization `"device"` where its author's word is enough; `"threshold"` where as many devices as the
- *   account's key takes have to sign it
- * @throws ProtocolError `InvalidDeclaration` for a name that the ledger refuses
+ * @param schema validates the payload when it is sent and when it is received
+ * @param authorization `"device"` if its author's signature is enough; `"threshold"` if a threshold of the account's
+ *   devices must also sign it with the account's key
+ * @throws ProtocolError `InvalidDeclaration` for an invalid name
  */
 export function event<
   const Name extends string,

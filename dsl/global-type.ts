@@ -91,7 +91,10 @@ export interface Head<
   readonly amount: number | NumberParam<Params> | AmountFunction<Params>;
   // A literal: of an interface, the compiler would look up the member again at each step.
   readonly span: {
-    /** How long the others wait, in epochs or as `"30s"`, from when they come to this step. */
+    /**
+     * How long receivers wait after reaching this step: a duration such as `"30s"`, or a number of epochs. The name of
+     * a numeric parameter or a function of the parameters also gives epochs.
+     */
     readonly within: number | Duration | NumberParam<Params> | AmountFunction<Params>;
   };
   readonly own: ActionContext<Params, Device, Participants<Ones, Families>>;

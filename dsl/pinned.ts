@@ -20,7 +20,7 @@ const hashes: PayloadSchema<readonly string[]> = {
   },
 };
 
-/** The event of a step that pins: hex hashes of the events that count. */
+/** The event of a `broadcast` with `pins`: the hex hashes of the events that count. Generated scripts import it. */
 export const Pinned = event("Pinned", hashes, "device");
 
 /** The payload of a step that pins what its role has collected under `label`. */

@@ -31,7 +31,10 @@ export interface Protocol<Params, Who extends Participants, Device, Result, Inpu
 /** The params that a session is started with: their schema's input type, if the protocol names one. */
 export type GivenParams<Params, Input> = unknown extends Input ? Params : Input;
 
-/** The protocol of choreography `G`. */
+/**
+ * The type of the protocol that `aura generate` writes for choreography `G`. Pass a protocol to `start`, `handle`,
+ * `serve` or `connect`.
+ */
 export type ProtocolOf<G> =
   G extends ChoreographyType<infer H, unknown, unknown, infer Declared, infer Result>
     ? Protocol<

@@ -11,10 +11,10 @@ export interface Many {
 /** Declares a role that one device plays. */
 export const one: One = Object.freeze({ kind: "one" });
 
-/** Declares a role family: any number of devices play it, each for itself. */
+/** Declares a role family: any number of devices play the role, each on its own. */
 export const many: Many = Object.freeze({ kind: "many" });
 
-/** The place of a `local` step that every device of every role computes. */
+/** All devices of all roles: as `at` of `local` or `wait`, or as `by` of `choice`. */
 export const everyone = "everyone";
 
 export type Everyone = typeof everyone;

@@ -152,10 +152,10 @@ export interface CallVerb<
   Open extends string,
 > {
   /**
-   * A nested choreography, in a session of its own. Its value is the callee's result.
+   * Runs a nested choreography in its own session. The step's value is the callee's result.
    *
    * @param label the next step of the session type
-   * @param options what is called, who plays what in it, and its parameters
+   * @param options the callee, its role mapping and its parameters
    */
   <
     G extends AnyChoreography,
@@ -198,7 +198,7 @@ export interface AcquireVerb<
   Open extends string,
 > {
   /**
-   * Takes an operation lock by a nested choreography. It must be released on every path.
+   * Takes a lock by calling a nested choreography. It must be released on every path.
    *
    * @param label the next step of the session type
    * @param options the lock, and the choreography that grants it
@@ -245,10 +245,10 @@ export interface ReleaseVerb<
   Open extends string,
 > {
   /**
-   * Gives an operation lock back by a nested choreography.
+   * Releases a lock by calling a nested choreography.
    *
    * @param label the next step of the session type
-   * @param options the lock, and the choreography that takes it back
+   * @param options the lock, and the choreography that releases it
    */
   <
     const Lock extends string,

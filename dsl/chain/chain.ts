@@ -79,10 +79,9 @@ import type { Duration } from "../duration.ts";
  */
 export type ExpectedLabel<Expected extends string, L> = Expected | (L & null);
 
-/**
- * A choreography under construction. No chain stands for another, so the parameters are `in out`:
- * else the compiler would find that out by comparing all verbs with each other.
- */
+// The parameters are `in out` because no chain is assignable to another, which the compiler would otherwise work out
+// by comparing all verbs.
+/** A choreography under construction. Each verb adds the next step of the session type. */
 export interface Chain<
   in out H extends HeadType,
   in out Rest extends SessionRest,
@@ -95,11 +94,11 @@ export interface Chain<
   readonly "~chain"?: ChainState<Rest, Facts, Views, Steps, Declared, Open>;
 
   /**
-   * One role tells everyone: `by` writes an event that all others wait for. Of a family, that is the
-   * member whom `only` names.
+   * One role sends an event to everyone, and all other roles wait for it. If `by` is a family, `only` selects the
+   * member that sends.
    *
    * @param label the next step of the session type
-   * @param options who writes what, and how long the others wait
+   * @param options the sender, the event, its payload and the timeout
    */
   broadcast<
     const By extends H["writers"][Given] & Rest["by"],
@@ -123,13 +122,12 @@ export interface Chain<
     : Halted;
 
   /**
-   * One role tells one other, or each member of a family something of its own: `by` writes an event
-   * that `to` waits for. The event is on the ledger like every other, and all devices of the account
-   * can read it unless it is `sealed`; the other roles do not wait for it, and their actions are not
-   * given it.
+   * One role sends an event to another, or a separate one to each member of a family. Other roles do not wait for it,
+   * and their actions cannot read it. It is still on the ledger, where all devices of the account can read it unless it
+   * is `sealed`.
    *
    * @param label the next step of the session type
-   * @param options who writes what for whom, and how long the receiver waits
+   * @param options the sender, the receiver, the event, its payload and the timeout
    */
   send<
     const By extends H["writers"][Given] & Rest["by"],
@@ -166,11 +164,11 @@ export interface Chain<
     : Halted;
 
   /**
-   * Each member of a family tells everyone; all wait for `atLeast` distinct authors. Unless that
-   * is `"all"`, devices can hold different sets: what they know under `label` is a `View`.
+   * Each member of a family sends an event to everyone, and all wait for `atLeast` distinct authors. Unless that is
+   * `"all"`, devices may receive different sets, so the step's value is a `View`.
    *
    * @param label the next step of the session type, marked `*` there
-   * @param options who writes what, how many make a quorum, and how long everyone waits
+   * @param options the family, the event, its payload, the quorum and the timeout
    */
   collect<
     const By extends H["families"] & Rest["by"],
@@ -194,11 +192,11 @@ export interface Chain<
     : Halted;
 
   /**
-   * Each member of a family tells another role something of its own, or each member of a family; each
-   * of these waits for `atLeast` distinct authors. A member of both families tells itself, too.
+   * Each member of a family sends an event to one role, or a separate one to each member of a family. Each receiver
+   * waits for `atLeast` distinct authors. A device in both families also sends to itself.
    *
    * @param label the next step of the session type, marked `*` there
-   * @param options who writes what for whom, how many make a quorum, and how long they wait
+   * @param options the senders, the receivers, the event, its payload, the quorum and the timeout
    */
   distribute<
     const By extends H["families"] & Rest["by"],
@@ -228,11 +226,11 @@ export interface Chain<
     : Halted;
 
   /**
-   * A computation at one role, or at everyone. At everyone it is given what all agree on, and
-   * nothing that only one device has: so every device computes the same, and its value is `Agreed`.
+   * Runs an action at one role, or at `everyone`. At `everyone` the action reads only agreed values and no private
+   * inputs, so every device computes the same `Agreed` value.
    *
    * @param label the next step of the session type
-   * @param options where it is computed, how, and what it combines
+   * @param options the role, the action, and any `collect` that it combines
    */
   local<
     const At extends H["all"] & Rest["by"],
@@ -266,10 +264,10 @@ export interface Chain<
     : Halted;
 
   /**
-   * A cooperative sleep. It ends early, with an error, where the session is given up or vetoed meanwhile.
+   * Sleeps. It ends early with an error if the session is aborted or vetoed meanwhile.
    *
    * @param label the next step of the session type
-   * @param options who sleeps, how long, and who can end the session by then
+   * @param options the role, the duration, and the family that can veto
    */
   wait<
     const At extends H["all"] & Rest["by"],
@@ -295,11 +293,11 @@ export interface Chain<
     : Halted;
 
   /**
-   * A look, without waiting, whether the event of an earlier step is there. Its value is that
-   * event's payload, of a collect the contributions so far, or `undefined`: a `View`.
+   * Looks for the event of an earlier step, without waiting. The step's value is a `View`: the event's payload, the
+   * contributions so far for a `collect`, or `undefined`.
    *
    * @param label the next step of the session type
-   * @param options who looks, and for the event of which step
+   * @param options the role that looks, and the earlier step
    */
   check<
     const At extends H["roles"] & Rest["by"],
@@ -322,22 +320,22 @@ export interface Chain<
     : Halted;
 
   /**
-   * One role decides how it goes on, and tells it with the first step of the branch that it takes;
-   * or everyone decides, from what all agree on. What a branch made known is `undefined` after the
-   * choice, where that branch was not taken. A label that every branch makes known is always there.
+   * Branches. One role decides, and the others learn its decision from the branch's first event; or `everyone` decides
+   * from agreed values. Afterwards, the values of a branch that was not taken are `undefined`. A label that every
+   * branch defines always has a value.
    */
   readonly choice: ChoiceVerb<H, Rest, Facts, Views, Steps, Declared, Open>;
 
   /**
-   * Steps that can be taken again: `again` in them goes back to their start. Their actions are told
-   * the `turn`. What was known in the last turn is known afterwards.
+   * A bounded loop: `again` in its body starts the next iteration. Actions read the iteration as `turn`. The final
+   * iteration's values are available afterwards.
    */
   readonly rec: RecVerb<H, Rest, Facts, Views, Steps, Declared, Open>;
 
   /**
-   * Back to the start of the recursion `label`.
+   * Starts the next iteration of a loop.
    *
-   * @param label the name of a recursion around this step
+   * @param label the name of an enclosing `rec`
    */
   again<const L = Rest["label"]>(
     label: LabelOfAgain<Rest["again"], Open, L>,
@@ -345,31 +343,23 @@ export interface Chain<
     ? Chain<H, Rest["next"], Facts, Views, Snoc<Steps, AgainStep<L>>, Declared, Open>
     : Halted;
 
-  /**
-   * Blocks that do not wait for each other; what follows waits for all of them.
-   */
+  /** Runs blocks concurrently. The next step waits for all of them. */
   readonly parallel: ParallelVerb<H, Rest, Facts, Views, Steps, Declared, Open>;
 
-  /**
-   * A nested choreography, in a session of its own. Its value is the callee's result.
-   */
+  /** Runs a nested choreography in its own session. The step's value is the callee's result. */
   readonly call: CallVerb<H, Rest, Facts, Views, Steps, Declared, Open>;
 
-  /**
-   * Takes an operation lock by a nested choreography. It must be released on every path.
-   */
+  /** Takes a lock by calling a nested choreography. It must be released on every path. */
   readonly acquire: AcquireVerb<H, Rest, Facts, Views, Steps, Declared, Open>;
 
-  /**
-   * Gives an operation lock back by a nested choreography.
-   */
+  /** Releases a lock by calling a nested choreography. */
   readonly release: ReleaseVerb<H, Rest, Facts, Views, Steps, Declared, Open>;
 
   /**
-   * One role gives the session up: all others wake with an error. Nothing follows in this branch.
+   * One role aborts the session, and all others fail with an error. No step can follow in this branch.
    *
    * @param label `"abort"`
-   * @param options who gives up, why, and how long the others wait for it
+   * @param options the role that aborts, the reason, and how long the others wait for it
    */
   abort<
     const By extends H["ones"] & Rest["by"],
@@ -387,7 +377,7 @@ export interface Chain<
   /**
    * Ends the choreography.
    *
-   * @param label its result, which everyone knows and agrees on; `"nothing"` where it has none
+   * @param label the step whose value is the result, which must be `Agreed` and known to everyone; or `"nothing"`
    */
   returns<const L extends KnownTo<Facts, Everyone> | Nothing | AnyLabel>(
     label:

@@ -42,12 +42,12 @@ type OpenChain<
   : Halted;
 
 /**
- * Opens a choreography.
+ * Starts the definition of a choreography. Add its steps with the chain's verbs, and end it with `returns`.
  *
  * @param name the protocol's name, unique in the program
- * @param options its roles, session type, parameters, and abort event
+ * @param options its roles, session type, parameters, private inputs and abort event
  * @returns a chain that takes the steps in the order of the session type
- * @throws ProtocolError `InvalidDeclaration` where the compiler was not asked
+ * @throws ProtocolError `InvalidDeclaration` for an invalid declaration that was not type-checked
  */
 export function choreography<
   const Name extends string,
@@ -67,7 +67,10 @@ export function choreography<
   return chain as OpenChain<Name, R, S, Params, Device, Abort, Input>;
 }
 
-/** Says what type a choreography's parameters have: `params: type<Release>()`. */
+/**
+ * Declares a type without a schema, for `params`, `device` or a loop's `last`: `params: type<Release>()`. Nothing is
+ * validated at run time.
+ */
 export function type<T>(): TypeWitness<T> {
   return Object.freeze({});
 }
@@ -95,16 +98,19 @@ interface ChoreographyOptions<
 > {
   /** The roles, by name: `{ coordinator: one, participant: many }`. */
   readonly roles: [RolesFault<R>] extends [never] ? R : RolesFault<R>;
-  /** The session type: `"Initiate . Commit* . Finalize"`. */
+  /** The session type, which lists the steps in order: `"Initiate . Commit* . Finalize"`. */
   readonly session: [SessionFault<S>] extends [never] ? S : SessionFault<S>;
   /**
-   * The session's public parameters: a schema, by which each device checks what another one starts a session with; or
-   * their type alone, which the compiler forgets.
+   * The session's public parameters: a schema, with which every device validates them, or `type<T>()`, which is not
+   * checked at run time.
    */
   readonly params: TypeWitness<Params> | PayloadSchema<Params, Input>;
-  /** Type of what each device brings and keeps to itself. */
+  /** The type of each device's private inputs, as `type<T>()`. Actions read them as `device`. */
   readonly device?: TypeWitness<Device>;
-  /** The event that a device writes when it gives the session up, for which it must not need the others. */
+  /**
+   * The event that a device writes when it aborts. It must have `"device"` authorization, so that aborting needs no
+   * other device.
+   */
   readonly abort: Abort extends ByGroup
     ? "a device gives up by itself: declare this event with 'device'"
     : Abort;

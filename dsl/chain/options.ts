@@ -35,21 +35,25 @@ export interface EventOptions<
   E extends AnyEvent,
   Beside,
 > {
-  /** The role, or the family, that writes the event. */
+  /** The role or family that sends the event. */
   readonly by: By;
-  /** Of a family, one member writes this event: by its device id, from what all agree on. */
+  /** If `by` is a family: returns the device id of the one member that sends, computed from agreed values. */
   readonly only?: (context: NamingContext<H, Facts>) => string;
+  /** The message type, declared with `event`. */
   readonly event: E;
-  /** Makes the event's payload, at `by`, from what `by` knows. */
+  /** Computes the payload on the sender, from the values that its role knows. */
   readonly payload: (context: PayloadContext<H, Facts, By, Beside>) => AnswerOf<E>;
   /** After a restart, the journalled answer is used and the function is not called again. */
   readonly once?: true;
   /**
-   * At the deadline the wait goes on without the event: its value is then `undefined`, and a
-   * collect's the contributions that came. Without this option the session is given up.
+   * `"absent"` continues at the deadline instead of aborting. The value is then `undefined`, or for `distribute` the
+   * contributions that arrived. The step needs `?` in the session type.
    */
   readonly onTimeout?: Rest["late"];
-  /** Each receiver's own check of the event; one that fails does not count. */
+  /**
+   * Each receiver's check of an event. Only an `accepted` event counts; `rejected(…)` also blames its author, and
+   * `uncounted` does not.
+   */
   readonly accept?: Accept<PayloadOf<E>, OwnContext<H, Facts, To>>;
 }
 
@@ -61,15 +65,30 @@ export interface BroadcastOptions<
   E extends AnyEvent,
   Pins,
 > {
+  /** The role or family that sends the event. */
   readonly by: By;
+  /** If `by` is a family: returns the device id of the one member that sends, computed from agreed values. */
   readonly only?: (context: NamingContext<H, Facts>) => string;
+  /** The message type, declared with `event`. Omit it with `pins`. */
   readonly event?: E;
-  /** Makes the event's payload, at `by`, from what `by` knows. */
+  /** Computes the payload on the sender, from the values that its role knows. Omit it with `pins`. */
   readonly payload?: (context: OwnContext<H, Facts, By>) => AnswerOf<E>;
   /** After a restart, the journalled answer is used and the function is not called again. */
   readonly once?: true;
+  /**
+   * The label of an earlier M-of-N `collect`. The sender's view of it is broadcast, so that everyone counts the same
+   * contributions.
+   */
   readonly pins?: PinnableLabel<Facts[Everyone], E, Pins>;
+  /**
+   * `"absent"` continues at the deadline instead of aborting, with the value `undefined`. The step needs `?` in the
+   * session type.
+   */
   readonly onTimeout?: Rest["late"];
+  /**
+   * Each receiver's check of an event. Only an `accepted` event counts; `rejected(…)` also blames its author, and
+   * `uncounted` does not.
+   */
   readonly accept?: Accept<PayloadOf<E>, OwnContext<H, Facts, Everyone>>;
 }
 
@@ -101,9 +120,9 @@ type PinnableLabel<Shared, E, Pins> =
 
 /** Of `send`, beside. */
 export interface SendOptions<Roles extends string, By extends string, To extends string> {
-  /** The role that waits for it: another one; of a family, each member gets its own. */
+  /** The receiving role, which must differ from `by`. Each member of a family gets its own event. */
   readonly to: Receiver<Roles, By, To>;
-  /** Seals the payload with HPKE, so that the receiver's device alone can read it. */
+  /** Encrypts the payload with HPKE, so that only the receiving device can read it. */
   readonly sealed?: true;
 }
 
@@ -116,28 +135,42 @@ export interface CollectOptions<
   E extends AnyEvent,
   Count,
 > {
-  /** The family whose members each write an event. */
+  /** The family whose members each send an event. */
   readonly by: By;
+  /** The message type, declared with `event`. */
   readonly event: E;
-  /** Makes the event's payload, at each member, from what `by` knows. */
+  /** Computes the payload on each member, from the values that the family knows. */
   readonly payload: (context: OwnContext<H, Facts, By>) => AnswerOf<E>;
   /** After a restart, the journalled answer is used and the function is not called again. */
   readonly once?: true;
-  /** How many distinct authors the wait needs; or "all". */
+  /**
+   * The number of distinct authors to wait for: a number, `"all"`, the name of a numeric parameter, or a function of
+   * the parameters.
+   */
   readonly atLeast: Count;
-  /** At the deadline the wait goes on with the contributions that came. */
+  /**
+   * `"absent"` continues at the deadline instead of aborting, with the contributions that arrived. The step needs `?`
+   * in the session type.
+   */
   readonly onTimeout?: Rest["late"];
+  /**
+   * Each receiver's check of an event. Only an `accepted` event counts; `rejected(…)` also blames its author, and
+   * `uncounted` does not.
+   */
   readonly accept?: Accept<PayloadOf<E>, OwnContext<H, Facts, Everyone>>;
 }
 
 /** Of `distribute`, beside. */
 export interface DistributeOptions<To, Count> {
-  /** How many distinct authors the wait needs; or "all". */
+  /**
+   * The number of distinct authors to wait for: a number, `"all"`, the name of a numeric parameter, or a function of
+   * the parameters.
+   */
   readonly atLeast: Count;
   readonly only?: never;
-  /** The role, or the family whose members each get something of their own, from each member of `by`. */
+  /** The receiving role or family. Each receiver gets its own event from each member of `by`. */
   readonly to: To;
-  /** Seals each payload with HPKE, so that its receiver's device alone can read it. */
+  /** Encrypts each payload with HPKE, so that only its receiving device can read it. */
   readonly sealed?: true;
 }
 
@@ -182,71 +215,74 @@ type OnlyAtEveryone = "combines is for what everyone computes: leave it out, or 
 type OnlyOfQuorum = "unblinds says how a quorum is combined: name the collect in combines";
 
 export interface LocalOptions<At, Combines, Unblinds, Result, Context> {
-  /** Where the value is computed. */
+  /** The role or family that runs the action, or `everyone`. */
   readonly at: At;
-  /** Computes the value from what is known there. */
+  /** Computes the step's value from the values known at `at`. */
   readonly action: (context: Context) => Awaitable<Result>;
   /** After a restart, the journalled answer is used and the function is not called again. */
   readonly once?: true;
   /**
-   * A collect that the action is given too, because it combines it in such a way that every quorum
-   * gives the same value (Lagrange interpolation, a threshold signature). Only at everyone.
+   * Only at `everyone`: the label of a `collect` that the action may read although it is a `View`. Every quorum must
+   * give the same result, as with Lagrange interpolation or a threshold signature.
    */
   readonly combines?: At extends Everyone ? Combines : OnlyAtEveryone;
   /**
-   * The combination takes off what a device has for itself and what cancels out, as a blinding: the
-   * action is given `self`, `device` and `entropy`, too.
+   * With `combines`: the action removes a device's private blinding, which cancels out of the result. It then also
+   * receives `self`, `device` and `entropy`.
    */
   readonly unblinds?: [Combines] extends [never] ? OnlyOfQuorum : Unblinds;
 }
 
 export interface WaitOptions<At, Span, By, Count> {
-  /** Who sleeps. */
+  /** The role or family that sleeps, or `everyone`. */
   readonly at: At;
-  /** How long, in epochs, from when they come to this step. */
+  /**
+   * How long to sleep after reaching this step: a duration such as `"30s"`, or a number of epochs. The name of a
+   * numeric parameter or a function of the parameters also gives epochs.
+   */
   readonly epochs: Span;
-  /** A family whose members can end the session meanwhile: by cancelling their part of it. */
+  /** A family whose members can veto during the sleep, by cancelling their part of the session. */
   readonly vetoedBy?: By;
-  /** How many of them it takes: one, where not given. */
+  /** The number of vetoes that abort the session. Defaults to 1. */
   readonly atLeast?: [By] extends [never] ? CountOfNobody : Count;
 }
 
 type CountOfNobody = "atLeast counts vetoes, and nobody has one. Name their family in vetoedBy";
 
 export interface CheckOptions<At, Of> {
-  /** Who looks. */
+  /** The role that looks for the event. */
   readonly at: At;
-  /** The earlier step whose event it looks for, without waiting. */
+  /** The label of the earlier step that sends the event. */
   readonly of: Of;
 }
 
 export interface ChoiceOptions<By, Labels extends string, Context, Branches> {
-  /** The role that decides; or `everyone`, from what all agree on. */
+  /** The role that decides, or `everyone` to decide from agreed values. */
   readonly by: By;
-  /** Names the branch that is taken. */
+  /** Returns the first label of the branch to take. */
   readonly decide: (context: Context) => Awaitable<Labels>;
-  /** How it goes on, by the first label of each branch. */
+  /** The branches, by their first labels. Each is a function that adds its steps to the chain. */
   readonly branches: Branches;
 }
 
 export interface RecOptions<Most, Last> {
-  /** Most turns. One more gives the session up. */
+  /** The maximum number of iterations. Exceeding it aborts the session. */
   readonly atMost: Most;
   /**
-   * What the next turn reads as `last`, by the steps that make it known: `type<{ Total: number }>()`. In
-   * the first turn it is `undefined`. Without this option what a turn made known ends with it.
+   * The step values that the next iteration reads as `last`, by label: `type<{ Total: number }>()`. They are
+   * `undefined` in the first iteration. Without this option, no value carries over.
    */
   readonly last?: TypeWitness<Last>;
 }
 
 export interface CallOptions<G, Roles, Params, Context, Late> {
-  /** The choreography that runs here, in a session of its own. */
+  /** The nested choreography, which runs in its own session. */
   readonly choreography: G;
-  /** Role of it → the role here that plays it, each at most once. */
+  /** Maps each role of the callee to the role here that plays it. A role here can play at most one. */
   readonly roles: Roles;
-  /** Makes its parameters: the same on every device, so from what all agree on. */
+  /** Computes the callee's parameters from agreed values, so that they are the same on every device. */
   readonly params: (context: Context) => Awaitable<Params>;
-  /** Where it is given up, its value is `undefined`. Without this option this session is, too. */
+  /** `"absent"` continues with the value `undefined` if the callee aborts. By default, this session aborts too. */
   readonly onAbort?: Late;
 }
 
@@ -257,14 +293,14 @@ export interface LockOptions<Lock, G, Roles, Params, Context> extends CallOption
   Context,
   never
 > {
-  /** The operation lock. */
+  /** The lock's name in this choreography, which pairs an `acquire` with its `release`. */
   readonly lock: Lock;
 }
 
 export interface AbortOptions<By> {
-  /** Who gives the session up; the others wait for it. */
+  /** The role that aborts. The others wait for it. */
   readonly by: By;
-  /** Why: a sentence without its full stop. It is on the ledger, so it holds no secret. */
+  /** A sentence without a full stop. It is written to the ledger, so keep secrets out of it. */
   readonly reason: string;
 }
 

@@ -165,12 +165,12 @@ export interface ChoiceVerb<
   Open extends string,
 > {
   /**
-   * One role decides how it goes on, and tells it with the first step of the branch that it takes;
-   * or everyone decides, from what all agree on. What a branch made known is `undefined` after the
-   * choice, where that branch was not taken. A label that every branch makes known is always there.
+   * Branches. One role decides, and the others learn its decision from the branch's first event; or `everyone` decides
+   * from agreed values. Afterwards, the values of a branch that was not taken are `undefined`. A label that every
+   * branch defines always has a value.
    *
    * @param label the first labels of the branches, as in `"Accept | Reject"`
-   * @param options who decides, how, and the branches
+   * @param options the deciding role, its `decide` function, and the branches
    */
   <
     const By extends Decider<H["ones"]> & Rest["by"],
@@ -228,13 +228,12 @@ export interface RecVerb<
   Open extends string,
 > {
   /**
-   * Steps that can be taken again: `again` in them goes back to their start. Their actions are told
-   * the `turn`, and of the turn before what `last` names. What was known in the last turn is known
-   * afterwards.
+   * A bounded loop: `again` in its body starts the next iteration. Actions read the iteration as `turn`, and the
+   * previous iteration's values as `last`. The final iteration's values are available afterwards.
    *
-   * @param label the name of the recursion, as in `"rec Loop { … }"`
-   * @param options how often at most, and what the next turn reads of the one before
-   * @param body the steps
+   * @param label the loop's name, as in `"rec Loop { … }"`
+   * @param options the maximum number of iterations, and the values to carry forward
+   * @param body adds the loop's steps to the chain
    */
   <
     const Most extends H["amount"],
@@ -283,7 +282,7 @@ export interface ParallelVerb<
   Open extends string,
 > {
   /**
-   * Blocks that do not wait for each other; what follows waits for all of them.
+   * Runs blocks concurrently. The next step waits for all of them.
    *
    * @param label the first labels of the blocks, as in `"Ship || Bill"`
    * @param blocks the blocks, by their first labels

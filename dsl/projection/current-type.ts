@@ -6,7 +6,7 @@ import type { Project, RoleIn } from "./project-type.ts";
 import type { ScriptBody } from "./script.ts";
 import type { LocalScript } from "./script-type.ts";
 
-/** The script that `Role` has in choreography `G`; of a role that is no more, one that nobody has. */
+/** The type of the script of `Role` in choreography `G`. No script satisfies it if `G` has no such role. */
 export type ScriptOf<G, Role extends string> =
   Role extends RoleIn<G> ? LocalScript<Project<G, Role>> : Strays;
 
@@ -16,8 +16,8 @@ interface Strays {
 }
 
 /**
- * What the functions in script `S` are given, wherever their steps stand. Everything is one of these,
- * for the compiler would refuse each wrong field by itself: `ChangeIn` judges them.
+ * Used by generated scripts: gives the functions in script `S` their parameter types, wherever their steps are. It
+ * accepts any object, so that `ChangeIn` reports a stale script once instead of field by field.
  */
 export type ActionsOf<S extends WithActions> =
   | { readonly steps: readonly S["steps"][number][]; readonly recursions?: S["recursions"] }
@@ -28,10 +28,10 @@ interface WithActions {
   readonly recursions?: unknown;
 }
 
-/** Takes no sentence: where there is one, that does not compile. */
+/** Used by generated scripts: fails to compile if `ChangeIn` has found a difference. */
 export type Unchanged<Change extends never> = Change;
 
-/** What script `S` says that `Expected` does not, as a sentence; `never` where that is nothing. */
+/** Used by generated scripts: a message that says where script `S` differs from `Expected`, or `never` if it matches. */
 export type ChangeIn<S, Expected> = S extends Expected
   ? never
   : `this script is not of today's choreography${SeenAt<Unlike<S, Expected>>}: run aura generate`;

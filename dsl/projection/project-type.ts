@@ -48,7 +48,7 @@ import type { LocalType } from "./script.ts";
 import type { EnterLoop, FollowUnfolded, GoBack, Truncated } from "./unfold-type.ts";
 import type { Duration } from "../duration.ts";
 
-/** What role `Role` does in choreography `G`. */
+/** The projection of choreography `G` onto `Role`: that role's local type. */
 export type Project<G, Role extends RoleIn<G>> =
   G extends ChoreographyType<infer H, infer Facts, infer Steps, infer Declared, infer Result>
     ? LocalType<

@@ -68,13 +68,19 @@ import type {
   WriteNode,
 } from "./script.ts";
 
-/** The script that follows local type `L`, instruction for instruction. */
+/** The type of a script that implements local type `L`, instruction for instruction. */
 export interface LocalScript<L extends AnyLocalType> {
+  /** The choreography's name. */
   readonly protocol: L["protocol"];
+  /** The role that runs this script. */
   readonly role: L["role"];
+  /** The hash that identifies the choreography's version, in hex. */
   readonly digest: string;
+  /** The event that the role writes when it aborts. */
   readonly abort: L["abort"];
+  /** The role's instructions, in order. */
   readonly steps: Nodes<L["body"], L["scope"]>;
+  /** The choreography's loops. */
   readonly recursions?: readonly Recursion<L["scope"]["amount"]>[];
 }
 
