@@ -23,19 +23,27 @@ import { bytes, fits, integer, list, record, text } from "../runtime/schema.ts";
 import { format0AccountId } from "../runtime/compat/format0/schema.ts";
 import type { KeyStore } from "./disk/key-store.ts";
 
+/** Identifies a key that was derived with format 0. */
 export interface Format0Request {
   /** The format 0 account id: from {@link format0Account}, or the `account` of one of its ledgers. */
   readonly account: string;
+  /** The `application` of the original derivation. */
   readonly application: string;
+  /** The `context` of the original derivation. */
   readonly context: string;
 }
 
 /** One device's part of one derived key. Keep it secret: a threshold of them gives that key, though no other. */
 export interface Format0Evaluation {
+  /** The share's index, from 1. */
   readonly identifier: number;
+  /** The public key of the threshold key. */
   readonly groupKey: Uint8Array;
+  /** The public key of this device's share. */
   readonly verifyingShare: Uint8Array;
+  /** The request evaluated with the share: a ristretto255 element. */
   readonly element: Uint8Array;
+  /** A VOPRF proof that `element` matches `verifyingShare`. */
   readonly proof: Uint8Array;
 }
 

@@ -2,9 +2,9 @@
 import { ProtocolError } from "../dsl/index.ts";
 import type { Verdict } from "../dsl/index.ts";
 
-/** What a policy is given beside the question. */
+/** The second argument of a policy function or handler. */
 export interface Asking {
-  /** Fires when the answer is not wanted any more: take the question off the screen. */
+  /** Fires when the answer is no longer needed: dismiss the prompt. */
   readonly signal: AbortSignal;
 }
 

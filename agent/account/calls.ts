@@ -10,11 +10,13 @@ import { onlineMembers } from "./context.ts";
 import type { AccountContext } from "./context.ts";
 import { isSameSet } from "./sharing.ts";
 
+/** Options of a call that can be cancelled. */
 export interface CallOptions {
   /** Cancels the call, which then rejects with `Aborted`. */
   readonly signal?: AbortSignal;
 }
 
+/** Options of a call that asks the users of other devices for approval. */
 export interface ApprovalOptions extends CallOptions {
   /** Multiplies the 30 epochs that users have to answer. Above 1, offline devices are asked too. */
   readonly pace?: number;
@@ -199,6 +201,7 @@ export function voterIds({ ledger }: Pick<AccountContext, "ledger">): readonly s
   return ledger.state.constitution.voters.map(({ id }) => id);
 }
 
+/** Selects the devices that a call asks. */
 export interface DeviceChoice {
   /** Ids of the devices to ask. */
   readonly devices?: readonly string[] | undefined;

@@ -69,13 +69,16 @@ export function partsOf(account: AccountDevice): KeyContext {
   return context;
 }
 
-/** One for a device, for as long as the process lives: others may need its help at any time. */
+/**
+ * The account operations of one device, without storage or networking; most applications use `Home`. Create one per
+ * device and keep it open, since the other devices may need its help at any time.
+ */
 export class AccountDevice {
   /** Starts and joins your protocols. */
   readonly agent: DeviceAgent;
-  /** Votes for the device: locks and counters ask for it. */
+  /** Casts this device's votes. Pass it as the `keeper` input of protocols that use locks or counters. */
   readonly keeper: AccountKeeper;
-  /** What it has of the keys. */
+  /** This device's stored key shares. */
   readonly shares: KeptShares;
   readonly #context: KeyContext;
   readonly #keyChanges: KeyChanges;
@@ -165,38 +168,41 @@ export class AccountDevice {
     this.#context.reconciler.retry();
   }
 
+  /** The current membership configuration: members, quorum and group keys. */
   get constitution(): Constitution {
     return this.#context.ledger.state.constitution;
   }
 
-  /** This device's share of a key that the account has. */
+  /** This device's share of the account's current key of this name, if it has one. */
   key(keyset: string): Promise<KeyShare | undefined> {
     return this.#context.keys.present(keyset);
   }
 
   /**
-   * Makes a key that any `threshold` of these devices use together, and nobody has. All of them are needed once.
+   * Runs distributed key generation. Any `threshold` of the members can then use the key together, and no device ever
+   * holds all of it unless the threshold is 1. All members must take part in generating it.
    *
-   * @param keyset its name: from `dkd`, `derive` makes keys; with `sig`, the devices sign together
+   * @param keyset the key's name: `derive` uses `dkd`, and `sign` uses `sig`
    */
   makeKey(keyset: string, sharing: NewKey): Promise<void> {
     return this.#keyChanges.makeKey(keyset, sharing);
   }
 
   /**
-   * Makes another key in the place of one that the account has, as after a theft: nobody helps with the old one any more.
-   * What was derived from it cannot be derived again. So derive first what opens your data, and encrypt that anew after.
+   * Replaces a key with a new one, as after a theft. Devices stop helping with the old key, so keys derived from it
+   * cannot be derived again. Derive the keys that protect your data first, and re-encrypt the data afterwards.
    *
-   * @param sharing who has the new key: all of them are needed once
+   * @param sharing the holders of the new key, who must all take part
    * @param devices overrides `sharing.devices`
-   * @throws ProtocolError `InvalidState` where the account has no such key, or another device has replaced it meanwhile
+   * @throws ProtocolError `InvalidState` if the account has no such key, or another device has replaced it meanwhile
    */
   replaceKey(keyset: string, sharing: SlowSharing, devices?: readonly string[]): Promise<void> {
     return this.#keyChanges.replaceKey(keyset, sharing, devices);
   }
 
   /**
-   * Shares a key anew, and has the account go by that.
+   * Issues new shares of a key, optionally for other members or another threshold, and records them in the
+   * constitution.
    *
    * @param devices overrides `sharing.devices`
    */
@@ -204,7 +210,7 @@ export class AccountDevice {
     return this.#keyChanges.reshare(keyset, sharing, devices);
   }
 
-  /** As `AccountKeeper.change`. */
+  /** Proposes a change of members or keys, and resolves with the new constitution once a quorum has voted for it. */
   change(change: ConstitutionChange): Promise<Constitution> {
     return this.keeper.change(change);
   }
@@ -235,10 +241,11 @@ export class AccountDevice {
   }
 
   /**
-   * Waits until this device alone may do something. Of several that ask at once, one gets it; the devices vote by themselves.
+   * Takes a named lock that one device holds at a time. Of concurrent requests, one is granted. The devices vote
+   * without asking their users.
    *
-   * @param operation what it is to do: a name of your own
-   * @throws ProtocolError `Aborted` where another device has it, or comes first, or too few answer
+   * @param operation the lock's name
+   * @throws ProtocolError `Aborted` if another device holds the lock or wins it, or too few devices answer
    */
   async lock(operation: string, options: OwnLockOptions = {}): Promise<OwnLock> {
     this.#recoveries.outcomes.requireNotReplaced("take a lock");
@@ -246,12 +253,12 @@ export class AccountDevice {
   }
 
   /**
-   * Has the devices sign a statement with the account's `sig` key: each asks its `policy.sign`. Anybody can check it, with
-   * `verifyStatement`.
+   * Signs a statement with the account's threshold key `sig`. Each other signer asks its `policy.sign`. Anyone can
+   * check the result with `verifyStatement`.
    *
    * @param options a list is short for `{ devices }`
-   * @throws ProtocolError `Aborted` where fewer approve than it takes; somebody may have seen enough shares all the same,
-   *   until the statement is no longer good
+   * @throws ProtocolError `Aborted` if too few devices approve. A device may still have seen enough signature shares to
+   *   complete the signature, which is valid until the statement expires
    */
   sign(
     statement: NewStatement,
@@ -261,10 +268,10 @@ export class AccountDevice {
   }
 
   /**
-   * As a guardian, asks the others to give new devices the account, whose own are lost. It takes as long as the cooldown.
-   * All who take part hear in `onRoster` what the account is then.
+   * On a guardian: asks the other guardians to hand the account to new devices. It takes at least the cooldown. Each
+   * participant receives the new roster through `onRoster`.
    *
-   * @throws ProtocolError `Aborted` where too few guardians approve, or a device of the account objects
+   * @throws ProtocolError `Aborted` if too few guardians approve, or one of the owner's devices vetoes
    */
   recover(recovery: NewRecovery): Promise<void> {
     return this.#recoveries.recover(recovery);
@@ -275,7 +282,11 @@ export class AccountDevice {
     return this.#recoveries.cancel();
   }
 
-  /** @throws ProtocolError `InvalidState` where this device has no share by which it could recover the account */
+  /**
+   * Checks that this guardian could start a recovery now.
+   *
+   * @throws ProtocolError `InvalidState` if it has no usable share, or the other guardians support another recovery
+   */
   async requireRecovering(): Promise<void> {
     await this.#recoveries.requireSponsoring();
   }
@@ -303,7 +314,12 @@ export class AccountDevice {
     return this.#encryption.encrypt(plaintext, options);
   }
 
-  /** @throws ProtocolError `InvalidInput` for changed bytes or another context, `InvalidState` if this device lacks the key */
+  /**
+   * Decrypts the output of `encrypt`.
+   *
+   * @throws ProtocolError `InvalidInput` for changed bytes or another context, `InvalidState` if this device lacks the
+   *   key
+   */
   decrypt(ciphertext: Uint8Array, options?: EncryptionOptions): Promise<Uint8Array> {
     return this.#encryption.decrypt(ciphertext, options);
   }
@@ -334,7 +350,12 @@ export class AccountDevice {
     return this.#tickets.issue(options);
   }
 
-  /** @throws ProtocolError `NotAdmitted` if the ticket is unknown, expired, replaced or revoked, or its device was removed */
+  /**
+   * Verifies a ticket from `issueTicket`, and returns its device and expiry.
+   *
+   * @throws ProtocolError `NotAdmitted` if the ticket is unknown, expired, replaced or revoked, or its device was
+   *   removed
+   */
   checkTicket(ticket: Uint8Array, options?: CallOptions): Promise<PresenceTicket> {
     return this.#tickets.check(ticket, options);
   }
@@ -354,7 +375,7 @@ export class AccountDevice {
     this.#closing.abort(reason);
   }
 
-  /** Takes no more part: what it was at goes on when the device is on again. */
+  /** Stops taking part in sessions and votes. Unfinished sessions resume when the device is opened again. */
   close(): void {
     this.#suspension = undefined;
     this.#closing.abort("the device was closed");

@@ -16,11 +16,11 @@ import type {
 import type { AccountRoster, AgentOptions, Proposal } from "../../runtime/index.ts";
 import type { DeviceChoice } from "./calls.ts";
 
-/** Who is to have a key, as the holder is asked. */
+/** The proposed holders and threshold of a key, as passed to `policy.reshare`. */
 export interface KeySharing extends Resharing {
   /**
-   * Whether it is another key, in the place of the one that the account has: what was derived from that one cannot be
-   * derived again. Tell the holder.
+   * Whether a new key replaces the account's current one. Keys derived from the old one cannot be derived again: tell
+   * the user.
    */
   readonly replaces: boolean;
 }
@@ -70,72 +70,89 @@ export interface RecoveryPolicy {
   readonly isWanted?: (request: RecoveryRequest, asking: Asking) => Awaitable<boolean | Verdict>;
 }
 
+/** Options of the `AccountDevice` constructor. */
 export interface AccountDeviceOptions extends Omit<AgentOptions, "group"> {
-  /** What was used up in signing: a `BurnFolder`, for a device that is there tomorrow. */
+  /** Records the signing nonces that have been used. A persistent device needs a `BurnFolder`. */
   readonly marks: BurnMarks;
   /** Asks this device's user for consent. Without it, the device refuses every request that needs consent. */
   readonly policy?: Policy | undefined;
-  /** As `OpenHomeOptions.retention`. */
+  /**
+   * Deletes old history after this time: a duration such as `"90d"`, or a number of epochs. See
+   * `OpenHomeOptions.retention`.
+   */
   readonly retention?: number | Duration;
   /** Ids of the members that this device is connected to. Without it, operations assume that all are online. */
   readonly connected?: () => readonly string[];
-  /** Hears of what keeps the device from taking part: a disk that is full, a policy that throws. */
+  /** Receives errors that belong to no call, such as a full disk or a policy that throws. */
   readonly onError: (error: unknown) => void;
-  /** In a recovery, the account goes on from elsewhere: open the device's ledger again, with this roster. */
+  /** Called when a recovery changes the membership without a vote. Reopen the device's ledger with this roster. */
   readonly onRoster?: (roster: AccountRoster) => void;
 }
 
-/** Who is to hold a key from now on. */
+/** The holders of a threshold key. */
 export interface Sharing {
-  /** Device ids. */
+  /** Ids of the members that each hold a share. */
   readonly members: readonly string[];
-  /** How many of them together use it. */
+  /** The number of shares needed to use the key. */
   readonly threshold: number;
 }
 
-/** Another sharing of a key that the account has: whatever is absent stays as it is. */
+/** New holders or a new threshold for an existing key. Omitted fields stay as they are. */
 export interface NewSharing extends Partial<Sharing> {
-  /** Those who leave the account with that. */
+  /** Ids of members to remove from the account in the same change. */
   readonly remove?: readonly string[];
 }
 
+/** Options of every call that changes keys or their holders. */
 export interface KeyChangeOptions extends DeviceChoice {
   /** Ids of the devices whose consent and shares to use, besides this one. By default, all. New holders take part in any case. */
   readonly devices?: readonly string[];
   /** Withdraws the change, and its question on the other devices. */
   readonly signal?: AbortSignal | undefined;
-  /** For devices that are seldom online together, as `Starting.pace`: 3600 turns seconds into hours. */
+  /** Multiplies the timeouts, for devices that are seldom online together: 3600 turns seconds into hours. */
   readonly pace?: number;
 }
 
+/** The holders, threshold and options of `Home.reshare` and `Home.replaceKey`. */
 export interface SlowSharing extends NewSharing, KeyChangeOptions {}
 
+/** The holders, threshold and options of `Home.makeKey`. */
 export interface NewKey extends Sharing, KeyChangeOptions {
   /** Whether the guardians who hold the account's other keys get this one too. Defaults to true. */
   readonly entrust?: boolean;
 }
 
+/** Options of `Home.removeDevice`. */
 export interface RemovalOptions extends KeyChangeOptions {
-  /** The lowest acceptable threshold, for keys whose threshold exceeds the devices that remain. It also accepts the drop. */
+  /**
+   * The lowest acceptable threshold, for keys whose threshold exceeds the remaining devices. A drop to it is accepted
+   * in advance, so `status()` does not report it as `loweredFrom`.
+   */
   readonly threshold?: number;
 }
 
 /** A change of keys, as shown to the user before any share moves. */
 export interface KeyChange {
+  /** The call that proposes it: `makeKey`, `replaceKey`, `reshare`, `removeDevice` or `entrust`. */
   readonly operation: "make" | "replace" | "reshare" | "remove" | "entrust";
+  /** Id of the device that proposes it. */
   readonly proposer: string;
+  /** The affected keys. */
   readonly keys: readonly {
+    /** The key's name. */
     readonly keyset: string;
-    /** For `entrust`, these two describe the guardians; otherwise the devices. */
+    /** The current holders and threshold, if any: the guardians for `entrust`, and otherwise the devices. */
     readonly before?: Sharing;
+    /** The proposed holders and threshold. */
     readonly after: Sharing;
     /** The guardians who also get a newly generated key. */
     readonly guardians?: Sharing;
   }[];
-  /** Members who leave the account. */
+  /** Ids of the members that leave the account. */
   readonly remove: readonly string[];
 }
 
+/** Options of `Home.lock`. */
 export interface OwnLockOptions extends DeviceChoice {
   /** Cancels the request. It has no effect on a lock that was granted. */
   readonly signal?: AbortSignal;
@@ -147,14 +164,18 @@ export interface OwnLockOptions extends DeviceChoice {
   readonly devices?: readonly string[];
 }
 
-/** A lock that this device has. */
+/** A lock that this device holds. */
 export interface OwnLock {
-  /** Above all tokens before it: whoever guards what is changed under the lock refuses a lower one than it has seen. */
+  /**
+   * The fencing token, higher than that of every earlier grant. Send it with each write, and have the resource reject a
+   * token lower than one it has seen.
+   */
   readonly token: number;
-  /** The first epoch in which it is no longer held. */
+  /** The epoch at which the lease expires. On the default clock, that is a Unix time in seconds. */
   readonly until: number;
   /** Fires if the lock is lost before `release`: the lease expires, or the device is closed or removed. */
   readonly signal: AbortSignal;
+  /** Releases the lock, so that another device can take it. */
   readonly release: () => void;
 }
 
@@ -164,14 +185,16 @@ export type NewStatement = Omit<Statement, "account" | "until"> & {
   readonly until: number | Duration;
 };
 
-/** What `verifyStatement` checks. */
+/** The result of `Home.sign`, which `verifyStatement` checks. */
 export interface SignedStatement {
+  /** The signed statement. Its `until` is a Unix time in seconds. */
   readonly statement: Statement;
+  /** An Ed25519 signature of `statementBytes(statement)`. */
   readonly signature: Uint8Array;
   /** The account's Ed25519 key. */
   readonly publicKey: Uint8Array;
 }
 
-/** What a guardian asks the others for. */
+/** The recovery that a guardian proposes: the new devices, the lost ones, and the new threshold. */
 export type NewRecovery = Pick<RecoveryPlan, "add" | "remove" | "threshold"> &
   Pick<KeyChangeOptions, "signal">;

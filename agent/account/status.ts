@@ -11,8 +11,9 @@ import { loweredFrom } from "./lowered-threshold.ts";
 import type { Rewrap } from "./operations/rewrap.ts";
 import { pendingProposals, pendingSessions } from "./pending-calls.ts";
 
-/** `members` are the holders that still belong to the account. */
+/** The state of one threshold key. `members` are the holders that still belong to the account. */
 export interface KeyStatus extends Sharing {
+  /** The key's name, such as `dkd` or `sig`. */
   readonly keyset: string;
   /** Whether this device has a share. */
   readonly hasShare: boolean;
@@ -29,28 +30,41 @@ export interface KeyStatus extends Sharing {
 }
 
 interface GuardianStatus {
+  /** The guardian's device id. */
   readonly id: string;
   /** The epoch of the oldest change to the recovery set that it has not acknowledged. Absent if it is up to date. */
   readonly behindSince?: number;
 }
 
+/** The state of one recovery attempt. */
 export interface RecoveryStatus {
+  /** The id of its session. */
   readonly session: string;
-  /** `committed`: the guardians have handed the account over, and this device has not followed. */
+  /**
+   * `committed` means that the guardians have handed the account over, and this device has not adopted the result yet.
+   */
   readonly state: "open" | "committed" | "adopted" | "failed";
+  /** Id of the guardian that started it. */
   readonly sponsor: string;
+  /** Ids of the new devices. */
   readonly add: readonly string[];
+  /** Ids of the devices reported as lost. */
   readonly remove: readonly string[];
-  /** Empty during the cooldown and after the session. */
+  /** Ids of the members whose next step it needs. Empty during the cooldown and after the session. */
   readonly waitingFor: readonly string[];
 }
 
+/** The state of the account's keys, guardians and pending work, as far as this device knows. */
 export interface AccountStatus {
+  /** The account's threshold keys. */
   readonly keys: readonly KeyStatus[];
   /** At least one key is entrusted, and the guardians can recover every entrusted key and all encrypted data. */
   readonly recoverable: boolean;
+  /** The guardians, and whether each has acknowledged the current recovery set. */
   readonly guardians: readonly GuardianStatus[];
+  /** The recovery attempts that this device knows of. */
   readonly recoveries: readonly RecoveryStatus[];
+  /** Unfinished follow-up work and waiting calls, each with the members that it waits for. */
   readonly pending: readonly PendingWork[];
 }
 

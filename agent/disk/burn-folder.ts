@@ -8,14 +8,16 @@ import { nodeFileAccess } from "../../runtime/store/node-file-access.ts";
 import { stored } from "./storage.ts";
 import { refuseNewerFolder } from "../../runtime/store/folder-format.ts";
 
+/** Records used signing nonces on disk, one file each, so that none is used twice, even by two processes. */
 export class BurnFolder {
   readonly #folder: string;
   readonly #files: FileAccess;
 
   /**
-   * @param folder made where it is not there. It belongs with the device's key share: a backup of the
-   *   one must never be restored with an older copy of the other
-   * @param files those of Node where not given
+   * Opens the folder, and creates it if necessary.
+   *
+   * @param folder belongs with the device's key shares: never restore the shares together with an older copy of it
+   * @param files defaults to Node's file system
    */
   constructor(folder: string, files: FileAccess = nodeFileAccess) {
     [this.#folder, this.#files] = [folder, files];
@@ -29,9 +31,9 @@ export class BurnFolder {
   }
 
   /**
-   * Sets a mark, hexadecimal; `false` where it was set before, by whatever process.
+   * Durably records a hexadecimal mark. Returns `false` if any process has recorded it before.
    *
-   * @throws ProtocolError `Storage` where it cannot be set
+   * @throws ProtocolError `Storage` if it cannot be written
    */
   burn(mark: string): boolean {
     if (!/^[0-9a-f]{1,200}$/.test(mark)) throw new TypeError("a mark must be hexadecimal");

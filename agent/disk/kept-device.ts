@@ -23,9 +23,9 @@ const storedDevice = record<StoredDevice>({
 });
 
 /**
- * The device whose secrets are in `store`; a new one, named `id`, where there is none yet.
+ * Loads the device whose secret keys are in `store`, or creates one named `id` if there is none.
  *
- * @throws ProtocolError `Storage` where they are damaged, of another version, or those of another device
+ * @throws ProtocolError `Storage` if the keys are damaged, have another format version, or belong to another device
  */
 export function keptDevice(
   store: KeyStore,

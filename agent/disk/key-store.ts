@@ -24,11 +24,13 @@ import {
 import type { Protected } from "./vault-key.ts";
 import { refuseNewerKeyStore } from "./key-store-format.ts";
 
+/** Options of the `KeyStore` constructor. */
 export interface KeyStoreOptions extends Protected {
-  /** Folder of the files; made where it is not there. */
+  /** The folder for the files. It is created if necessary. */
   readonly folder: string;
   /**
-   * Without one, the key itself is kept in `vault.key` in the folder. `setPassphrase` adds, changes or removes it.
+   * Protects the encryption key. Without one, the key is stored in `vault.key` in the folder. `setPassphrase` adds,
+   * changes or removes it.
    */
   readonly passphrase?: string;
 }
@@ -36,7 +38,10 @@ export interface KeyStoreOptions extends Protected {
 const NAME = /^[A-Za-z0-9][A-Za-z0-9_-]{0,99}$/;
 const limits = Object.freeze({ maxBytes: 1 << 20, maxDepth: 16 });
 
-/** All of its methods throw a ProtocolError `Storage` where the disk fails, or the key is not the right one. */
+/**
+ * Stores a device's secrets in a folder, encrypted. Its methods throw a ProtocolError `Storage` if the disk fails or
+ * the passphrase or key file is wrong.
+ */
 export class KeyStore {
   readonly #options: KeyStoreOptions;
   readonly #files: FileAccess;
@@ -46,15 +51,16 @@ export class KeyStore {
   #isFormatChecked = false;
 
   /**
-   * Touches no file: the key is made when something is saved.
+   * Touches no file: the encryption key is created at the first write.
    *
-   * @param files those of Node where not given
+   * @param files defaults to Node's file system
    */
   constructor(options: KeyStoreOptions, files: FileAccess = nodeFileAccess) {
     this.#options = options;
     this.#files = files;
   }
 
+  /** Whether a value is stored under `name`. */
   has(name: string): boolean {
     const { folder } = this.#options;
     const file = fileOf(name);
@@ -62,17 +68,17 @@ export class KeyStore {
   }
 
   /**
-   * Writes plain values under `name`, encrypted; a crash leaves the old ones or the new ones.
+   * Encrypts plain data and stores it under `name`, atomically: a crash leaves the old value or the new one.
    *
-   * @throws ProtocolError `NotAdmitted` for values of more than 1 MiB
+   * @throws ProtocolError `NotAdmitted` for a value of more than 1 MiB
    */
   save(name: string, value: CborValue): void {
     this.#write(writeWhole, name, value);
   }
 
   /**
-   * The values under `name`, or those that `make` gives where there are none. Of several processes that begin at
-   * once, all get those of the first.
+   * Loads the value under `name`, or stores the result of `make` if there is none. If several processes race, all get
+   * the first one's value.
    */
   loadOrMake(name: string, make: () => CborValue): CborValue {
     if (!this.has(name)) this.#write(createWhole, name, make());
@@ -80,9 +86,9 @@ export class KeyStore {
   }
 
   /**
-   * The values under `name`.
+   * Loads the value under `name`.
    *
-   * @throws ProtocolError `Storage` where they are missing or damaged, too
+   * @throws ProtocolError `Storage` if it is missing or damaged
    */
   load(name: string): CborValue {
     const path = `${this.#options.folder}/${fileOf(name)}`;
@@ -104,7 +110,7 @@ export class KeyStore {
     }
   }
 
-  /** Removes what is under `name`, if there is something, and what a crash has left of it. */
+  /** Deletes the value under `name`, if any, and temporary files of it that a crash has left. */
   erase(name: string): void {
     const file = fileOf(name);
     this.#remove(name, (each) => each === file || isLeftOf(file, each));
@@ -160,7 +166,7 @@ export class KeyStore {
     });
   }
 
-  /** For what a device draws for one session, and erases when that has ended. */
+  /** Storage for secrets that must be erased later, such as those of one session. */
   get erasable(): ErasableSecrets {
     return {
       load: (name) => {

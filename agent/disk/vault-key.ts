@@ -15,6 +15,7 @@ import { format0Key } from "./format0-key.ts";
 export interface Protected {
   readonly folder: string;
   readonly passphrase?: string;
+  /** A cryptographically secure source of random bytes. */
   readonly random: RandomBytes;
 }
 

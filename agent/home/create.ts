@@ -39,6 +39,7 @@ export async function createAccount(home: HomeFolder, id: string, relay?: string
   });
 }
 
+/** The folder and options of `joinAccount`. */
 export interface JoiningFolder extends HomeFolder {
   /** Receives this device's `keyFingerprint`, which the user compares on the inviting device. */
   readonly onFingerprint?: (digits: string) => void;

@@ -13,10 +13,17 @@ import { platformOf } from "./platform.ts";
 import type { PlatformOptions } from "./platform.ts";
 import { FORMAT, refuseNewer, versionOf } from "../../runtime/format.ts";
 
+/** Where a device is stored. */
 export interface HomeFolder extends PlatformOptions {
-  /** Of this device alone. In a browser, a name: the tab keeps the device under it, and must have come over https. */
+  /**
+   * The folder of this device; each device needs its own. In a browser it names a database, and the page must be served
+   * over https or from localhost.
+   */
   readonly folder: string;
-  /** As `KeyStoreOptions.passphrase`. */
+  /**
+   * Encrypts the device's keys, shares and ledger. Once set, every `Home.open` needs it. `Home.setPassphrase` changes
+   * it.
+   */
   readonly passphrase?: string;
 }
 

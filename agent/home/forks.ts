@@ -4,9 +4,11 @@ import type { AccountRoster, Constitution, MemoryLedger } from "../../runtime/in
 import type { OpenDevice } from "./lifecycle.ts";
 import { successorIn } from "../../runtime/account/successor.ts";
 
+/** Evidence that two different constitutions were voted for at the same height. */
 export interface AccountFork {
   /** A constitution that a quorum voted for, in place of the one that this device adopted at that height. */
   readonly rival: Constitution;
+  /** Ids of the devices that voted for the rival. */
   readonly voters: readonly string[];
   /** Hashes of all signed votes at that height, for `ledger.get`. */
   readonly evidence: readonly string[];

@@ -19,9 +19,15 @@ export type HandlerAnswer<Inputs, Result> =
       readonly onRun?: (run: SessionRun<Result>) => Awaitable<void>;
       readonly decline?: undefined;
     })
-  | { readonly decline: string };
+  | {
+      /** Declines the invitation with this reason, which is written to the ledger. */
+      readonly decline: string;
+    };
 
-/** `asking.signal` fires when the answer is no longer needed. */
+/**
+ * Decides whether this device joins a session, and with which inputs: see `Home.handle`. `asking.signal` fires when the
+ * answer is no longer needed.
+ */
 export type Handler<Params, Who extends Participants, Inputs, Result> = (
   invitation: Invitation<Params, Who, Inputs, Result> & FromContact,
   asking: Asking,

@@ -52,7 +52,10 @@ import { loadSuite } from "../../runtime/crypto/hpke-load.ts";
 import { beforeAdopting } from "../account/recovery-set/lost-history.ts";
 import { watchMembership } from "./left-behind.ts";
 
-/** Keep it open for as long as the application runs: the other devices may need its help at any time. */
+/**
+ * One device of an account, with its storage and connections. Keep it open for as long as the application runs, since
+ * the other devices may need its help at any time.
+ */
 export class Home {
   readonly #open: OpenDevice;
   readonly #contacts: LazyContacts;
@@ -74,7 +77,8 @@ export class Home {
    * Opens a folder that `createAccount` or `joinAccount` has set up, and connects to the other devices. A restored
    * backup first catches up; if it cannot, it opens read-only and tells `onError` what it needs.
    *
-   * @throws ProtocolError `Storage` if the folder has no device, is damaged, or is open in another process
+   * @throws ProtocolError `InvalidInput` for an invalid option; `Storage` if the folder has no device, is damaged, or
+   *   is open in another process
    */
   static async open(options: OpenHomeOptions): Promise<Home> {
     // A browser may be offline by the time it first decrypts.
@@ -86,6 +90,7 @@ export class Home {
     return home;
   }
 
+  /** This device's name in the account. */
   get id(): string {
     return this.#open.device.id;
   }
@@ -95,10 +100,12 @@ export class Home {
     return this.#open.account;
   }
 
+  /** The connections to the other devices. `network.connect(id)` carries your own messages. */
   get network(): DeviceNetwork {
     return this.#open.network;
   }
 
+  /** The current membership configuration: members, quorum and group keys. */
   get constitution(): Constitution {
     return this.account.constitution;
   }
@@ -108,7 +115,10 @@ export class Home {
     return statusOf(this.#open, this.#losses);
   }
 
-  /** Calls the listener after each change. Returns how to unsubscribe. */
+  /**
+   * Calls the listener after each change of members, keys, connections, losses, forks or restore state. Returns a
+   * function that unsubscribes.
+   */
   subscribe(listener: (change: HomeChange) => void): () => void {
     return subscribe(this.#open, this.#losses, listener);
   }
@@ -138,7 +148,7 @@ export class Home {
 
   /**
    * Calls the handler for each session of the protocol that waits for this device, including those that a restart
-   * interrupted. Returns how to remove the handler.
+   * interrupted. Returns a function that removes the handler.
    */
   handle<Params, Who extends Participants, Inputs, Result>(
     protocol: Protocol<Params, Who, Inputs, Result>,
@@ -148,7 +158,8 @@ export class Home {
   }
 
   /**
-   * Makes a single-use code for `joinAccount`. `policy.change` is asked about the joining device, here too.
+   * Makes a single-use code for `joinAccount`. Each device, including this one, asks its `policy.change` about the
+   * joining device.
    *
    * @param kind a guardian has no vote, and no share until `entrust` gives it one
    * @throws ProtocolError `InvalidState` if the account has no relay
@@ -280,7 +291,12 @@ export class Home {
     return (await this.#open.ready()).issueTicket(options);
   }
 
-  /** Rejects with `NotAdmitted` unless the ticket is valid. */
+  /**
+   * Verifies a ticket from `issueTicket`, and returns its device and expiry.
+   *
+   * @throws ProtocolError `NotAdmitted` if the ticket is unknown, expired, replaced or revoked, or its device was
+   *   removed
+   */
   async checkTicket(ticket: Uint8Array, options?: CallOptions): Promise<PresenceTicket> {
     return (await this.#open.ready()).checkTicket(ticket, options);
   }

@@ -21,7 +21,9 @@ import { DAY } from "./options.ts";
 
 /** A reported loss that this device has not adopted. */
 export interface LossStatus {
+  /** Id of the device reported as lost. */
   readonly lost: string;
+  /** Ids of the device that reported the loss and of the one that has to confirm it. */
   readonly survivors: readonly string[];
   /** Whether both survivors have signed. */
   readonly confirmed: boolean;
@@ -29,6 +31,7 @@ export interface LossStatus {
   readonly followsAt?: number;
 }
 
+/** Options of `Home.lost`. */
 export interface LostOptions extends CallOptions {
   /** Removes the device even if a key has too few shares without it. */
   readonly abandonKeys?: boolean;

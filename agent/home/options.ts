@@ -6,15 +6,17 @@ import type { Policy } from "../account/options.ts";
 import type { IceServer } from "../network/data-channel.ts";
 import type { HomeFolder } from "./folder.ts";
 
+/** Options of `Home.open`. */
 export interface OpenHomeOptions extends HomeFolder {
   /** Defaults to the wall clock with one-second epochs. All devices of an account must use the same epoch length. */
   readonly time?: TimeSource;
   /** Asks this device's user for consent. Without it, the device refuses every request that needs consent. */
   readonly policy?: Policy | undefined;
+  /** Receives each step of each session, without payloads. See `loggingTo` and `spansTo`. */
   readonly observe?: Observer;
   /** Receives errors that belong to no call: a full disk, a policy that throws, a fork. */
   readonly onError: (error: unknown) => void;
-  /** As `DeviceNetworkOptions.onRefusal`. */
+  /** Receives the reason when a connection to another device fails or is refused, such as one from a stranger. */
   readonly onRefusal?: (error: unknown) => void;
   /** Accepts direct connections from the other devices. Port 0 picks a free one. */
   readonly listen?: { readonly host: string; readonly port: number };

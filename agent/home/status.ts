@@ -13,7 +13,9 @@ import type { LossStatus, Losses } from "./lost.ts";
 import { pendingMembership } from "./left-behind.ts";
 
 interface MemberStatus {
+  /** The member's device id. */
   readonly id: string;
+  /** A `device` can vote; a `guardian` only helps with recovery. */
   readonly kind: Member["kind"];
   /** Whether it is this device or connected to it. */
   readonly online: boolean;
@@ -21,18 +23,23 @@ interface MemberStatus {
   readonly format: number;
 }
 
+/** The result of `Home.status`. */
 export interface HomeStatus extends AccountStatus {
+  /** The account's devices and guardians. */
   readonly members: readonly MemberStatus[];
   /** The number of devices that must approve a change. */
   readonly quorum: number;
+  /** The state of the relay connection; `none` if the account has no relay. */
   readonly relay: "connected" | "disconnected" | "none";
+  /** Reported losses that this device has not adopted. */
   readonly losses: readonly LossStatus[];
+  /** Conflicting membership votes, as after a copy of a device has changed the account. */
   readonly forks: readonly AccountFork[];
   /** Present while the device is read-only after a restore: what it is waiting for. */
   readonly restoring?: RestoreNeed;
 }
 
-/** Each change carries the new value. Later releases may add kinds. */
+/** A change reported by `Home.subscribe`, with the new value. Later releases may add kinds. */
 export type HomeChange =
   | { readonly kind: "members"; readonly members: readonly Member[] }
   | { readonly kind: "keys"; readonly keys: readonly GroupKey[] }

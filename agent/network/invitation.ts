@@ -102,11 +102,11 @@ export interface Inviting {
   readonly onError: (error: unknown) => void;
 }
 
-/** A code for one new device. */
+/** A single-use invitation for a new device or guardian. */
 export interface DeviceInvitation {
-  /** Secret: whoever has it can ask to be taken in. */
+  /** Pass it to `joinAccount`. Keep it secret: anyone who has it can ask to join. */
   readonly code: string;
-  /** The epoch from which the code no longer works. */
+  /** The epoch from which the code no longer works. On the default clock, that is a Unix time in seconds. */
   readonly expires: number;
   /** Id of the device that joined. Rejects if the invitation is withdrawn or expires first. */
   readonly joined: Promise<string>;

@@ -15,25 +15,32 @@ import { secureChannel } from "../../runtime/sync/secure-channel.ts";
 import type { TimeSource } from "../../runtime/time/time-source.ts";
 import type { Signals } from "./data-channel.ts";
 
+/** Options of the `DeviceNetwork` constructor. */
 export interface DeviceNetworkOptions {
+  /** This device's id and keys, with which it authenticates itself. */
   readonly device: Device;
+  /** The replica to synchronize. Its membership decides which peers are accepted. */
   readonly ledger: MemoryLedger;
+  /** The clock for handshake timeouts, pings and periodic synchronization. */
   readonly time: TimeSource;
-  /** Hears why a connection came to nothing: a stranger, for example. */
+  /** Receives the reason when a connection fails or is refused, such as one from a stranger. */
   readonly onRefusal?: (error: unknown) => void;
   /** Called when `connected` has changed. */
   readonly onChange?: () => void;
-  /** Where others can reach this device directly; those that it is connected with are told. */
+  /** The address at which this device accepts direct connections. It is sent to connected peers. */
   readonly address?: string;
-  /** Connects to such an address: `dialDevice`, on a device that can. */
+  /** Opens a direct connection to a peer's `address`. `Home` uses a WebSocket. */
   readonly dial?: (address: string) => Promise<Channel>;
-  /** Finds a line to a device that no address leads to: `openDataChannel`, in browsers. One of the two calls. */
+  /**
+   * Negotiates a direct connection to a peer without an address, as `Home` does with WebRTC in browsers. `signals`
+   * carries the negotiation, and `calls` is true on exactly one side.
+   */
   readonly findLine?: (signals: Signals, calls: boolean) => Promise<Channel>;
-  /** `atOnce` where not given. */
+  /** Holds outgoing messages back until earlier writes are durable. By default, they are sent at once. */
   readonly afterWriting?: AfterWriting;
 }
 
-/** Direct connections are used before those that somebody in between carries. */
+/** The transport of a connection. A direct connection is preferred to one through the relay. */
 export type Way = "direct" | "relayed";
 
 /** So long the other end has to prove who it is, in epochs. */
@@ -59,6 +66,7 @@ interface Line {
   readonly inbox: Inbox;
 }
 
+/** A device's authenticated, encrypted connections to the other members. It replicates the ledger over them. */
 export class DeviceNetwork {
   readonly #options: DeviceNetworkOptions;
   /** By the peers' ids, the best line first. */
@@ -86,12 +94,12 @@ export class DeviceNetwork {
     return [...this.#lines.keys()];
   }
 
-  /** How this device is connected with another. */
+  /** Whether the connection to a device is direct or relayed; `undefined` if there is none. */
   wayTo(peer: string): Way | undefined {
     return this.#lines.get(peer)?.[0]?.way;
   }
 
-  /** Takes a new connection; it is closed where the other end is no device of the account. */
+  /** Authenticates a new connection and uses it. It is closed if the other end is not a member of the account. */
   add(channel: Channel, way: Way): void {
     const { device, ledger, time, onRefusal, afterWriting } = this.#options;
     if (this.#isClosed) return channel.close();
@@ -108,10 +116,11 @@ export class DeviceNetwork {
   }
 
   /**
-   * Messages of the application to and from another device, which nobody else can read. While the two are not
-   * connected, they are lost.
+   * An end-to-end encrypted channel for the application's messages to and from another device. Messages are dropped
+   * while the two are not connected.
    *
-   * @throws ProtocolError `InvalidInput` where the account has no such device; `send` does for more than 500,000 bytes
+   * @throws ProtocolError `InvalidInput` if the account has no such device. `send` throws it for more than 500,000
+   *   bytes
    */
   connect(peer: string): Channel {
     if (this.#options.ledger.state.member(peer) === undefined) {
@@ -133,6 +142,7 @@ export class DeviceNetwork {
     });
   }
 
+  /** Closes all connections and accepts no new ones. */
   close(): void {
     this.#isClosed = true;
     for (const giving of this.#unproved) giving.abort();
@@ -252,7 +262,7 @@ export class DeviceNetwork {
     this.#replicators.set(peer, { line: best, close: () => replicator.close() });
   }
 
-  /** Those who have left the account hear no more of it. */
+  /** Closes the connections to devices that have been removed from the account. */
   disconnectFormer(): void {
     for (const [peer, lines] of this.#lines)
       if (this.#options.ledger.state.member(peer) === undefined)

@@ -8,11 +8,11 @@ import type { NegotiatedClient } from "./log/log-client.ts";
 /** How a device connects to a relay. */
 export interface RelayAccess {
   /**
-   * Makes a network adapter of automerge-repo for the relay's address, a new one each time: a `MessageChannel` to a worker,
-   * say. Where absent, the device opens a WebSocket.
+   * Replaces the WebSocket to the relay with an automerge-repo network adapter, such as a `MessageChannel` to a worker.
+   * It must return a new adapter at each call.
    */
   readonly relayAdapter?: ((address: string) => NetworkAdapterInterface) | undefined;
-  /** `atOnce` where not given. */
+  /** Holds outgoing messages back until earlier writes are durable. By default, they are sent at once. */
   readonly afterWriting?: AfterWriting;
   /** Replaces the WebSocket client. */
   readonly connect?: ((url: string) => NegotiatedClient) | undefined;

@@ -36,12 +36,14 @@ export type CountContext = ActionContext<
 
 export type Proposed = CountContext & { readonly Propose: ProposeCount };
 
-/** Values that one device alone has. */
+/** Consecutive counter values that are reserved for one device. */
 export interface CountedValues {
+  /** The first value. */
   readonly first: number;
+  /** The number of values. */
   readonly size: number;
-  /** Device id. */
+  /** Id of the device that reserved them. */
   readonly device: string;
-  /** The first epoch in which they may no longer be used; never where absent. */
+  /** The epoch from which they may no longer be used. Absent if they do not expire. */
   readonly expires?: number;
 }

@@ -6,18 +6,21 @@ import type { AboutKey, KeyShare } from "../shared-key.ts";
 import type { BlindedInput, DescribeDkdSession, RevealDkdPoint } from "./events.ts";
 import type { Asking } from "../approval.ts";
 
-/** What a key is derived for. That is between the devices: the session's parameters say of which key it is derived. */
+/**
+ * Identifies the key to derive. It is sealed to the participating devices, and is not among the session's public
+ * parameters.
+ */
 export type DkdRequest = Pick<DescribeDkdSession, "application" | "context">;
 
-/** What a device is shown before it uses its share. */
+/** A request to help derive a key, as passed to `policy.derive`. */
 export interface Derivation extends DkdRequest {
-  /** Who asks. */
+  /** Id of the device that asks. */
   readonly coordinator: string;
   /** Every device that learns the key, including the one that is asked to help. Say so in the question. */
   readonly devices: readonly string[];
-  /** Of the session, hex: the same where this device is asked again after a restart. */
+  /** The session's id, in hex. It is the same if the question is repeated after a restart. */
   readonly session: string;
-  /** On this device's clock. */
+  /** The current epoch on this device's clock. */
   readonly epoch: number;
 }
 
@@ -36,7 +39,7 @@ export interface DerivedKey {
   readonly secretKey: Uint8Array;
   /** Ed25519 public key, 32 bytes. */
   readonly publicKey: Uint8Array;
-  /** 16 bytes that two devices compare to know that they derived the same. */
+  /** 16 bytes that two devices can compare to confirm that they derived the same key. */
   readonly checkValue: Uint8Array;
 }
 

@@ -21,17 +21,19 @@ export interface LinkRequest {
   readonly save: (link: Link) => Awaitable<void>;
 }
 
-/** What a device is shown before its share is used on another account's key. */
+/** A request to help link with another account, as passed to `policy.link`. */
 export interface Linking {
   /** Hex id of the other account. */
   readonly peer: string;
-  /** Its group's Ed25519 key, which has signed the offer: whether it is theirs is for the policy to say. */
+  /**
+   * The Ed25519 key that signed the other account's offer. The policy must decide whether it really is that account's.
+   */
   readonly groupKey: Uint8Array;
-  /** Who asks, and will have the secret. */
+  /** Id of the device that asks, and that learns the secret. */
   readonly coordinator: string;
-  /** Of the session, hex: the same where this device is asked again after a restart. */
+  /** The session's id, in hex. It is the same if the question is repeated after a restart. */
   readonly session: string;
-  /** On this device's clock. */
+  /** The current epoch on this device's clock. */
   readonly epoch: number;
 }
 

@@ -2,15 +2,15 @@
 import { concatBytes, hkdf, lengthPrefixed } from "../../runtime/crypto/hash.ts";
 import type { LinkSide } from "./offer.ts";
 
-/** What a link gives an account. */
+/** A secret shared with another account. */
 export interface Link {
   /** Hex id of the other account. */
   readonly peer: string;
   /** 32 bytes, the same on both sides. */
   readonly secret: Uint8Array;
-  /** 16 bytes that the other side expects: an account that shows them has the secret. */
+  /** 16 bytes to show to the other side, as proof that this account has the secret. */
   readonly shown: Uint8Array;
-  /** 16 bytes that the other side shows. */
+  /** The 16 bytes that the other side must show. */
   readonly expected: Uint8Array;
 }
 

@@ -45,21 +45,23 @@ export const recoveryParams = record<RecoveryParams>({
   vetoes: count,
 });
 
-/** What a holder is shown. */
+/** A proposed recovery, as passed to `policy.recovery.isWanted`. */
 export interface RecoveryRequest {
   /**
-   * The `codeOf` what the account will be. To be compared by telephone with whoever lost their devices, who reads it off
-   * a new one: so all mean the same devices, with the same keys. Absent on a device of the account, which does not know
+   * The `codeOf` the recovered account. A guardian compares it by phone with the owner, who reads it from the new
+   * device, so that all approve the same devices and keys. Absent on the owner's existing devices, which do not know
    * the new ones.
    */
   readonly code?: string;
-  /** Guardian who asks. */
+  /** Id of the guardian that started the recovery. */
   readonly sponsor: string;
-  /** Device ids. */
+  /** Ids of the new devices. */
   readonly add: readonly string[];
+  /** Ids of the devices reported as lost. */
   readonly remove: readonly string[];
-  /** How many of the new devices together will use the key. The code does not say it. */
+  /** The key's threshold among the new devices. The code does not cover it. */
   readonly threshold: number;
+  /** Epochs in which the owner's devices can veto. */
   readonly cooldown: number;
 }
 

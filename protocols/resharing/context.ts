@@ -34,14 +34,15 @@ export const resharingParams = record<ResharingParams>({
 
 export const protectedParams = record<ProtectedParams>({ key: resharingParams, lock: lockTerms });
 
-/** What a dealer is shown before it deals. */
+/** The proposed holders and threshold of a key, for a device to approve before it deals. */
 export interface Resharing {
-  /** What the key is for. */
+  /** The key's name, such as `dkd` or `sig`. */
   readonly keyset: string;
-  /** Device ids of those who will hold the key. */
+  /** Ids of the members that will hold a share. */
   readonly members: readonly string[];
+  /** The number of shares that will be needed to use the key. */
   readonly threshold: number;
-  /** Who asks. */
+  /** Id of the device that proposes it. */
   readonly proposer: string;
 }
 

@@ -19,11 +19,11 @@ export type SigningParams = AboutKey & {
   readonly attempts: number;
 } & (Omit<Statement, "account"> | { readonly event: EventAsked });
 
-/** What a device is shown before it signs. */
+/** A request to help sign a statement, as passed to `policy.sign`. */
 export interface StatementAsked extends Statement {
   /** The group's Ed25519 key. */
   readonly groupKey: Uint8Array;
-  /** Who asks. */
+  /** Id of the device that asks. */
   readonly coordinator: string;
 }
 

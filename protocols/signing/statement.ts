@@ -6,13 +6,15 @@
 import { lengthPrefixed } from "../../runtime/crypto/hash.ts";
 import { signatures } from "../../runtime/crypto/signature.ts";
 
+/** A message that an account signs, bound to a purpose and an expiry. */
 export interface Statement {
   /** Hex id of the account that signs. */
   readonly account: string;
-  /** What the signature is for, in a word: `login`, `invoice`. */
+  /** Separates the uses of the key, for example `login` or `invoice`. */
   readonly purpose: string;
+  /** The bytes to sign. */
   readonly message: Uint8Array;
-  /** The first second in which it is no longer good, counted from 1970 (Unix time). */
+  /** The Unix time in seconds from which the statement is no longer valid. */
   readonly until: number;
 }
 

@@ -58,13 +58,15 @@ export interface ConstitutionDocument {
   readonly keys: readonly GroupKey[];
 }
 
+/** An account's membership configuration: its members, their public keys and the group keys. */
 export interface Constitution extends ConstitutionDocument {
-  /** Hex. */
+  /** The hash that identifies it, in hex. */
   readonly hash: string;
+  /** The members that are not guardians. */
   readonly devices: readonly DeviceMember[];
   /** The devices that have a vote. */
   readonly voters: readonly Voter[];
-  /** How many of them decide. */
+  /** The number of voters needed for a decision. */
   readonly quorum: number;
 }
 

@@ -20,12 +20,15 @@ import type { Ordered } from "./ordered-fold.ts";
 import { SessionBook, type SessionState } from "./sessions.ts";
 import { successorIn } from "./successor.ts";
 
-/** A short-lived proof that a device is there, as its peers cached it. */
+/** The ledger's record of a presence ticket: a short-lived bearer token of one device. */
 export interface PresenceTicket {
+  /** Id of the device that issued it. */
   readonly device: string;
+  /** The account's session epoch when it was issued. Revoking tickets increases that number. */
   readonly sessionEpoch: number;
+  /** The hash of the ticket's bytes and its issuer. */
   readonly digest: Uint8Array;
-  /** The first epoch in which it is no longer good. */
+  /** The epoch from which it is no longer valid. */
   readonly expires: number;
 }
 

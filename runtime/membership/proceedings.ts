@@ -11,15 +11,17 @@ import { nextSaying } from "./deliberation.ts";
 import type { Saying } from "./deliberation.ts";
 import { successorIn } from "../account/successor.ts";
 
-/** What somebody wants to change, for the holder of each device to read. */
+/** A proposed change of members or keys, as passed to `policy.change`. */
 export interface Proposal {
   /** Id of the device that proposes it. */
   readonly from: string;
-  /** The account as it would be; what is different then: */
+  /** The constitution that would result. */
   readonly next: Constitution;
   /** New members, and devices that had no vote and get one. */
   readonly added: readonly Member[];
+  /** The members that would leave. */
   readonly removed: readonly FormerMember[];
+  /** The keys that would be added or changed. */
   readonly keys: readonly GroupKey[];
   /** Set when two devices of three remove this one without a quorum. Approve only if it really is lost. */
   readonly lost?: string;

@@ -18,13 +18,11 @@ const LONGEST_TIMER_MS = 60_000;
 const PACE_AHEAD = 0.99;
 
 /**
- * Epochs since the start of 1970. Time follows the system's clock forward at once, and never back:
- * where that was set back, time goes on a little slower until the clock has caught up.
+ * A clock that counts epochs since the start of 1970. It follows the system clock forward at once, and never goes back:
+ * if the system clock is set back, it runs slightly slower until that has caught up. A pending callback keeps the
+ * process alive unless it is cancelled.
  *
- * A pending callback keeps the process alive, since somebody waits for it; one that was cancelled
- * does not.
- *
- * @throws ProtocolError `InvalidInput` for an epoch that is not a whole number of milliseconds
+ * @throws ProtocolError `InvalidInput` unless `epochMs` is a positive whole number
  */
 export function wallClock({ epochMs }: WallClockOptions): TimeSource {
   if (!Number.isSafeInteger(epochMs) || epochMs < 1) {

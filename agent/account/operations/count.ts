@@ -13,6 +13,7 @@ import { respondTo } from "../context.ts";
 import type { AccountContext } from "../context.ts";
 import { silentVoters, upgradedVoters } from "../voting.ts";
 
+/** Options of `Home.count`. */
 export interface CountOptions extends CallOptions {
   /** Reserves this many consecutive values, at most 2^20. */
   readonly size?: number;

@@ -11,6 +11,7 @@ import type { AccountContext } from "../context.ts";
 import { askPolicy } from "../policy.ts";
 import { contextFor, helpersFor, ownShare } from "../share-holders.ts";
 
+/** Options of `Home.derive`. */
 export interface DeriveOptions extends ApprovalOptions, DeviceChoice {
   /** The devices that take part and learn the key, including this one. By default, the share holders that are online. */
   readonly devices?: readonly string[];

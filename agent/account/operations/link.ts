@@ -31,13 +31,15 @@ import { formatOf, requireFormat } from "../../../runtime/ledger/format-support.
 import type { Encryption } from "./encrypt.ts";
 import type { Signing } from "./sign.ts";
 
+/** Options of `Home.offerLink`. */
 export interface LinkOfferOptions extends ApprovalOptions {
   /** When the offer expires: a duration from now such as `"1h"`, or a Unix time in seconds. Defaults to `"1d"`. */
   readonly until?: number | Duration;
 }
 
-/** Send this to the other account. It holds no secret. */
+/** The result of `Home.offerLink`. Send it to the other account; it holds no secret. */
 export interface OfferedLink {
+  /** The encoded, signed offer. */
   readonly offer: Uint8Array;
   /** The account's signing key. The other side must check that it is yours, for example by scanning it in person. */
   readonly publicKey: Uint8Array;

@@ -28,6 +28,7 @@ import { recipientKeys } from "../secrets/recipients.ts";
 import { contextFor, ownShare, remainingHolders } from "../share-holders.ts";
 import type { Encryption } from "./encrypt.ts";
 
+/** Options of `Home.sign`. */
 export interface SignOptions extends ApprovalOptions, DeviceChoice {
   /** The devices to ask. By default, all share holders: the first to approve sign. */
   readonly devices?: readonly string[];

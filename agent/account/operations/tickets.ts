@@ -10,6 +10,7 @@ import type { CallOptions } from "../calls.ts";
 import type { AccountContext } from "../context.ts";
 import { upgradedVoters } from "../voting.ts";
 
+/** Options of `Home.issueTicket`. */
 export interface TicketOptions extends CallOptions {
   /** Time until the ticket expires: a duration such as `"1h"`, or a number of epochs. 3,600 epochs by default. */
   readonly lifetime?: number | Duration;

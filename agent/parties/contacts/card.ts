@@ -8,6 +8,7 @@ import { encode } from "../../../runtime/value/cbor.ts";
 import { DEVICE_ID } from "../../../runtime/event/envelope.ts";
 import { VERSION, binary, readAs } from "../encoding.ts";
 
+/** A device of another account, identified by its card. */
 export interface Contact {
   /** Its name in sessions, errors and receipts: the device name and the start of the fingerprint. */
   readonly id: string;
@@ -15,12 +16,13 @@ export interface Contact {
   readonly name: string;
   /** Identifies the device: 32 hex digits of its key's hash, in groups of four. */
   readonly fingerprint: string;
+  /** Its card, to pass to `contact`. */
   readonly card: string;
 }
 
 /** Absent in a session of this device's own account. */
 export interface FromContact {
-  /** Who started the session. */
+  /** The contact that started the session. Absent in a session of this device's own account. */
   readonly contact?: Contact;
   /** All parties, by their names in `session.participants`. */
   readonly contacts?: Readonly<Record<string, Contact>>;
@@ -57,7 +59,7 @@ export function contact(card: string): string {
   return parseCard(card).card;
 }
 
-/** Says whose card it is. Throws as `contact` does. */
+/** Verifies a card from `Home.card`, and returns the identity of its device. Throws as `contact` does. */
 export function readCard(card: string): Contact {
   return contactOf(parseCard(card));
 }

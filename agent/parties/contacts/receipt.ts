@@ -8,7 +8,8 @@ import type { Receipt } from "../../../runtime/receipt/receipt.ts";
 import { parseCard } from "./card.ts";
 
 /**
- * As `checkReceipt`, and requires that each role belongs to exactly the given cards. `outcome` says how far they got.
+ * Verifies a receipt as `checkReceipt` does, and requires that each role was played by exactly the given cards. Check
+ * the result's `outcome` to see whether the session completed.
  *
  * @param cards by role; a list for a family
  * @throws ProtocolError `NotAdmitted` if the receipt is invalid or has other participants

@@ -13,23 +13,41 @@ import type { ClientSessionOptions } from "./client-session.ts";
 import { otherRoles } from "./roles.ts";
 import type { RolesOf } from "./roles.ts";
 
+/** Options of `connect`. */
 export type ConnectOptions<Params, Who, Inputs> = {
-  /** `wss://` or `https://`; `ws://` and `http://` are not encrypted. */
+  /** The server's URL: `wss://` or `https://`. `ws://` and `http://` are not encrypted. */
   readonly url: string | URL;
+  /** The role or roles that the client plays. The server plays the rest. */
   readonly role: RolesOf<Who>;
   /** Passed to the server's `authenticate`. It is not written to the ledger. */
   readonly credential?: string | undefined;
+  /** Cancels the session. */
   readonly signal?: AbortSignal;
+  /** Receives each step of the session, without payloads. */
   readonly observe?: Observer;
   /** Defaults to the wall clock. */
   readonly time?: TimeSource;
-} & (object extends Params ? { readonly params?: Params } : { readonly params: Params }) &
-  (unknown extends Inputs ? { readonly inputs?: undefined } : { readonly inputs: Inputs });
+} & (object extends Params
+  ? {
+      /** The session's public parameters. */
+      readonly params?: Params;
+    }
+  : {
+      /** The session's public parameters. */
+      readonly params: Params;
+    }) &
+  (unknown extends Inputs
+    ? { readonly inputs?: undefined }
+    : {
+        /** The client's private inputs, which its actions read as `device`. */
+        readonly inputs: Inputs;
+      });
 
+/** A session that `connect` has started. */
 export interface ClientRun<Result> {
-  /** Resolves once the server has completed its role too. */
+  /** The session's result. It resolves once the server has completed its role too. */
   readonly result: Promise<Result>;
-  /** The server can read the reason. */
+  /** Aborts the session. The server can read the reason. */
   readonly cancel: (reason?: string) => void;
   /** The signed record of the session, once both sides have ended. */
   readonly receipt: () => Promise<Receipt>;

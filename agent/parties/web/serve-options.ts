@@ -6,15 +6,19 @@ import type { Observer } from "../../../runtime/session/observe/notices.ts";
 import type { TimeSource } from "../../../runtime/time/time-source.ts";
 import type { RolesOf } from "./roles.ts";
 
+/** The client of one session, as passed to `inputs`, `save` and `onReceipt`. */
 export interface ServedClient<Params, User> {
   /** The value that `authenticate` returned. */
   readonly user: User;
-  /** Chosen by the client. They are validated only if the choreography has a schema for them. */
+  /**
+   * The session's parameters, chosen by the client. They are validated only if the choreography has a schema for them.
+   */
   readonly params: Params;
   /** The session's id. */
   readonly session: string;
 }
 
+/** Bounds on the resources that clients can use. */
 export interface ServeLimits {
   /** Connections that are not authenticated yet. Defaults to 256. */
   readonly handshakes?: number;
@@ -27,8 +31,9 @@ export interface ServeLimits {
 export interface ServerSettings<Params, Who, Result, User> {
   /** An `http` or `https` server. */
   readonly server: Server;
+  /** The role or roles that the server plays. Each client plays the rest. */
   readonly role: RolesOf<Who>;
-  /** Defaults to every path. */
+  /** The URL path at which to accept WebSockets. Defaults to every path. */
   readonly path?: string;
   /** Returns the user, or a falsy value to refuse the client. `() => true` admits everyone. */
   readonly authenticate: (client: {
@@ -43,12 +48,15 @@ export interface ServerSettings<Params, Who, Result, User> {
   readonly onError?: (error: unknown) => void;
   /** 32 secret bytes that sign the server's events. Defaults to a new key. */
   readonly secretKey?: Uint8Array;
+  /** Bounds on handshakes, open sessions and bytes per session. */
   readonly limits?: ServeLimits;
+  /** Receives each step of each session, without payloads. */
   readonly observe?: Observer;
   /** Defaults to the wall clock. */
   readonly time?: TimeSource;
 }
 
+/** Options of `serve`. */
 export type ServeOptions<Params, Who, Inputs, Result, User> = ServerSettings<
   Params,
   Who,
@@ -59,6 +67,7 @@ export type ServeOptions<Params, Who, Inputs, Result, User> = ServerSettings<
   readonly inputs?: Inputs | ((client: ServedClient<Params, NoInfer<User>>) => Awaitable<Inputs>);
 } & (unknown extends Inputs ? unknown : { readonly inputs: unknown });
 
+/** A protocol that `serve` is serving. */
 export interface Service {
   /** The server's key in receipts, in hex. */
   readonly publicKey: string;
