@@ -213,6 +213,29 @@ it("infers who lacks what along the branches and turns that were taken", () => {
   ).toEqual(["host: Vote of voter 1,voter 2"]);
 });
 
+it("ends an inferred wait by the step's quorum", () => {
+  const after = (quorum: Pick<ShownStep, "need" | "isOptional">, ...acts: TraceStep[]) => {
+    const roles = [
+      { name: "host", isFamily: false },
+      { name: "voter", isFamily: true },
+    ];
+    const steps = [
+      { ...step("Vote", "voter", ["host"]), ...quorum },
+      step("Note", "voter", ["host"]),
+    ];
+    const told = { protocol: "poll", devices: { voter: 3 }, broken: "", steps: acts };
+    return lacking(runOfTold(told, { roles, steps }));
+  };
+  const [votes, leaves] = [act("voter 1", "writes", "Vote"), act("voter 2", "aborts")];
+  expect(after({ need: 2 }, votes, leaves)).toEqual(["host: Vote of voter 2,voter 3"]);
+  expect(after({ need: 1 }, votes)).toEqual(["host: Note of voter 1,voter 2,voter 3"]);
+  expect(after({ need: "all" }, votes, leaves)).toEqual([]);
+  expect(after({ need: "all", isOptional: true }, votes, leaves)).toEqual([
+    "host: Vote of voter 2,voter 3",
+  ]);
+  expect(after({}, votes, leaves)).toEqual(["host: Vote of voter 2,voter 3"]);
+});
+
 it("shows how devices end in a counterexample, and a nested step at its call", () => {
   const { moments } = poll(
     act("host", "writes", "Lock#1/Request"),

@@ -120,3 +120,26 @@ it.each(["a", "b"])("withholds it again when %s restarts inside the call", async
   expect(played.ends.map(({ result, error }) => error ?? result)).toEqual([secret, secret]);
   expect(publishes(played, secret)).toBe(false);
 });
+
+it("withholds it at once in a session that no format 1 device can join", async () => {
+  const stage = stageOf(2);
+  const current = Object.entries(project(direct)).map(
+    ([role, script]) => [role, { ...script, format: 2 as const }] as const,
+  );
+  const scripts = Object.fromEntries(current);
+  const participants = { a: "alice", b: "bob" };
+  const spec = { roster: stage.roster, script: found(scripts["a"]), params: {}, participants };
+  const session = openSession({
+    ...spec,
+    nonce: new Uint8Array(16),
+    sealingKeys: sealingKeysOf(stage),
+  });
+  // Neither device has advertised its format, and the clock stands still.
+  const endings = Object.entries(participants).map(([role, device]) =>
+    stage.play({ session, scripts, script: found(scripts[role]), device }),
+  );
+  for (const ending of await Promise.all(endings)) expect(outcomeOf(ending).result).toBe(secret);
+  const ledger = stage.ledger("bob");
+  const events = ledger.sessions().flatMap((id) => ledger.events({ session: id }));
+  expect(events.filter(({ bytes }) => Buffer.from(bytes).includes(secret))).toEqual([]);
+});
