@@ -7,7 +7,8 @@ import { ambientUses, hostUses } from "./tidy/ambient.ts";
 import { anyTypes, lameTests, notesToSelf, silencedChecks, spreadLiterals } from "./tidy/bans.ts";
 import { castsOf } from "./tidy/casts.ts";
 import { abortsWithoutReason, branchesOnText } from "./tidy/errors.ts";
-import { circles, importsOf, wrongImports } from "./tidy/imports.ts";
+import { importsOf, reachUpwards, wrongImports } from "./tidy/imports.ts";
+import { folderCycles, formatRulesInStages, sharedClassNames, wrongStages } from "./tidy/layout.ts";
 import { longFunctions } from "./tidy/size.ts";
 import * as tree from "./tidy/source.ts";
 
@@ -57,12 +58,35 @@ describe("folders", () => {
     expectNone(all.flatMap((source) => wrongImports(source, dependencies)));
   });
 
-  it("import each other in no circle", () => {
-    expectNone(circles(written));
+  it("import each other in no cycle", () => {
+    expectNone(folderCycles(written.filter(({ path }) => !reachUpwards.has(path))));
+  });
+
+  it("give each class a name of its own", () => {
+    expectNone(sharedClassNames(written.filter(({ path }) => tree.folderOf(path) !== "examples")));
   });
 
   it("hold functions of at most 70 lines", () => {
     expectNone(all.flatMap(longFunctions));
+  });
+});
+
+describe("the session runtime", () => {
+  it("has its files in stages, which import each other in one direction", () => {
+    expectNone(written.flatMap(wrongStages));
+  });
+
+  it("leaves the rules of earlier formats to runtime/compat", () => {
+    expectNone(written.flatMap(formatRulesInStages));
+  });
+
+  it("has a path of a message in CONTRIBUTING that names each of its files once", () => {
+    const [, section = ""] =
+      /### The path of a message\n(.*?)\n#/s.exec(textOf("CONTRIBUTING.md")) ?? [];
+    const files = [...section.matchAll(/`([\w/-]+\.ts)`/g)].map(([, path = ""]) => path);
+    expect(files.length).toBeGreaterThan(20);
+    expect(files).toEqual([...new Set(files)]);
+    expect(files.filter((path) => !existsSync(join(tree.root, path)))).toEqual([]);
   });
 });
 

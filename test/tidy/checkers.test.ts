@@ -3,7 +3,7 @@ import { describe, expect, it } from "vitest";
 import { ambientUses, hostUses } from "./ambient.ts";
 import { anyTypes, lameTests, notesToSelf, silencedChecks, spreadLiterals } from "./bans.ts";
 import { castsOf } from "./casts.ts";
-import { circles, wrongImports } from "./imports.ts";
+import { wrongImports } from "./imports.ts";
 import { longFunctions } from "./size.ts";
 import { headOf, parseSources, report } from "./source.ts";
 import type { Finding, Source } from "./source.ts";
@@ -55,19 +55,6 @@ describe("arrows", () => {
     ["examples/a.ts", `import { x } from "../protocols/x.ts"; import { y } from "anything";`],
   ])("allows in %s: %s", (path, line) => {
     expect(found(path, line)).toBe(0);
-  });
-
-  it.each([
-    ["runtime/a/x.ts", "runtime/b/y.ts", 2],
-    ["runtime/a/x.ts", "runtime/a/y.ts", 0],
-  ])("finds circles through folders: %s, %s", (one, other, count) => {
-    const to = (path: string) => `import type { T } from "../../${path}";`;
-    const texts = new Map([
-      [one, to(other)],
-      [other, to(one)],
-      ["runtime/c/z.ts", to(one)],
-    ]);
-    expect(circles(parseSources(texts))).toHaveLength(count);
   });
 
   it("says where, what, and what to do", () => {

@@ -29,7 +29,7 @@ const reaches: ReadonlyMap<string, Reach> = new Map([
 ] satisfies readonly (readonly [(typeof publishedFolders)[number] | "cli", Reach])[]);
 
 /** Deprecated aliases of code that has moved to a higher layer. */
-const reachUpwards = new Set(["codegen/deprecated.ts", "runtime/deprecated/node.ts"]);
+export const reachUpwards = new Set(["codegen/deprecated.ts", "runtime/deprecated/node.ts"]);
 
 const freeFolders = new Set(["examples", "test", ""]);
 
@@ -94,41 +94,6 @@ function targetFolder(path: string, specifier: string): string | undefined {
 function packageOf(specifier: string): string {
   const [scope = "", name = ""] = specifier.split("/");
   return scope.startsWith("@") ? `${scope}/${name}` : scope;
-}
-
-/** Files of different folders that import each other in a circle, types counted: none can be read first. */
-export function circles(sources: readonly Source[]): readonly Finding[] {
-  const byPath = new Map(sources.map((source) => [source.path, source]));
-  const next = new Map(sources.map((source) => [source.path, filesImportedBy(source)]));
-  const reach = (start: string): ReadonlySet<string> => {
-    const seen = new Set<string>();
-    const open = [start];
-    for (let path = open.pop(); path !== undefined; path = open.pop()) {
-      for (const target of next.get(path) ?? []) {
-        if (seen.has(target) || !byPath.has(target)) continue;
-        seen.add(target);
-        open.push(target);
-      }
-    }
-    return seen;
-  };
-  const reached = new Map(sources.map(({ path }) => [path, reach(path)]));
-  return sources.flatMap(({ path }) =>
-    (next.get(path) ?? [])
-      .filter((target) => posix.dirname(target) !== posix.dirname(path))
-      .filter((target) => reached.get(target)?.has(path) === true)
-      .map((target) => ({
-        place: `${path}:1`,
-        what: `it imports ${target}, which leads back to it`,
-        todo: "Let one of the two folders not know the other",
-      })),
-  );
-}
-
-function filesImportedBy(source: Source): readonly string[] {
-  return importsOf(source)
-    .filter(({ specifier }) => specifier.startsWith("."))
-    .map(({ specifier }) => posix.join(posix.dirname(source.path), specifier));
 }
 
 /** Every module that `source` names: imports, re-exports, dynamic imports, import types. */
