@@ -9,7 +9,7 @@ import { format1Rules } from "./format1/rules.ts";
 
 export type { FormatRules };
 
-export const currentRules: FormatRules = {
+const currentRules: FormatRules = {
   openingParams: (params) => params,
   encodeParams: outgoing,
   parsesParams: true,

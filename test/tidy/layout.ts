@@ -8,7 +8,7 @@ import type { Finding, Source } from "./source.ts";
 const SESSION = "runtime/session/";
 
 /** The folders of `runtime/session`. Each may import only those after it. */
-export const stages = [
+const stages = [
   "open",
   "run",
   "finish",

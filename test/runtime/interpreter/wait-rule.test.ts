@@ -34,15 +34,13 @@ function lists<T>(values: readonly T[], length: number): readonly (readonly T[])
 }
 
 const quorums = [1, 2, 3, 4].flatMap((size) =>
-  devices
-    .slice(0, size)
-    .flatMap((_, at) =>
-      [false, true].map((isOptional) => ({
-        authors: devices.slice(0, size),
-        need: at + 1,
-        isOptional,
-      })),
-    ),
+  devices.slice(0, size).flatMap((_, at) =>
+    [false, true].map((isOptional) => ({
+      authors: devices.slice(0, size),
+      need: at + 1,
+      isOptional,
+    })),
+  ),
 );
 
 it.each([false, true])(

@@ -29,12 +29,14 @@ beforeEach(() => {
   controller = new AbortController();
 });
 
-// However a wait ends, it leaves no listener or timer behind.
-afterEach(() => {
+/** However a wait ends, it leaves no listener or timer behind. */
+function expectNothingLeft(): void {
   const left = [listeners.size, getEventListeners(controller.signal, "abort").length, time.next()];
   listeners.clear();
   expect(left).toEqual([0, 0, undefined]);
-});
+}
+
+afterEach(expectNothingLeft);
 
 test("a condition that already holds wins over an abort and a past deadline", async () => {
   controller.abort();
