@@ -80,7 +80,7 @@ export interface LocalScript<L extends AnyLocalType> {
   readonly abort: L["abort"];
   /** The role's instructions, in order. */
   readonly steps: Nodes<L["body"], L["scope"]>;
-  /** The choreography's loops. */
+  /** For each loop, the steps by which the role counts its iterations. */
   readonly recursions?: readonly Recursion<L["scope"]["amount"]>[];
 }
 
