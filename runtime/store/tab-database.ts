@@ -19,12 +19,12 @@ const kept = list(record<FilePart>({ path: text(), number: integer(), bytes: byt
 export function lock(name: string): Promise<() => Promise<void>> {
   if (!isSecureContext) throw unkept("the page is not on https or localhost");
   return new Promise((resolve, reject) => {
-    const held: Promise<void> = navigator.locks.request(name, { ifAvailable: true }, (got) => {
+    const held: Promise<unknown> = navigator.locks.request(name, { ifAvailable: true }, (got) => {
       if (got === null) throw unkept("another tab has this device open");
       return new Promise<void>((release) => {
-        resolve(() => {
+        resolve(async () => {
           release();
-          return held;
+          await held;
         });
       });
     });
