@@ -63,7 +63,7 @@ describe("a fault", () => {
   it.each<[Omit<DeviceFault, "devices">, readonly string[], string | RegExp, latency?: number]>([
     [{ kind: "crash", at: 1 }, timeout, "loses power"],
     [{ kind: "crash", at: 1, until: 4 }, well, "restarts"],
-    [{ kind: "disk", at: 1, until: 4 }, well, /power again[^]*has Ask/],
+    [{ kind: "disk", at: 1, until: 4 }, well, /power again[^]*receives Ask/],
     [{ kind: "pause", at: 1, until: 4 }, well, "resumes"],
     [{ kind: "partition", at: 0, until: 1 }, well, "is connected again"],
     [
