@@ -3,11 +3,11 @@
  * relay sees how much is said, and when; it can read and forge nothing.
  */
 import { xchacha20poly1305 } from "@noble/ciphers/chacha.js";
+import bs58 from "bs58";
 import { ProtocolError } from "../../../dsl/errors.ts";
-import { concatBytes, hkdf } from "../../../runtime/crypto/hash.ts";
+import { concatBytes, hkdf, sha256 } from "../../../runtime/crypto/hash.ts";
 import type { RandomBytes } from "../../../dsl/action.ts";
 import { ROOM_KEY_BYTES } from "../place.ts";
-import { documentIdOf } from "./document-id.ts";
 
 const NONCE_BYTES = 24;
 
@@ -32,7 +32,9 @@ export class Room {
 
   /** The document of this name. Whoever does not have the secret finds none. */
   document(name: string): string {
-    return documentIdOf(hkdf(this.#key, name, "aura/room/document/v1", 16));
+    const id = hkdf(this.#key, name, "aura/room/document/v1", 16);
+    // Base58Check. Its package would add a second SHA-256 implementation to every page.
+    return bs58.encode(Uint8Array.of(...id, ...sha256(sha256(id)).subarray(0, 4)));
   }
 
   seal(message: Uint8Array): Uint8Array {
