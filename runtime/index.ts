@@ -44,7 +44,7 @@ export { childSession, openSession } from "./deprecated/open-session.ts";
 export type { Participants } from "../dsl/role.ts";
 export type { Calling } from "./origin/child-session.ts";
 export type { Session, SessionOrigin } from "./event/session.ts";
-export type { SessionSpec } from "./origin/open-session.ts";
+export type { SessionSpec } from "./origin/new-session.ts";
 export { sessionOutcome } from "./account/outcome.ts";
 export { outcomeOf } from "./monitor/outcome.ts";
 export type { SessionOutcome } from "./account/outcome.ts";

@@ -4,7 +4,7 @@ import type { RandomBytes } from "../../dsl/index.ts";
 import { signAlone } from "../../runtime/crypto/frost.ts";
 import type { DeviceAgent } from "../../runtime/session/open/agent.ts";
 import type { AccountRoster } from "../../runtime/account/authority.ts";
-import { openSession } from "../../runtime/origin/open-session.ts";
+import { openSession } from "../../runtime/origin/new-session.ts";
 import type { Session } from "../../runtime/event/session.ts";
 import { aboutKey } from "../shared-key.ts";
 import type { KeyShare, PublicPackage } from "../shared-key.ts";

@@ -9,7 +9,7 @@ import { heightKey, makeVotingSecret, votingKeyOf } from "../crypto/voting-key.t
 import type { VotingSecret } from "../crypto/voting-key.ts";
 import { type EventBody, type SignedEvent, signEvent } from "../event/envelope.ts";
 import { type AccountRoster, accountRoster } from "../account/authority.ts";
-import { openSession } from "../origin/open-session.ts";
+import { openSession } from "../origin/new-session.ts";
 
 export const DEVICES = ["alice", "bob", "carol", "dave", "erin"] as const;
 export const OPERATION = "resharing";

@@ -1,9 +1,9 @@
 /** The exported `openSession` and `childSession`, which also take the participants under their format 0 name. */
 import { childSession as call } from "../origin/child-session.ts";
-import { openSession as open } from "../origin/open-session.ts";
+import { openSession as open } from "../origin/new-session.ts";
 import type { Calling } from "../origin/child-session.ts";
 import type { Session } from "../event/session.ts";
-import type { SessionSpec } from "../origin/open-session.ts";
+import type { SessionSpec } from "../origin/new-session.ts";
 
 interface Format0Spec extends Omit<SessionSpec, "participants"> {
   readonly cast: SessionSpec["participants"];

@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { readScenario } from "../../cli/scenario.ts";
 import manifest from "../../package.json" with { type: "json" };
-import { openSession } from "../../runtime/origin/open-session.ts";
+import { openSession } from "../../runtime/origin/new-session.ts";
 import { readOrigin } from "../../runtime/event/session.ts";
 import { ROSTER } from "../runtime/ledger/fixtures.ts";
 import { rightSource, workbench } from "../codegen/workbench.ts";

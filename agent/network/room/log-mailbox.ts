@@ -16,7 +16,7 @@ import type { LogClient, LogPage } from "../log/log-client.ts";
 import { readBatch } from "./event-batch.ts";
 import { MAX_UNPOSTED, positionOf, unpostedSince } from "./mailbox-position.ts";
 import type { PositionStore } from "./mailbox-position.ts";
-import { MailboxOutbox } from "./outbox.ts";
+import { MailboxOutbox } from "./mailbox-outbox.ts";
 import type { Room } from "./room.ts";
 
 export interface LogMailboxOptions {

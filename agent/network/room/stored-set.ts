@@ -16,7 +16,7 @@ import type { TimeSource } from "../../../runtime/time/time-source.ts";
 import type { LogClient, LogPage } from "../log/log-client.ts";
 import { MAX_BATCH_EVENTS, readBatch } from "./event-batch.ts";
 import type { PositionStore } from "./mailbox-position.ts";
-import { BATCH_BYTES, RETRY_AFTER } from "./outbox.ts";
+import { BATCH_BYTES, RETRY_AFTER } from "./mailbox-outbox.ts";
 import type { Room } from "./room.ts";
 
 /** Where a device stopped reading, so that a restart downloads only what is new. */

@@ -7,7 +7,7 @@ import { DeviceAgent } from "../../../runtime/session/open/agent.ts";
 import { eraseRole, hasEnded, roleSecretName } from "../../../runtime/session/journal/secret.ts";
 import { drive } from "../../../runtime/task.ts";
 import type { ContactsContext } from "./context.ts";
-import { ContactOutbox } from "./outbox.ts";
+import { ContactOutbox } from "./contact-outbox.ts";
 import { lastDue } from "./routing.ts";
 import type { StoredPartyLedger } from "./stored-party-ledger.ts";
 

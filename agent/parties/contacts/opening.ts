@@ -4,7 +4,7 @@ import { ProtocolError } from "../../../dsl/errors.ts";
 import { present } from "../../../dsl/present.ts";
 import type { Participants } from "../../../dsl/role.ts";
 import type { Device } from "../../../runtime/event/device.ts";
-import { openSession } from "../../../runtime/origin/open-session.ts";
+import { openSession } from "../../../runtime/origin/new-session.ts";
 import type { Session } from "../../../runtime/event/session.ts";
 import type { SessionRun } from "../../../runtime/session/open/agent.ts";
 import {

@@ -15,7 +15,7 @@ import { restore, snapshotOf } from "../../value/snapshot.ts";
 import { answerOf } from "../../wait/answer.ts";
 import type { Watch } from "../../wait/watch.ts";
 import type { Notices } from "../observe/notices.ts";
-import { branchWritten, contributionState } from "../role/own-events.ts";
+import { branchWritten, contributionState } from "../role/written.ts";
 import { placeOf } from "../role/role-env.ts";
 import type { RoleEnv } from "../role/role-env.ts";
 import { EncodedPayload, encodePayload } from "../send/payload.ts";

@@ -15,7 +15,7 @@ import type { Ledger } from "../../ledger/ledger.ts";
 import { accountSays } from "../../membership/account-says.ts";
 import type { ScriptsByRole } from "../../monitor/local-types.ts";
 import { deadlineOf } from "../../time/durations.ts";
-import { openSession } from "../../origin/open-session.ts";
+import { openSession } from "../../origin/new-session.ts";
 import { drive } from "../../task.ts";
 import type { TimeSource } from "../../time/time-source.ts";
 import { storedInputsOf } from "../journal/secret.ts";

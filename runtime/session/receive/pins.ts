@@ -11,7 +11,7 @@ import type { PinWorld } from "../../monitor/pins.ts";
 import { violation } from "../../monitor/rules.ts";
 import { andThen, isPromise } from "../../task.ts";
 import { startAgain, startWithoutBlamed } from "../../wait/aborts.ts";
-import { pinnedContributions } from "../role/pinned.ts";
+import { pinnedContributions } from "../role/pin-value.ts";
 import type { CollectorOptions } from "./step-collector.ts";
 
 interface Pinning {

@@ -17,7 +17,7 @@ import { Collectors } from "../receive/collectors.ts";
 import { Receiver } from "../receive/receive.ts";
 import { StepWaits } from "../receive/step-waits.ts";
 import { CausalPast } from "../role/causal-past.ts";
-import { clockFrom, lastEpoch } from "../role/own-events.ts";
+import { clockFrom, lastEpoch } from "../role/written.ts";
 import type { RoleEnv } from "../role/role-env.ts";
 import { EventWriter } from "../send/write.ts";
 import { obeySignals } from "./cancel.ts";

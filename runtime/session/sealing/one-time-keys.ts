@@ -13,7 +13,7 @@ import { settled } from "../../task.ts";
 import type { Task } from "../../task.ts";
 import type { TimeSource } from "../../time/time-source.ts";
 import { eraseLeftOver, hasOpenRole } from "../journal/secret.ts";
-import { lastEpoch } from "../role/own-events.ts";
+import { lastEpoch } from "../role/written.ts";
 import { fixedKeys, nameOfKey, offeredBy } from "./offers.ts";
 
 export interface Keyholder {

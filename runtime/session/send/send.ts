@@ -13,7 +13,7 @@ import { settled } from "../../task.ts";
 import type { Task } from "../../task.ts";
 import { awaited } from "../../value/parse.ts";
 import type { SessionWait } from "../../wait/aborts.ts";
-import { pinnedContributions } from "../role/pinned.ts";
+import { pinnedContributions } from "../role/pin-value.ts";
 import type { RoleEnv } from "../role/role-env.ts";
 import { requireSameCiphertext, seal } from "../sealing/seal.ts";
 import { signedByGroup } from "./group.ts";

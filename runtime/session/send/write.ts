@@ -6,7 +6,7 @@ import { signEvent } from "../../event/envelope.ts";
 import type { SignedEvent } from "../../event/envelope.ts";
 import { SessionOpened, openedStep } from "../../event/record.ts";
 import { CausalPast } from "../role/causal-past.ts";
-import { lastEpoch, noteWritten } from "../role/own-events.ts";
+import { lastEpoch, noteWritten } from "../role/written.ts";
 import { placeOf } from "../role/role-env.ts";
 import type { RoleEnv } from "../role/role-env.ts";
 import { EncodedPayload, encodeRecord } from "./payload.ts";

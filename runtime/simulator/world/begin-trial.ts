@@ -1,7 +1,7 @@
 /** Opens the session of a trial in a simulated world. */
 import { ProtocolError } from "../../../dsl/errors.ts";
 import type { Device } from "../../event/device.ts";
-import { openSession } from "../../origin/open-session.ts";
+import { openSession } from "../../origin/new-session.ts";
 import type { Session } from "../../event/session.ts";
 import type { Ledger } from "../../ledger/ledger.ts";
 import type { AccountKeeper } from "../../membership/keeper.ts";

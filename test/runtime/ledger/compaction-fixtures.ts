@@ -1,7 +1,7 @@
 /** A session that ran to its end, for the tests of compaction. */
 import type { SignedEvent } from "../../../runtime/event/envelope.ts";
 import { completedStep } from "../../../runtime/event/record.ts";
-import { openSession } from "../../../runtime/origin/open-session.ts";
+import { openSession } from "../../../runtime/origin/new-session.ts";
 import { ROSTER, stepEvent } from "../account/fixtures.ts";
 
 export function sessionOf(nonce: number) {

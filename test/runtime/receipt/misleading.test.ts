@@ -2,7 +2,7 @@
 import { expect, it } from "vitest";
 import { constitutionOf, plainConstitution } from "../../../runtime/account/constitution.ts";
 import { SessionOpened, openedStep } from "../../../runtime/event/record.ts";
-import { openSession } from "../../../runtime/origin/open-session.ts";
+import { openSession } from "../../../runtime/origin/new-session.ts";
 import { checkReceipt, publicSide } from "../../../runtime/index.ts";
 import type { AccountRoster, SignedEvent } from "../../../runtime/index.ts";
 import { receiptOf } from "../../../runtime/receipt/receipt.ts";

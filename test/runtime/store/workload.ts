@@ -8,7 +8,7 @@ import { makeVotingSecret, votingKeyOf } from "../../../runtime/crypto/voting-ke
 import { deviceOf, drawDeviceSecrets, publicSide } from "../../../runtime/event/device.ts";
 import { type EventBody, type SignedEvent, signEvent } from "../../../runtime/event/envelope.ts";
 import { completedStep } from "../../../runtime/event/record.ts";
-import { openSession } from "../../../runtime/origin/open-session.ts";
+import { openSession } from "../../../runtime/origin/new-session.ts";
 import type { KeepPolicy } from "../../../runtime/ledger/archive/finished.ts";
 import { MemoryLedger } from "../../../runtime/ledger/memory.ts";
 import { factEvent, voteEvent } from "../../../runtime/membership/propose.ts";
