@@ -68,7 +68,7 @@ export function verify(
   const expected = branchesOf(Object.values(scripts));
   const unreached = [
     ...expected.filter((branch) => !search.branches.has(branch)),
-    ...([...search.outcomes].some(isGood) ? [] : ["a run in which every device completes"]),
+    ...([...search.outcomes].some(isGood) ? [] : ["an end at which all are done"]),
   ];
   return {
     holds: counterexamples.length === 0 && (unreached.length === 0 || !isExhaustive),

@@ -109,7 +109,7 @@ function doubtIn({ trial, course, honest, lies }: Case, isBlamed: boolean): Wron
 function outcomeIn({ course: { ends }, honest }: Case): string {
   const returned = ends.filter(({ error }) => error === undefined);
   const [first] = returned;
-  if (first === undefined) return "aborted";
+  if (first === undefined) return "given up";
   const [before] = honest;
   const isSame = before !== undefined && resultOf(first) === resultOf(before);
   const result =

@@ -95,7 +95,7 @@ describe("a check that is missing or too weak is found:", () => {
   it("an honest device fails at what another said", async () => {
     const only = "participant:lie:Reveal.evaluations=empty";
     expect(await attack(checking(dkd, "Reveal"), { only })).toMatchObject([
-      { harm: "bad", outcome: "aborted: alice failed without blaming anyone" },
+      { harm: "bad", outcome: "given up: alice failed without blaming anyone" },
     ]);
   });
 
