@@ -39,6 +39,7 @@ import { setPosition } from "../network/room/stored-set.ts";
 import type { RecoveryContents } from "../network/room/stored-sets.ts";
 import { bytes, record } from "../../runtime/schema.ts";
 import { loadOnDemand } from "./load.ts";
+import { loadNodeParts } from "./node-parts.ts";
 
 /** In the order in which they are called: the part that opened last comes first. */
 export type Closers = (() => unknown)[];
@@ -116,7 +117,7 @@ export async function openNetwork(
 ): Promise<DeviceNetwork> {
   const direct = (channel: Channel): void => network.add(channel, "direct");
   const listening =
-    options.listen && (await (await loadOnDemand()).listenForDevices(options.listen, direct));
+    options.listen && (await (await loadNodeParts()).listenForDevices(options.listen, direct));
   const findLine =
     "RTCPeerConnection" in globalThis
       ? async (signals: Signals, calls: boolean) =>

@@ -6,7 +6,7 @@ import { atOnce } from "../../runtime/store/files.ts";
 import type { Disk } from "../../runtime/store/files.ts";
 import { openTab } from "../../runtime/store/tab-files.ts";
 import type { RelayAccess } from "../network/place.ts";
-import { loadOnDemand } from "./load.ts";
+import { loadNodeParts } from "./node-parts.ts";
 
 export interface Platform extends Pick<RelayAccess, "connect"> {
   readonly openDisk: typeof openDisk;
@@ -47,7 +47,7 @@ export function platformOf(options: PlatformOptions): Platform {
  */
 async function openDisk(folder: string, onError: (error: unknown) => void): Promise<Disk> {
   if (nodeModule("node:fs") === undefined) return openTab(folder, onError);
-  const { nodeFiles } = await loadOnDemand();
+  const { nodeFiles } = await loadNodeParts();
   const settle = async (): Promise<void> => undefined;
   return { files: nodeFiles, afterWriting: atOnce, settle, close: settle };
 }

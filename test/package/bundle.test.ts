@@ -1,7 +1,8 @@
 /** What an application ships to a device: the language alone, or one role's script. */
-import { relative } from "node:path";
+import { join, relative } from "node:path";
 import { gzipSync } from "node:zlib";
 import { build } from "esbuild";
+import type { Plugin } from "esbuild";
 import { describe, expect, it } from "vitest";
 import { root } from "../tidy/source.ts";
 
@@ -36,7 +37,7 @@ async function bundle(path: string): Promise<Bundle> {
 }
 
 /** Compressed bytes that a page loads before `entry` runs. */
-async function firstLoad(entry: string): Promise<number> {
+async function firstLoad(entry: string, plugins: Plugin[] = []): Promise<number> {
   const { metafile, outputFiles } = await build({
     absWorkingDir: root,
     entryPoints: { entry },
@@ -48,6 +49,7 @@ async function firstLoad(entry: string): Promise<number> {
     metafile: true,
     format: "esm",
     platform: "browser",
+    plugins,
   });
   const loaded = new Set<string>();
   const load = (file: string): void => {
@@ -88,9 +90,17 @@ describe("a bundle", () => {
     expect(bytes).toBeLessThan(250_000);
   });
 
-  // The `browser` field of package.json defers the suite in `dist` only.
   it("of a device fits 260 kB with the HPKE suite, which its first connection loads", async () => {
-    expect(await firstLoad("agent/index.ts")).toBeLessThan(260_000);
+    // Undoes the entry of package.json's `browser` field that defers the suite.
+    const path = join(root, "dist/runtime/crypto/hpke-load.js");
+    const withSuite: Plugin = {
+      name: "with-suite",
+      setup: (bundler) => bundler.onResolve({ filter: /\/hpke-load\.js$/ }, () => ({ path })),
+    };
+    const bytes = await firstLoad("dist/agent/index.js", [withSuite]);
+    console.info(`bundle: with the suite, ${bytes} bytes`);
+    expect(bytes).toBeGreaterThan((await firstLoad("dist/agent/index.js")) + 10_000);
+    expect(bytes).toBeLessThan(260_000);
   });
 
   it("of what is for Node does not", async () => {
