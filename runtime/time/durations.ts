@@ -31,7 +31,7 @@ export function epochsOf(
   throw new ProtocolError({
     code: "InvalidInput",
     what: `${option} cannot be ${typeof value === "number" ? value : JSON.stringify(String(value))}`,
-    todo: `Pass a duration from "${shortest}s" to "${longest}s", as a whole number with s, m, h or d, such as "2d". A number counts epochs of ${epochMs} ms`,
+    todo: `Pass a duration from ${written(shortest)} to ${written(longest)}, as a whole number with s, m, h or d, such as "2d". A number counts epochs of ${epochMs} ms`,
   });
 }
 
@@ -42,4 +42,8 @@ export function deadlineOf<Absolute extends number | undefined>(
   time: TimeSource,
 ): Absolute | number {
   return typeof value === "string" ? time.epoch() + epochsOf(option, value, time) : value;
+}
+
+function written(seconds: number): string {
+  return seconds % 86_400 === 0 ? `"${seconds / 86_400}d"` : `"${seconds}s"`;
 }

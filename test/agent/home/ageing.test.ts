@@ -86,5 +86,5 @@ it("archives, expires and encrypts history, and the account stays recoverable", 
 });
 
 it("refuses a retention that looks like a number of days", async () => {
-  await expect(world.open("watch", { retention: 30 })).rejects.toThrow("at least 86,400");
+  await expect(world.open("watch", { retention: 30 })).rejects.toThrow('from "1d"');
 });

@@ -128,7 +128,7 @@ it("refuses an invalid retention or cooldown before it opens the folder", async 
   const open = (options: object): Promise<Home> =>
     Home.open({ folder: "no-such-folder", onError: () => undefined, ...options });
   for (const retention of [...INVALID, "23h", 86_399])
-    await expect(open({ retention })).rejects.toThrow(/retention cannot be .*"86400s"/s);
+    await expect(open({ retention })).rejects.toThrow(/retention cannot be .*"1d"/s);
   for (const cooldown of [...INVALID, -1, Number.NaN])
     await expect(open({ policy: { recovery: { cooldown } } })).rejects.toThrow(
       "policy.recovery.cooldown cannot be",
