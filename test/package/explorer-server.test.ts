@@ -73,7 +73,7 @@ it("follows a ledger that a device has open", async () => {
   };
   await hears("the ledger holds no session of approvals");
   for (const { bytes } of ledger.events({ session: session.id })) device.ledger.append(bytes);
-  await hears("says Release");
+  await hears("sends Release");
   await changes.cancel();
   expect(await explorer.stop()).toBe(0);
 });
