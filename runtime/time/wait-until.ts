@@ -5,7 +5,7 @@ import type { TimeSource } from "./time-source.ts";
 export interface WaitOptions {
   /** Subscribes to everything that can change the condition. Returns how to unsubscribe. */
   readonly watch: (wake: () => void) => () => void;
-  /** The wait ends in this epoch, after the epoch's other callbacks. `Infinity` sets no timer. */
+  /** The wait ends with its first check in this epoch. `Infinity` sets no timer. */
   readonly deadline?: { readonly time: TimeSource; readonly epoch: number } | undefined;
   readonly signal?: AbortSignal | undefined;
 }
@@ -24,18 +24,19 @@ export async function waitUntil(
   let resume: (() => void) | undefined;
   let cancelTimer: (() => void) | undefined;
   const wake = (): void => resume?.();
+  const isDue = (): boolean => deadline !== undefined && deadline.time.epoch() >= deadline.epoch;
   const unwatch = watch(wake);
   signal?.addEventListener("abort", wake);
   try {
     for (;;) {
       const woken = new Promise<void>((resolve) => (resume = resolve));
-      const wasAborted = signal?.aborted === true;
+      // Sampled first, so that a check that spans the end is followed by a last one.
+      const isLast = signal?.aborted === true || isDue();
       if (await condition()) return true;
-      if (wasAborted) return false;
-      if (deadline !== undefined && deadline.epoch !== Infinity) {
-        if (deadline.time.epoch() >= deadline.epoch) return false;
+      if (isLast) return false;
+      if (isDue()) continue;
+      if (deadline !== undefined && deadline.epoch !== Infinity)
         cancelTimer ??= deadline.time.at(deadline.epoch, wake, "deadline");
-      }
       await woken;
     }
   } finally {

@@ -109,3 +109,12 @@ test("a condition that throws rejects the wait, and not the notifier", async () 
   notify();
   await expect(waiting).rejects.toThrow("broken");
 });
+
+test("a slow check that spans the deadline is followed by a last one", async () => {
+  let finish = (_: boolean): void => undefined;
+  const answers = [new Promise<boolean>((resolve) => (finish = resolve)), true];
+  const waiting = wait(() => answers.shift() ?? false);
+  time.advanceTo(10);
+  finish(false);
+  expect(await waiting).toBe(true);
+});
