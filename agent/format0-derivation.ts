@@ -11,11 +11,11 @@ import { combine } from "../protocols/evaluation.ts";
 import {
   concatBytes,
   equalBytes,
-  hkdf,
   lengthPrefixed,
   toHex,
   utf8ToBytes,
 } from "../runtime/crypto/hash.ts";
+import { hkdf } from "../runtime/crypto/kdf.ts";
 import { hashToElement, scalars } from "../runtime/crypto/ristretto.ts";
 import { signatures } from "../runtime/crypto/signature.ts";
 import { systemEntropy } from "../runtime/crypto/system-entropy.ts";

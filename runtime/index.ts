@@ -1,12 +1,12 @@
 /** The runtime: interpreter, sessions, ledger, time and cryptography. Runs in Node and browsers. */
 export { DeviceAgent } from "./session/open/agent.ts";
+export type { AgentOptions } from "./session/open/agent.ts";
 export type {
-  AgentOptions,
   Joining,
   OutcomesByRole,
   SessionRun,
   Starting,
-} from "./session/open/agent.ts";
+} from "./session/open/session-runner.ts";
 export { localAgents } from "./session/open/local.ts";
 export { withVersions } from "./session/open/versions.ts";
 export type { Invitation, Invitations } from "./session/open/invitations.ts";

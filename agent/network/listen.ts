@@ -4,7 +4,7 @@ import { nodeModule } from "../../runtime/node-module.ts";
 import type { Channel } from "../../runtime/sync/channel.ts";
 import { OPEN_WITHIN_MS, SOCKET_OPTIONS, channelOf, unreachable } from "./web-socket.ts";
 
-/** Strangers who say nothing are not to keep all others out for long, and not to fill this device's memory. */
+/** Bounds the memory that silent, unauthenticated connections can hold. */
 const MOST_CONNECTIONS = 256;
 
 /** A server to which other devices connect directly. */

@@ -4,7 +4,8 @@
  * Functions and KDCs", 1999; Jarecki, Kiayias, Krawczyk, Xu: "TOPPSS", 2017). As in the first of these papers, the
  * output is hashed from the element alone, and not from the input again.
  */
-import { concatBytes, hkdf, lengthPrefixed, utf8ToBytes } from "../../runtime/crypto/hash.ts";
+import { concatBytes, lengthPrefixed, utf8ToBytes } from "../../runtime/crypto/hash.ts";
+import { hkdf } from "../../runtime/crypto/kdf.ts";
 import { hashToElement } from "../../runtime/crypto/ristretto.ts";
 
 const LABEL = "aura/dkd/v1";

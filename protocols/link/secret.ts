@@ -1,5 +1,6 @@
 /** The secret of two accounts, as each of them comes to it. */
-import { concatBytes, hkdf, lengthPrefixed } from "../../runtime/crypto/hash.ts";
+import { concatBytes, lengthPrefixed } from "../../runtime/crypto/hash.ts";
+import { hkdf } from "../../runtime/crypto/kdf.ts";
 import type { LinkSide } from "./offer.ts";
 
 /** A secret shared with another account. */

@@ -2,7 +2,8 @@
  * Signing without showing the statement to ledger readers. The session's parameters carry the encrypted statement, and
  * the signature and its shares are masked: otherwise a reader could test guesses of the statement against them.
  */
-import { hkdf, lengthPrefixed } from "../../runtime/crypto/hash.ts";
+import { hkdf } from "../../runtime/crypto/kdf.ts";
+import { lengthPrefixed } from "../../runtime/crypto/hash.ts";
 import type { Statement } from "./statement.ts";
 
 /** The decrypted parameters of a sealed session. */

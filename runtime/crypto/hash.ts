@@ -1,12 +1,10 @@
 /**
- * Hashes, key derivation and the byte helpers that go with them. SHA-256 throughout.
+ * Hashes, and the byte helpers that go with them. SHA-256 throughout.
  *
  * The libraries' functions stand under plain signatures: their own types are conditional and mapped ones over each
  * byte array, of which the compiler works out all, and a program that uses the built package is not to meet them.
  */
-import { equalBytes as nobleEqual } from "@noble/ciphers/utils.js";
-import { hkdf as nobleHkdf } from "@noble/hashes/hkdf.js";
-import { hmac as nobleHmac } from "@noble/hashes/hmac.js";
+import { equalBytes as nobleEqual } from "@noble/curves/utils.js";
 import { sha256 as nobleSha256 } from "@noble/hashes/sha2.js";
 import {
   bytesToHex,
@@ -63,13 +61,6 @@ function nativeSha256Hex(): typeof sha256Hex | undefined {
   return hash === undefined ? undefined : (message) => hash("sha256", message, "hex");
 }
 
-/** HMAC-SHA256 (RFC 2104). */
-export function hmac(key: Uint8Array, message: Uint8Array): Uint8Array {
-  return nobleHmac(nobleSha256, key, message);
-}
-
-const HKDF_SHA256_LIMIT = 255 * 32;
-
 /**
  * Bytes of a hexadecimal string.
  *
@@ -85,31 +76,6 @@ export function fromHex(hex: string): Uint8Array {
       todo: "pass bytes as hexadecimal, without a prefix",
     });
   }
-}
-
-/**
- * HKDF-SHA256, extract then expand (RFC 5869).
- *
- * @param secret input keying material
- * @param salt public; separates uses that share a secret
- * @param info public; names the purpose of the output
- * @param length bytes of output, 1 to 8160
- * @throws ProtocolError `InvalidInput` for a length outside the range
- */
-export function hkdf(
-  secret: Uint8Array,
-  salt: string | Uint8Array,
-  info: string | Uint8Array,
-  length: number,
-): Uint8Array {
-  if (!Number.isInteger(length) || length < 1 || length > HKDF_SHA256_LIMIT) {
-    throw new ProtocolError({
-      code: "InvalidInput",
-      what: `HKDF-SHA256 cannot give ${length} bytes`,
-      todo: `ask for 1 to ${HKDF_SHA256_LIMIT} bytes`,
-    });
-  }
-  return nobleHkdf(nobleSha256, secret, bytesOf(salt), bytesOf(info), length);
 }
 
 /**
@@ -144,7 +110,8 @@ function uint32(value: number): Uint8Array {
   return bytes;
 }
 
-function bytesOf(part: string | Uint8Array): Uint8Array {
+/** @throws ProtocolError `InvalidInput` for a string with a lone surrogate */
+export function bytesOf(part: string | Uint8Array): Uint8Array {
   if (typeof part !== "string") return part;
   if (/\p{Surrogate}/u.test(part)) {
     throw new ProtocolError({

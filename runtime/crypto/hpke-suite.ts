@@ -10,6 +10,8 @@ import { expand, extract } from "@noble/hashes/hkdf.js";
 import { sha256 } from "@noble/hashes/sha2.js";
 import { chacha20poly1305 } from "@noble/ciphers/chacha.js";
 import { AeadId, type AeadInterface, CipherSuite } from "@hpke/core";
+import { ProtocolError } from "../../dsl/errors.ts";
+import { concatBytes, utf8ToBytes } from "./hash.ts";
 
 type Bytes = ArrayBufferLike | ArrayBufferView;
 
@@ -49,4 +51,103 @@ const aead: AeadInterface = {
 };
 
 export const kem = new XWing();
-export const suite = new CipherSuite({ kem, kdf: new Hkdf(), aead });
+const suite = new CipherSuite({ kem, kdf: new Hkdf(), aead });
+
+const SECRET_BYTES = 32;
+const ENTROPY_BYTES = 64;
+const TAG_BYTES = 16;
+const MAX_PLAINTEXT_BYTES = 1 << 20;
+
+export interface Sealing {
+  /** The receiver's public key, 1,216 bytes. */
+  readonly recipient: Uint8Array;
+  /** What the message is for, the same for every message of its kind. */
+  readonly info: string;
+  /** Everything that the message means where it stands: session, parties, hashes. */
+  readonly aad: Uint8Array;
+  /** At most 1 MiB. */
+  readonly plaintext: Uint8Array;
+  /**
+   * 64 fresh secret bytes. The same bytes give the same key and nonce again, so never pass them with another
+   * message. Who is shown them later can seal again and compare.
+   */
+  readonly entropy: Uint8Array;
+}
+
+export interface Sealed {
+  readonly info: string;
+  readonly aad: Uint8Array;
+  /** What sealing gave. */
+  readonly sealed: Uint8Array;
+}
+
+export async function sealingKeyOf(secretKey: Uint8Array): Promise<Uint8Array> {
+  requireLength("the secret of a sealing key", secretKey, SECRET_BYTES);
+  const { publicKey } = await kem.generateKeyPairDerand(secretKey);
+  return new Uint8Array(await suite.kem.serializePublicKey(publicKey));
+}
+
+export async function seal(message: Sealing): Promise<Uint8Array> {
+  requireLength("a recipient's sealing key", message.recipient, kem.publicKeySize);
+  requireLength("the entropy of a sealed message", message.entropy, ENTROPY_BYTES);
+  if (message.plaintext.length > MAX_PLAINTEXT_BYTES) throw tooLong(message.plaintext.length);
+  const recipientPublicKey = await suite.kem.deserializePublicKey(message.recipient);
+  try {
+    const { enc, ct } = await suite.seal(
+      { recipientPublicKey, info: utf8ToBytes(message.info), ekm: message.entropy },
+      message.plaintext,
+      message.aad,
+    );
+    return concatBytes(new Uint8Array(enc), new Uint8Array(ct));
+  } catch {
+    throw new ProtocolError({
+      code: "NotAdmitted",
+      what: "a recipient's sealing key is invalid: of small order, or out of range",
+      todo: "ask the recipient for a key that it has made itself",
+    });
+  }
+}
+
+export async function open(
+  secretKey: Uint8Array,
+  { info, aad, sealed }: Sealed,
+): Promise<Uint8Array> {
+  requireLength("the secret of a sealing key", secretKey, SECRET_BYTES);
+  const recipientKey = await suite.kem.deserializePrivateKey(secretKey);
+  const { encSize } = suite.kem;
+  const length = sealed.length - encSize - TAG_BYTES;
+  if (length < 0 || length > MAX_PLAINTEXT_BYTES) throw doesNotOpen();
+  const enc = sealed.subarray(0, encSize);
+  try {
+    const receiver = { recipientKey, enc, info: utf8ToBytes(info) };
+    return new Uint8Array(await suite.open(receiver, sealed.subarray(encSize), aad));
+  } catch {
+    throw doesNotOpen();
+  }
+}
+
+function doesNotOpen(): ProtocolError {
+  return new ProtocolError({
+    code: "Rejected",
+    what: "a sealed message cannot be decrypted with this key and context",
+    todo: "reject it: it was altered or encrypted for another recipient",
+  });
+}
+
+function tooLong(length: number): ProtocolError {
+  return new ProtocolError({
+    code: "InvalidInput",
+    what: `a message of ${length} bytes is too long to seal`,
+    todo: `seal at most ${MAX_PLAINTEXT_BYTES} bytes, for example a key`,
+  });
+}
+
+/** @throws ProtocolError `InvalidInput` */
+function requireLength(what: string, bytes: Uint8Array, length: number): void {
+  if (bytes.length === length) return;
+  throw new ProtocolError({
+    code: "InvalidInput",
+    what: `${what} has ${bytes.length} bytes`,
+    todo: `pass ${length} bytes`,
+  });
+}

@@ -12,3 +12,8 @@ export function addressedStep(label: string, device: string): string {
 export function addresseeOf(step: string): string | undefined {
   return ADDRESSED.exec(step)?.[1];
 }
+
+/** The label of an event's step, without the receiver that {@link addressedStep} adds. */
+export function labelOf(step: string): string {
+  return step.split(".", 1)[0] ?? "";
+}

@@ -2,6 +2,7 @@
  * When a step's wait for events is over. The runtime, the monitor, the model checker and the explorer all take the
  * rule from here; they differ only in what they know about each author.
  */
+import type { EventWait } from "../../dsl/projection/script.ts";
 import type { Participants } from "../../dsl/role.ts";
 import { membersOf } from "../event/session.ts";
 import type { Instruction, Wanted } from "./instruction.ts";
@@ -78,4 +79,10 @@ export function waitStatus(quorum: Quorum, tally: Tally): "met" | "short" | "ope
 /** Whether honest devices can end the wait with different events. */
 export function dependsOnTiming({ authors, need, isOptional }: Quorum): boolean {
   return isOptional || need < authors.length;
+}
+
+/** Read from the script alone: whether the step can end without some member of its role. With `only`, all but one are silent. */
+export function isPartial(wait: EventWait): boolean {
+  const isQuorum = wait.instruction === "AwaitThreshold" && wait.atLeast !== "all";
+  return isQuorum || wait.onTimeout !== undefined || wait.only !== undefined;
 }

@@ -1,11 +1,11 @@
-/** Waiting for what the account's devices agree on. */
+/** Waits for a condition on the account's state. */
 import type { Ledger } from "../ledger/ledger.ts";
 import { waitUntil } from "../time/wait-until.ts";
 
 /**
- * Waits until something is so by the account's events, as far as this device has heard.
+ * Waits until the condition holds. It is checked after each account event that this device admits, and must not throw.
  *
- * @param signal ends the wait before that
+ * @param signal ends the wait early
  */
 export async function accountSays(
   ledger: Pick<Ledger, "account" | "subscribe">,

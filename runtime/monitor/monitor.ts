@@ -10,11 +10,9 @@
  * assumes what is best for the author: an honest device is never blamed.
  */
 import type { Script } from "../../dsl/projection/script.ts";
-import { membersOf } from "../event/session.ts";
-import { addressedStep } from "../event/addressed.ts";
-import { usesParams } from "../interpreter/amount.ts";
-import { start } from "../interpreter/interpreter.ts";
+import { addressedStep, labelOf } from "../event/addressed.ts";
 import type { SignedEvent } from "../event/envelope.ts";
+import { readSigned } from "../event/group-signed.ts";
 import {
   SessionCompleted,
   SessionConfirmed,
@@ -26,20 +24,22 @@ import {
   recordStep,
   validatePayload,
 } from "../event/record.ts";
-import { readSigned } from "../event/group-signed.ts";
 import { sealedEvent } from "../event/sealed.ts";
+import { membersOf } from "../event/session.ts";
 import type { Session } from "../event/session.ts";
 import { isUnknownVersionRecord } from "../event/unknown-version.ts";
+import { usesParams } from "../interpreter/amount.ts";
+import { start } from "../interpreter/interpreter.ts";
 import { isRefused } from "../value/parse.ts";
 import { explain } from "./explain.ts";
+import { localState, reach, written } from "./local-state.ts";
+import type { LocalState, WriteInstruction } from "./local-state.ts";
 import { localTypes } from "./local-types.ts";
 import type { LocalTypes, ScriptsByRole, WriteStep } from "./local-types.ts";
-import { localState, reach, written } from "./local-state.ts";
-import { worldOf } from "./seen-world.ts";
-import type { LocalState, WriteInstruction } from "./local-state.ts";
 import { pinBreach } from "./pins.ts";
 import { violation } from "./rules.ts";
-import type { Conformance, Breach } from "./rules.ts";
+import type { Breach, Conformance } from "./rules.ts";
+import { worldOf } from "./seen-world.ts";
 import { follow, inSlot, slotKey, together, unseen } from "./seen.ts";
 import type { Mark, Point, Seen } from "./seen.ts";
 
@@ -197,7 +197,7 @@ export class SessionMonitor {
     if (record !== undefined) {
       return "code" in record ? record : this.#end(event, record.role, before, seen);
     }
-    const label = event.step.split(".", 1)[0] ?? "";
+    const label = labelOf(event.step);
     const writers = this.#types
       .of(event.author)
       .map((type) => ({ type, nodes: type.writes.get(label) ?? [] }))

@@ -9,7 +9,8 @@
  */
 import { chacha20poly1305 } from "@noble/ciphers/chacha.js";
 import { ProtocolError } from "../../dsl/errors.ts";
-import { concatBytes, equalBytes, hkdf, labelled, lengthPrefixed } from "../crypto/hash.ts";
+import { concatBytes, equalBytes, labelled, lengthPrefixed } from "../crypto/hash.ts";
+import { hkdf } from "../crypto/kdf.ts";
 import { SEALING_KEY_BYTES, open, seal, sealingKeyOf } from "../crypto/hpke.ts";
 import { signatures } from "../crypto/signature.ts";
 import { encode, readCbor } from "../value/cbor.ts";

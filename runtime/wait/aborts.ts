@@ -3,7 +3,7 @@ import { ProtocolError } from "../../dsl/errors.ts";
 import type { Blame, ErrorPlace, ProtocolErrorReason } from "../../dsl/errors.ts";
 import type { WaitScope, Watch } from "./watch.ts";
 
-/** What an abort record says. */
+/** The content of an abort record. */
 export interface AbortCause {
   readonly author: string;
   readonly reason: ProtocolErrorReason;
@@ -18,7 +18,7 @@ export interface Aborts {
   readonly by: readonly string[];
   /** Those of them that aborted the awaited role. */
   readonly left: readonly string[];
-  /** The first abort. Later ones usually only follow it. */
+  /** The author and the text of the first abort record. */
   readonly first?: { readonly author: string; readonly reason: string };
   /** The abort that ends the session, or else the wait. If its author passed another on, that one. */
   readonly cause?: AbortCause | undefined;

@@ -4,11 +4,11 @@ import {
   concatBytes,
   equalBytes,
   fromHex,
-  hkdf,
   lengthPrefixed,
   toHex,
   utf8ToBytes,
 } from "../../../runtime/crypto/hash.ts";
+import { hkdf } from "../../../runtime/crypto/kdf.ts";
 import { openAtRest, sealAtRest } from "../../../runtime/crypto/vault.ts";
 import { refuseNewer } from "../../../runtime/format.ts";
 import { Call } from "../calls.ts";

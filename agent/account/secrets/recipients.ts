@@ -3,7 +3,8 @@
  * no forward secrecy here, because a device keeps every data key.
  */
 import { ProtocolError } from "../../../dsl/index.ts";
-import { hkdf, lengthPrefixed } from "../../../runtime/crypto/hash.ts";
+import { hkdf } from "../../../runtime/crypto/kdf.ts";
+import { lengthPrefixed } from "../../../runtime/crypto/hash.ts";
 import { open, seal, sealingKeyOf } from "../../../runtime/crypto/hpke.ts";
 import type { AccountContext } from "../context.ts";
 import { readRecords, writeRecord } from "../secret-records.ts";

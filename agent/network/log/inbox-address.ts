@@ -2,7 +2,8 @@
  * An inbox is a relay channel that anyone with its address can append to, and only its owner can read. The address holds
  * a prefix of the token's hash, to find the credential, and a MAC under the whole hash, which only owner and relay know.
  */
-import { hmac, sha256Hex, toHex, utf8ToBytes } from "../../../runtime/crypto/hash.ts";
+import { hmac } from "../../../runtime/crypto/kdf.ts";
+import { sha256Hex, toHex, utf8ToBytes } from "../../../runtime/crypto/hash.ts";
 
 export const INBOX_PATH: RegExp = /^\/inbox-([0-9a-f]{16})-([0-9a-f]{32})-[0-9a-f]{32}$/;
 

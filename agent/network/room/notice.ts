@@ -4,7 +4,8 @@
  * device keeps however long it is off.
  */
 import { ProtocolError } from "../../../dsl/errors.ts";
-import { hkdf, labelled, lengthPrefixed, toHex } from "../../../runtime/crypto/hash.ts";
+import { hkdf } from "../../../runtime/crypto/kdf.ts";
+import { labelled, lengthPrefixed, toHex } from "../../../runtime/crypto/hash.ts";
 import { open, seal, sealingKeyOf } from "../../../runtime/crypto/hpke.ts";
 import { signatures } from "../../../runtime/crypto/signature.ts";
 import { encode, readCbor } from "../../../runtime/value/cbor.ts";

@@ -5,7 +5,8 @@
 import { xchacha20poly1305 } from "@noble/ciphers/chacha.js";
 import bs58 from "bs58";
 import { ProtocolError } from "../../../dsl/errors.ts";
-import { concatBytes, hkdf, sha256 } from "../../../runtime/crypto/hash.ts";
+import { concatBytes, sha256 } from "../../../runtime/crypto/hash.ts";
+import { hkdf } from "../../../runtime/crypto/kdf.ts";
 import type { RandomBytes } from "../../../dsl/action.ts";
 import { ROOM_KEY_BYTES } from "../place.ts";
 

@@ -1,5 +1,5 @@
 /** A device as other parties know it. Its keys derive from the device's secret, and sign nothing in the account. */
-import { hkdf } from "../../../runtime/crypto/hash.ts";
+import { hkdf } from "../../../runtime/crypto/kdf.ts";
 import { signatures } from "../../../runtime/crypto/signature.ts";
 import type { Device } from "../../../runtime/event/device.ts";
 import { identify } from "./card.ts";

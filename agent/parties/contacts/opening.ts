@@ -6,7 +6,7 @@ import type { Participants } from "../../../dsl/role.ts";
 import type { Device } from "../../../runtime/event/device.ts";
 import { openSession } from "../../../runtime/origin/new-session.ts";
 import type { Session } from "../../../runtime/event/session.ts";
-import type { SessionRun } from "../../../runtime/session/open/agent.ts";
+import type { SessionRun } from "../../../runtime/session/open/session-runner.ts";
 import {
   openingParams,
   requirePace,

@@ -7,7 +7,7 @@ import { systemEntropy as random } from "../../../runtime/crypto/system-entropy.
 import { memorySecrets } from "../../../runtime/event/erasable.ts";
 import { printable } from "../../../runtime/event/show.ts";
 import type { Receipt } from "../../../runtime/receipt/receipt.ts";
-import { DeviceAgent } from "../../../runtime/session/open/agent.ts";
+import { SessionRunner } from "../../../runtime/session/open/session-runner.ts";
 import type { Observer } from "../../../runtime/session/observe/notices.ts";
 import { isSealed } from "../../../runtime/session/sealing/offers.ts";
 import type { TimeSource } from "../../../runtime/time/time-source.ts";
@@ -41,6 +41,13 @@ export interface ClientSessionOptions {
   readonly time?: TimeSource;
 }
 
+interface Joined {
+  /** The id that the server gave this client. */
+  readonly id: string;
+  readonly link: Link;
+  readonly runner: SessionRunner;
+}
+
 export class ClientSession {
   readonly #protocol: AnyProtocol;
   readonly #options: ClientSessionOptions;
@@ -49,7 +56,7 @@ export class ClientSession {
   readonly #sealingSecret = random(32);
   readonly #changes = new Notifier();
   #socket: ClientSocket | undefined;
-  #joined: { readonly link: Link; readonly agent: DeviceAgent } | undefined;
+  #joined: Joined | undefined;
   #failure: unknown;
   #isClosed = false;
 
@@ -64,13 +71,13 @@ export class ClientSession {
       await this.#connect();
       await this.#until(() => this.#joined !== undefined, signal);
       if (this.#joined === undefined) throw cancelled(signal);
-      const { link, agent } = this.#joined;
-      const participants = participantsOf(this.#protocol, [role].flat(), agent.device.id);
-      const run = agent.start(this.#protocol, { ...this.#options, participants });
+      const { id, link, runner } = this.#joined;
+      const participants = participantsOf(this.#protocol, [role].flat(), id);
+      const run = runner.start(this.#protocol, { ...this.#options, participants });
       const result = await run.result.finally(() => link.finish());
       await this.#until(() => false, signal);
-      if (isCompleted(agent.ledger, run.session)) return result;
-      throw link.isPeerDone ? unfinished(agent.ledger, run.session) : cancelled(signal);
+      if (isCompleted(link.party.ledger, run.session)) return result;
+      throw link.isPeerDone ? unfinished(link.party.ledger, run.session) : cancelled(signal);
     } catch (error) {
       // An open connection stays until the server has the abort.
       if (this.#joined?.link.isDone !== true || this.#socket?.isOpen !== true) this.#close(error);
@@ -128,10 +135,7 @@ export class ClientSession {
     });
   }
 
-  #join(
-    welcome: Frame<"welcome">,
-    sealingKey: Uint8Array | undefined,
-  ): { readonly link: Link; readonly agent: DeviceAgent } {
+  #join(welcome: Frame<"welcome">, sealingKey: Uint8Array | undefined): Joined {
     const [id, signing] = [welcome.client, this.#signing];
     const link = new Link({ id, key: signing.publicKey, sealingKey }, { ...welcome, id: SERVER });
     const device = withSealingSecret(
@@ -140,8 +144,9 @@ export class ClientSession {
     );
     const { observe } = this.#options;
     return {
+      id,
       link,
-      agent: new DeviceAgent({
+      runner: new SessionRunner({
         device,
         ledger: link.party.ledger,
         time: this.#time,
@@ -164,7 +169,7 @@ export class ClientSession {
     if (this.#isClosed) return;
     [this.#isClosed, this.#failure] = [true, failure];
     this.#socket?.close(FINISHED);
-    for (const run of this.#joined?.agent.playing ?? [])
+    for (const run of this.#joined?.runner.playing.values() ?? [])
       cancelRun(run, "Disconnected", "the connection was lost");
     this.#changes.notify();
   }

@@ -12,7 +12,7 @@ import type { Instruction, InstructionResult, OpenStep } from "../../interpreter
 import type { Task } from "../../task.ts";
 import { canonicalText } from "../../value/canonical.ts";
 import { restore, snapshotOf } from "../../value/snapshot.ts";
-import { answerOf } from "../../wait/answer.ts";
+import { answerOf } from "../../wait/user-function.ts";
 import type { Watch } from "../../wait/watch.ts";
 import type { Notices } from "../observe/notices.ts";
 import { branchWritten, contributionState } from "../role/written.ts";

@@ -6,6 +6,7 @@
 import { ProtocolError } from "../../../dsl/errors.ts";
 import { allNodes, bodiesIn } from "../../../dsl/projection/script.ts";
 import type { Script, ScriptNode } from "../../../dsl/projection/script.ts";
+import { labelOf } from "../../event/addressed.ts";
 import { completedStep, openedStep, readRecord } from "../../event/record.ts";
 import { membersOf } from "../../event/session.ts";
 import { iterationOf } from "../../interpreter/counts.ts";
@@ -127,7 +128,7 @@ function isAcquired(
   );
   const isEntered = ledger
     .events({ session: session.id, authors: [...new Set([...players, device.id])] })
-    .some((event) => event.iteration >= iteration && labels.has(event.step.split(".", 1)[0] ?? ""));
+    .some((event) => event.iteration >= iteration && labels.has(labelOf(event.step)));
   if (isEntered) return true;
   const ends = new Set(Object.keys(acquire.roles).map(completedStep));
   return recentSessions(ledger).some(({ id, protocol }) => {

@@ -5,10 +5,10 @@
  */
 import type { Contribution } from "../../../dsl/action.ts";
 import { allNodes, isEventWait } from "../../../dsl/projection/script.ts";
-import type { EventWait } from "../../../dsl/projection/script.ts";
 import type { SignedEvent } from "../../event/envelope.ts";
 import { abortedStep, completedStep, openedStep } from "../../event/record.ts";
 import { membersOf } from "../../event/session.ts";
+import { isPartial } from "../../interpreter/wait-rule.ts";
 import type { RoleEnv } from "../role/role-env.ts";
 
 interface AgreedEvent {
@@ -77,7 +77,7 @@ export class Confirmation {
   }
 
   /** This device wrote an event, which confirms everything that it has counted. */
-  noteWritten(): void {
+  noteConfirmed(): void {
     this.#isDue = false;
   }
 
@@ -109,7 +109,7 @@ export class Confirmation {
     const events = this.#eventsOf(device);
     const last = events.at(-1);
     if (last === undefined)
-      return this.#env.waitUntil !== undefined || this.isOptional(role) ? [] : shared;
+      return this.#env.minDeadline !== undefined || this.isOptional(role) ? [] : shared;
     const ends = new Set([completedStep(role), abortedStep(role)]);
     if (events.some(({ step }) => ends.has(step))) return [];
     return shared.filter(({ event }) => !monitor.hasCounted(last, event));
@@ -128,10 +128,4 @@ export class Confirmation {
     // Opening a session is not taking part in it.
     return events.filter((event) => event.step !== openedStep && past.isComplete(event));
   }
-}
-
-/** Whether the wait can end without some of its authors. */
-export function isPartial(wait: EventWait): boolean {
-  const isQuorum = wait.instruction === "AwaitThreshold" && wait.atLeast !== "all";
-  return isQuorum || wait.onTimeout !== undefined || wait.only !== undefined;
 }

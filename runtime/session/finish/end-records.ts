@@ -4,7 +4,7 @@ import type { ErrorPlace } from "../../../dsl/errors.ts";
 import type { SignedEvent } from "../../event/envelope.ts";
 import { SessionCompleted, abortedStep, completedStep, recordStep } from "../../event/record.ts";
 import { isUnknownVersionRecord } from "../../event/unknown-version.ts";
-import { startWithoutBlamed } from "../../wait/aborts.ts";
+import { startAgain } from "../../wait/aborts.ts";
 import type { Aborts } from "../../wait/aborts.ts";
 import type { RoleEnv } from "../role/role-env.ts";
 import { abortCauseOf } from "./abort-record.ts";
@@ -113,7 +113,7 @@ export class EndRecords {
       code: "Aborted",
       reason: "Failed",
       what: "this device has already recorded the end of its role",
-      todo: startWithoutBlamed,
+      todo: startAgain,
       where,
     });
   }

@@ -5,6 +5,7 @@
 import type { ProtocolError } from "../../../dsl/errors.ts";
 import { allNodes, bodiesIn } from "../../../dsl/projection/script.ts";
 import type { Script, ScriptBody, ScriptNode } from "../../../dsl/projection/script.ts";
+import { labelOf } from "../../event/addressed.ts";
 import { abortedStep, completedStep, confirmedStep } from "../../event/record.ts";
 import { membersOf } from "../../event/session.ts";
 import { amountsOf } from "../../interpreter/amount.ts";
@@ -161,7 +162,7 @@ function hasPassed({ level, device, laterSteps }: Omit<Cooldown, "node" | "role"
   const { ledger, session } = level.env;
   return ledger
     .events({ session: session.id, authors: [device] })
-    .some(({ step }) => laterSteps.has(step) || laterSteps.has(step.split(".", 1)[0] ?? ""));
+    .some(({ step }) => laterSteps.has(step) || laterSteps.has(labelOf(step)));
 }
 
 /** Whether the sleeper wrote this end record in the root session. */

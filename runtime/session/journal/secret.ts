@@ -10,6 +10,7 @@ import { isOver } from "../../account/sessions.ts";
 import { deriveEntropy } from "../../crypto/entropy.ts";
 import type { SecretStreams } from "../../crypto/entropy.ts";
 import { labelled, toHex } from "../../crypto/hash.ts";
+import { labelOf } from "../../event/addressed.ts";
 import type { Device } from "../../event/device.ts";
 import { MAX_KEPT_BYTES, memorySecrets } from "../../event/erasable.ts";
 import { abortedStep, completedStep, openedStep } from "../../event/record.ts";
@@ -235,7 +236,7 @@ function hasActed({ ledger, device, session, script }: RoleIdentity): boolean {
   );
   const { role } = script;
   const steps = new Set([...written, completedStep(role), abortedStep(role)]);
-  return own.some(({ step }) => steps.has(step) || steps.has(step.split(".", 1)[0] ?? ""));
+  return own.some(({ step }) => steps.has(step) || steps.has(labelOf(step)));
 }
 
 export function roleSecretName(session: string, role: string): string {

@@ -9,7 +9,7 @@ import { abortPayload } from "../../schema.ts";
 import { drive } from "../../task.ts";
 import { hasEnded } from "../journal/secret.ts";
 import { eraseRoleSecrets } from "../run/driver.ts";
-import { writeRecord } from "../send/write.ts";
+import { writeRecordAlone } from "../send/write.ts";
 import type { Participant } from "../send/write.ts";
 import { abortRecord } from "../finish/abort-record.ts";
 
@@ -28,7 +28,7 @@ export function declineUnknownVersion(
   const refusal = new ProtocolError({ code: "Outdated", reason: "Declined", what, todo: "" });
   for (const role of rolesPlayedBy(session.participants, device.id)) {
     if (hasEnded({ ledger, device: device.id }, session.id, role)) continue;
-    writeRecord(participant, {
+    writeRecordAlone(participant, {
       step: abortedStep(role),
       event: event(script.abort.name, abortPayload, "device"),
       payload: abortRecord(refusal, []),

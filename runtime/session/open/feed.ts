@@ -1,7 +1,10 @@
 /** An append-only list as an async iterable. Each reader gets all items, from the start. */
+import { Notifier } from "../../time/notifier.ts";
+import { waitUntil } from "../../time/wait-until.ts";
+
 export class Feed<Item> implements AsyncIterable<Item> {
   readonly #items: Item[] = [];
-  readonly #readers = new Set<() => void>();
+  readonly #changes = new Notifier();
   #isOver = false;
 
   get latest(): Item | undefined {
@@ -10,13 +13,13 @@ export class Feed<Item> implements AsyncIterable<Item> {
 
   push(item: Item): void {
     this.#items.push(item);
-    this.#wake();
+    this.#changes.notify();
   }
 
   /** Ends all readers once they have every item. */
   end(): void {
     this.#isOver = true;
-    this.#wake();
+    this.#changes.notify();
   }
 
   async *[Symbol.asyncIterator](): AsyncGenerator<Item, void, undefined> {
@@ -27,12 +30,7 @@ export class Feed<Item> implements AsyncIterable<Item> {
       }
       if (at < this.#items.length) continue;
       if (this.#isOver) return;
-      await new Promise<void>((resolve) => this.#readers.add(resolve));
+      await waitUntil(() => this.#isOver || this.#items.length > at, this.#changes);
     }
-  }
-
-  #wake(): void {
-    for (const resolve of this.#readers) resolve();
-    this.#readers.clear();
   }
 }

@@ -14,7 +14,7 @@ import { withParsedParams } from "../../origin/params.ts";
 import type { RestoredInputs } from "../journal/inputs.ts";
 import { hasEnded } from "../journal/secret.ts";
 import { paramsFault } from "./arguments.ts";
-import { isStillAwaited } from "./awaited.ts";
+import { isStillAwaited } from "./late-join.ts";
 import { versionFor } from "./versions.ts";
 
 /** A session in which this device has a role that is not running. */

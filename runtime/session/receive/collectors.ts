@@ -3,7 +3,7 @@ import { accepted, rejected } from "../../../dsl/action.ts";
 import type { Awaitable, Contribution, Verdict } from "../../../dsl/action.ts";
 import { ProtocolError } from "../../../dsl/errors.ts";
 import type { Blame } from "../../../dsl/errors.ts";
-import { addressedStep } from "../../event/addressed.ts";
+import { addressedStep, labelOf } from "../../event/addressed.ts";
 import { detached } from "../../event/detached.ts";
 import type { SignedEvent } from "../../event/envelope.ts";
 import { draftOf, readSigned } from "../../event/group-signed.ts";
@@ -58,7 +58,7 @@ export class Collectors {
    * The collector for a wait, created on first use. A branch that was not taken is waited for again later, and its
    * event is judged with the values known by then.
    */
-  of(wanted: Wanted, key = keyOf(wanted)): StepCollector {
+  of(wanted: Wanted, key = slotKey(wanted)): StepCollector {
     this.#wanted.set(key, wanted);
     const existing = this.#byKey.get(key);
     if (existing !== undefined) return existing;
@@ -92,7 +92,7 @@ export class Collectors {
           }),
     );
     this.#byKey.set(key, collector);
-    const slot = keyOf({ label: step, iteration });
+    const slot = slotKey({ label: step, iteration });
     this.#bySlot.set(slot, [...(this.#bySlot.get(slot) ?? []), collector]);
     return collector;
   }
@@ -104,7 +104,7 @@ export class Collectors {
     const events = ledger.events({ session: session.id, step: this.#stepOf(wanted), authors });
     const iteration = at ?? events.reduce((latest, event) => Math.max(latest, event.iteration), 0);
     // A separate key, because a later wait for the step has its own `accept`.
-    return this.of({ ...wanted, iteration }, `look ${keyOf({ ...wanted, iteration })}`);
+    return this.of({ ...wanted, iteration }, `look ${slotKey({ ...wanted, iteration })}`);
   }
 
   /** A wait for one of several branches. */
@@ -124,14 +124,14 @@ export class Collectors {
 
   /** Call for each admitted event of the session. */
   take(event: SignedEvent): void {
-    const slot = keyOf({ label: event.step, iteration: event.iteration });
+    const slot = slotKey({ label: event.step, iteration: event.iteration });
     for (const collector of this.#bySlot.get(slot) ?? []) collector.take(event);
   }
 
   /** Call for a retracted event. Its author's step is judged again; all steps are, if other verdicts depended on it. */
   retract({ step, iteration, author }: SignedEvent, hasDependents: boolean): void {
     if (hasDependents) for (const collector of this.#byKey.values()) collector.rebuild();
-    const slot = keyOf({ label: step, iteration });
+    const slot = slotKey({ label: step, iteration });
     for (const collector of this.#bySlot.get(slot) ?? []) collector.rebuild(author);
   }
 
@@ -228,12 +228,12 @@ export class Collectors {
     // Reads the wait's own iteration: a later one may have begun by the time a late event is judged.
     const written = (label: string): unknown => {
       const iteration = iterationOf(performed, "wait", label) - 1;
-      return this.#byKey.get(keyOf({ label, iteration }))?.written(author);
+      return this.#byKey.get(slotKey({ label, iteration }))?.written(author);
     };
     const known = {
       facts: wanted.facts,
       turns: wanted.turns,
-      call: `accept ${keyOf(wanted)} ${author}`,
+      call: `accept ${slotKey(wanted)} ${author}`,
     };
     // `earlier` is synchronous, so asynchronous schemas parse the earlier collects first.
     const collects = Object.keys(wanted.facts).filter((label) =>
@@ -250,7 +250,7 @@ export class Collectors {
 
   /** The verdict on an event that the group is asked to sign; `undefined` if the role has not reached its step. */
   *judgeDraft({ step, iteration, author, type, payload }: GroupEvent): Task<Verdict | undefined> {
-    const wanted = this.#wanted.get(keyOf({ label: step.split(".", 1)[0] ?? "", iteration }));
+    const wanted = this.#wanted.get(slotKey({ label: labelOf(step), iteration }));
     if (wanted === undefined || this.#stepOf(wanted) !== step) return undefined;
     const reading = yield* settled(this.#read(wanted, draftOf(payload), author));
     if ("issue" in reading) return rejected("MalformedPayload", reading.issue);
@@ -263,13 +263,13 @@ export class Collectors {
 
   /** This device's verdict on a pinned contribution. */
   #recheck({ author, payload, hash }: Contribution<unknown>, collect: Wanted): Awaitable<Verdict> {
-    const key = keyOf(collect);
+    const key = slotKey(collect);
     const counted = this.#byKey.get(key)?.accepted() ?? [];
     if (counted.some((each) => each.hash === hash)) return accepted;
     return this.#judge(this.#wanted.get(key) ?? collect, payload, author, hash);
   }
 }
 
-function keyOf({ label, iteration }: Pick<Wanted, "label" | "iteration">): string {
+export function slotKey({ label, iteration }: Pick<Wanted, "label" | "iteration">): string {
   return `${label} ${iteration}`;
 }

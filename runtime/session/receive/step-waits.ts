@@ -1,6 +1,6 @@
 /** The waits that a script asks for, with their deadlines: for events, for a branch, for an abort and for time. */
 import { ProtocolError } from "../../../dsl/errors.ts";
-import type { Instruction, OpenStep, Wanted } from "../../interpreter/instruction.ts";
+import type { Instruction, OpenStep } from "../../interpreter/instruction.ts";
 import { authorsOf, dependsOnTiming, quorumOf } from "../../interpreter/wait-rule.ts";
 import type { EventsWait } from "../../interpreter/wait-rule.ts";
 import type { Task } from "../../task.ts";
@@ -10,6 +10,7 @@ import { waitFor } from "../../wait/watch.ts";
 import type { Watch } from "../../wait/watch.ts";
 import type { Notices } from "../observe/notices.ts";
 import type { RoleEnv } from "../role/role-env.ts";
+import { slotKey } from "./collectors.ts";
 import type { Collectors } from "./collectors.ts";
 import { quorumWatch } from "./quorum.ts";
 import type { Contributions, QuorumWait } from "./quorum.ts";
@@ -72,7 +73,7 @@ export class StepWaits {
   }
 
   /** Waits for the abort that the choreography expects of another role. */
-  abort({ label, from, within }: Of<"AwaitAbort">): Task<ProtocolError> {
+  expectedAbort({ label, from, within }: Of<"AwaitAbort">): Task<ProtocolError> {
     const wait = this.#hooks.waitAt(label, from);
     const missing = authorsOf({ from }, this.#env.session.participants);
     const deadline = this.#deadline(within, false);
@@ -144,7 +145,7 @@ export class StepWaits {
       return { ...aborted, deadline, atDeadline: () => "late" };
     }
     const quorum = this.#quorumWait(wait);
-    this.#deadlines.set(slotOf(wait.wanted), quorum.deadline);
+    this.#deadlines.set(slotKey(wait.wanted), quorum.deadline);
     return quorumWatch(quorum);
   }
 
@@ -155,7 +156,7 @@ export class StepWaits {
     return {
       ...waitAt(wanted.label, wanted.from),
       ...quorum,
-      deadline: this.#deadlines.get(slotOf(wanted)) ?? this.#deadline(within, quorum.isOptional),
+      deadline: this.#deadlines.get(slotKey(wanted)) ?? this.#deadline(within, quorum.isOptional),
       collector: collectors.of(wanted),
       equivocation: () => collectors.equivocation(wanted.label),
     };
@@ -169,11 +170,7 @@ export class StepWaits {
   }
 
   #deadline(within: number, isOptional: boolean): number {
-    const { time, waitUntil = 0 } = this.#env;
-    return Math.max(time.epoch() + within, isOptional ? 0 : waitUntil);
+    const { time, minDeadline = 0 } = this.#env;
+    return Math.max(time.epoch() + within, isOptional ? 0 : minDeadline);
   }
-}
-
-function slotOf({ label, iteration }: Wanted): string {
-  return `${label} ${iteration}`;
 }

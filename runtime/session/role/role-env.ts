@@ -1,4 +1,7 @@
-/** The plain data that every stage takes. It is fixed when a role starts. */
+/**
+ * What every stage takes: a plain record of the role and the services that it runs on. It is built when the role
+ * starts.
+ */
 import type { ErrorPlace } from "../../../dsl/errors.ts";
 import type { Script } from "../../../dsl/projection/script.ts";
 import type { FormatRules } from "../../compat/rules.ts";
@@ -26,8 +29,8 @@ export interface RoleEnv {
   readonly past: CausalPast;
   readonly monitor: SessionMonitor;
   readonly time: TimeSource;
-  /** No required wait times out before this epoch. */
-  readonly waitUntil: number | undefined;
+  /** Set by `untilExpiry`. No required wait times out before this epoch, and completion skips devices that never wrote. */
+  readonly minDeadline: number | undefined;
   /** Set if another session called this one. */
   readonly call: CallSite | undefined;
 }

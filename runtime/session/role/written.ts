@@ -1,4 +1,5 @@
 /** What this device has already written in a session. A role that resumes must stay consistent with it. */
+import { labelOf } from "../../event/addressed.ts";
 import type { SignedEvent } from "../../event/envelope.ts";
 import { completedStep, confirmedStep } from "../../event/record.ts";
 import type { Session } from "../../event/session.ts";
@@ -92,7 +93,7 @@ export function noteWritten(ledger: Ledger, session: Session, event: SignedEvent
 }
 
 function add(progress: Progress, { step, iteration, nonce }: SignedEvent): void {
-  for (const name of [step, step.split(".", 1)[0] ?? ""])
+  for (const name of [step, labelOf(step)])
     progress.latest.set(name, Math.max(progress.latest.get(name) ?? 0, iteration));
   progress.nextNonce = Math.max(progress.nextNonce, nonce + 1);
 }

@@ -16,7 +16,7 @@ import { childSession } from "../../origin/child-session.ts";
 import { withParsedParams } from "../../origin/params.ts";
 import { sideBySide } from "../../task.ts";
 import type { Task } from "../../task.ts";
-import { explainTimeout } from "../calls/other-parameters.ts";
+import { explainTimeout } from "../calls/params-mismatch.ts";
 import { beginSecret, eraseSecret, nestedSecret } from "../journal/secret.ts";
 import { isSealed } from "../sealing/offers.ts";
 import { eraseKeys, missingSealingKey, renewKey } from "../sealing/one-time-keys.ts";
@@ -73,7 +73,7 @@ export function* roleTask<const S extends Script>(
   try {
     yield* prepare(stages);
     // The interpreter is untyped: the script's type says what it has learnt.
-    return (yield* runScript(stages)) as Outcome<S>;
+    return (yield* runToEnd(stages)) as Outcome<S>;
   } finally {
     closeStages(stages);
   }
@@ -94,7 +94,7 @@ function* prepare({ options, env, abort, caller, stops }: Stages): Task<void> {
   yield* renewKey(options, session);
 }
 
-function* runScript(stages: Stages): Task<unknown> {
+function* runToEnd(stages: Stages): Task<unknown> {
   const { script, session, device } = stages.env;
   const first = start(script, { ...session, self: device.id });
   const { state, instruction } = yield* runSteps(stages, first);

@@ -1,4 +1,7 @@
-/** Run-time checks before an instruction. They read the script's structure, so generated scripts need no annotations. */
+/**
+ * Prepares each instruction: refuses a short pin, waits for locks, and tracks what an action reads. It goes by the
+ * script's structure, so generated scripts need no annotations.
+ */
 import { advance, nodeOf } from "../../interpreter/frames.ts";
 import type {
   Ending,

@@ -8,7 +8,7 @@ import type { ScriptsByRole } from "../../monitor/local-types.ts";
 import type { TimeSource } from "../../time/time-source.ts";
 import type { Observer } from "../observe/notices.ts";
 import type { CallSite } from "../role/role-env.ts";
-import type { Drafts } from "../send/drafts.ts";
+import type { Drafts } from "../send/draft-approval.ts";
 import type { Group } from "../send/group.ts";
 
 export interface RoleOptions {

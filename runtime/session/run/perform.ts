@@ -66,7 +66,7 @@ function* dispatch(stages: Stages, instruction: Performable): Task<InstructionRe
     case "AwaitBranch":
       return { kind: "Chosen", branch: yield* waits.branch(instruction) };
     case "AwaitAbort":
-      return { kind: "Failed", error: yield* waits.abort(instruction) };
+      return { kind: "Failed", error: yield* waits.expectedAbort(instruction) };
     case "WaitEpochs":
       yield* waits.sleep(instruction);
       return { kind: "Acknowledged" };

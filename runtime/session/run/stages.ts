@@ -1,4 +1,4 @@
-/** Builds the stages of one role and connects them. This is the only place that knows all of them. */
+/** Builds the stages of one role, connects their hooks, and subscribes them to the ledger. */
 import { rulesFor } from "../../compat/rules.ts";
 import { openedStep } from "../../event/record.ts";
 import { SessionMonitor } from "../../monitor/monitor.ts";
@@ -52,7 +52,7 @@ export function openStages(options: RoleOptions, secret: RoleSecret, caller?: St
   const writer = new EventWriter(env, {
     requireOpen: (step, iteration, where) => records.requireOpen(step, iteration, where),
     counted: () => collectors.counted(),
-    onWritten: () => confirmation.noteWritten(),
+    onWritten: () => confirmation.noteConfirmed(),
   });
   const abort = new RoleAbort(env, { records, writer, notices, stopped }, caller?.abort);
   const waits = new StepWaits(env, {
@@ -120,7 +120,7 @@ function roleEnv(options: RoleOptions, secret: RoleSecret): RoleEnv {
     }),
     // The clock may have gone back during a restart.
     time: clockFrom(options.time, lastEpoch(ledger, device.id, session.id)),
-    waitUntil: options.waitUntil,
+    minDeadline: options.waitUntil,
     call: options.call,
   };
 }

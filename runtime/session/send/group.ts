@@ -10,15 +10,15 @@ import { readSigned } from "../../event/group-signed.ts";
 import type { GroupEvent, GroupSigned } from "../../event/group-signed.ts";
 import type { Session } from "../../event/session.ts";
 import type { Ledger } from "../../ledger/ledger.ts";
-import { accountSays } from "../../membership/account-says.ts";
 import { nodesWithin } from "../../monitor/local-types.ts";
 import type { Task } from "../../task.ts";
 import type { TimeSource } from "../../time/time-source.ts";
+import { waitUntil } from "../../time/wait-until.ts";
 import { abortWatch } from "../../wait/aborts.ts";
 import type { SessionWait } from "../../wait/aborts.ts";
-import { answerOf } from "../../wait/answer.ts";
+import { answerOf } from "../../wait/user-function.ts";
 import type { RoleEnv } from "../role/role-env.ts";
-import { judgeOf } from "./drafts.ts";
+import { judgeOf } from "./draft-approval.ts";
 
 /** Makes threshold signatures with the devices of an account. */
 export interface Group {
@@ -99,10 +99,10 @@ export async function groupKeyFault(
     return groupKey === undefined || (known !== undefined && equalBytes(known, groupKey));
   };
   if (isKnown()) return undefined;
-  const timeout = new AbortController();
-  const cancel = time.at(time.epoch() + KEY_PATIENCE, () => timeout.abort());
-  await accountSays(ledger, isKnown, timeout.signal);
-  cancel();
+  await waitUntil(isKnown, {
+    watch: (wake) => ledger.subscribe(wake, { session: ledger.account }),
+    deadline: { time, epoch: time.epoch() + KEY_PATIENCE },
+  });
   return isKnown() ? undefined : "the session's group key is not the account's";
 }
 

@@ -158,7 +158,7 @@ function earlierEvent({
 export type Participant = Pick<RoleEnv, "session" | "device" | "ledger" | "time">;
 
 /** Writes a session record outside a running role. */
-export function writeRecord(
+export function writeRecordAlone(
   { session, device, ledger, time }: Participant,
   record: Omit<Content, "iteration">,
 ): void {
@@ -178,7 +178,7 @@ export function writeRecord(
 export function announce(participant: Participant): void {
   const { session, device, ledger } = participant;
   if (ledger.events({ session: session.id, step: openedStep }).length > 0) return;
-  writeRecord(participant, {
+  writeRecordAlone(participant, {
     step: openedStep,
     event: SessionOpened,
     payload: { kind: session.origin.kind, bytes: session.origin.bytes },

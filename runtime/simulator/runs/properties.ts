@@ -5,7 +5,7 @@ import type { EventWait } from "../../../dsl/projection/script.ts";
 import { toHex } from "../../crypto/hash.ts";
 import type { SignedEvent } from "../../event/envelope.ts";
 import { canonicalText } from "../../value/canonical.ts";
-import { isPartial } from "../../session/finish/confirmation.ts";
+import { isPartial } from "../../interpreter/wait-rule.ts";
 import type { SimulatedDevice } from "../world/device.ts";
 import type { Waiter } from "../world/role.ts";
 import type { End, Trial } from "../trial.ts";

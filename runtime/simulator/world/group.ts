@@ -10,7 +10,7 @@ import { signatures } from "../../crypto/signature.ts";
 import { groupEventBytes } from "../../event/group-signed.ts";
 import type { GroupEvent, GroupSigned } from "../../event/group-signed.ts";
 import { getOrMake } from "../../get-or-make.ts";
-import { DRAFT_PATIENCE, Drafts } from "../../session/send/drafts.ts";
+import { DRAFT_PATIENCE, Drafts } from "../../session/send/draft-approval.ts";
 import type { ApprovalRequest, PollingGroup } from "../../session/send/group.ts";
 import type { Task } from "../../task.ts";
 import { abortWatch, startAgain } from "../../wait/aborts.ts";

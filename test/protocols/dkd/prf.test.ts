@@ -5,7 +5,8 @@ import { describe, expect, it } from "vitest";
 import { deriveKey, inputElement } from "../../../protocols/dkd/prf.ts";
 import { combine, evaluate, verifyEvaluation } from "../../../protocols/evaluation.ts";
 import { seededEntropy } from "../../../runtime/crypto/entropy.ts";
-import { fromHex, hkdf, toHex } from "../../../runtime/crypto/hash.ts";
+import { fromHex, toHex } from "../../../runtime/crypto/hash.ts";
+import { hkdf } from "../../../runtime/crypto/kdf.ts";
 import { hashToElement, scalarFrom, times } from "../../../runtime/crypto/ristretto.ts";
 import {
   drawPolynomial,

@@ -4,7 +4,6 @@ import { describe, expect, it } from "vitest";
 import {
   equalBytes,
   fromHex,
-  hkdf,
   joinBytes,
   labelled,
   lengthPrefixed,
@@ -13,6 +12,7 @@ import {
   sha256Hex,
   toHex,
 } from "../../../runtime/crypto/hash.ts";
+import { hkdf } from "../../../runtime/crypto/kdf.ts";
 import { refusal } from "./refusal.ts";
 
 const part = fc.oneof(

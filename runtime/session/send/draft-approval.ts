@@ -12,9 +12,12 @@ import type { SignedEvent } from "../../event/envelope.ts";
 import { draftOf } from "../../event/group-signed.ts";
 import type { GroupEvent } from "../../event/group-signed.ts";
 import { membersOf } from "../../event/session.ts";
+import { getOrMake } from "../../get-or-make.ts";
+import type { Ledger } from "../../ledger/ledger.ts";
 import { SessionMonitor } from "../../monitor/monitor.ts";
 import { drive } from "../../task.ts";
 import type { Task } from "../../task.ts";
+import { Notifier } from "../../time/notifier.ts";
 import { waitUntil } from "../../time/wait-until.ts";
 import type { RoleEnv } from "../role/role-env.ts";
 
@@ -42,7 +45,7 @@ interface DraftChecks {
 export class Drafts {
   readonly #roles = new Set<Role>();
   #completed: readonly Role[] = [];
-  readonly #listeners = new Set<() => void>();
+  readonly #changes = new Notifier();
 
   /** Registers a running role; returns how to remove it. */
   add(
@@ -66,17 +69,23 @@ export class Drafts {
 
   /** A role has reached another step. */
   wake(): void {
-    for (const listener of [...this.#listeners]) listener();
+    this.#changes.notify();
   }
 
   /** Calls back when a verdict may have become possible; returns how to stop. */
   subscribe(listener: () => void): () => void {
-    const ledgers = new Set([...this.#roles, ...this.#completed].map(({ ledger }) => ledger));
-    const stops = [...ledgers].map((ledger) => ledger.subscribe(listener));
-    this.#listeners.add(listener);
+    const stops = new Map<Ledger, () => void>();
+    const followLedgers = (): void => {
+      for (const { ledger } of [...this.#roles, ...this.#completed])
+        getOrMake(stops, ledger, () => ledger.subscribe(listener));
+    };
+    followLedgers();
+    const stopWatching = this.#changes.watch(() => {
+      followLedgers();
+      listener();
+    });
     return () => {
-      this.#listeners.delete(listener);
-      for (const stop of stops) stop();
+      for (const stop of [stopWatching, ...stops.values()]) stop();
     };
   }
 

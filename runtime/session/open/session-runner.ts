@@ -1,0 +1,245 @@
+/** Opens sessions and runs one device's roles in them. A web client, which gets no invitations, needs only this. */
+import type { Awaitable } from "../../../dsl/action.ts";
+import type { Duration } from "../../../dsl/duration.ts";
+import { ProtocolError } from "../../../dsl/errors.ts";
+import { present } from "../../../dsl/present.ts";
+import type { GivenParams, Protocol } from "../../../dsl/protocol.ts";
+import type { Participants } from "../../../dsl/role.ts";
+import type { Device } from "../../event/device.ts";
+import { rolesPlayedBy } from "../../event/session.ts";
+import type { Session } from "../../event/session.ts";
+import type { Ledger } from "../../ledger/ledger.ts";
+import type { ScriptsByRole } from "../../monitor/local-types.ts";
+import { openSession } from "../../origin/new-session.ts";
+import { drive } from "../../task.ts";
+import { deadlineOf } from "../../time/durations.ts";
+import type { TimeSource } from "../../time/time-source.ts";
+import type { Notice, Observer } from "../observe/notices.ts";
+import { Cancellation } from "../run/cancel.ts";
+import { eraseRoleSecrets, roleTask } from "../run/driver.ts";
+import { epochLengthFor } from "../run/epoch-length.ts";
+import type { Outcome } from "../run/outcome-type.ts";
+import { requireRunnable } from "../run/preconditions.ts";
+import { sealingKeysFor } from "../sealing/offers.ts";
+import { Drafts } from "../send/draft-approval.ts";
+import { groupKeyFault, groupKeyFor } from "../send/group.ts";
+import type { Group } from "../send/group.ts";
+import { announce } from "../send/write.ts";
+import { openingParams, requirePace, requireProtocol, requireRoles } from "./arguments.ts";
+import { Feed } from "./feed.ts";
+
+export interface RunnerOptions {
+  readonly device: Device;
+  readonly ledger: Ledger;
+  readonly time: TimeSource;
+  readonly observe?: Observer;
+  /** Shuts the agent down. It writes nothing more, and its sessions can be resumed after a restart. */
+  readonly off?: AbortSignal;
+}
+
+/** The outcomes of the roles that a device played. */
+export type OutcomesByRole<Scripts extends ScriptsByRole> = {
+  readonly [Role in keyof Scripts]?: Outcome<Scripts[Role]>;
+};
+
+/** This device's options for a session. */
+export type Joining<Inputs, Result> = {
+  /** Cancels this device's roles. A string reason is written to the ledger, where every participant can read it. */
+  readonly signal?: AbortSignal;
+  /**
+   * Stores the result before this device completes its roles. If the device stops before completing and joins again, it
+   * is called again with the same result.
+   */
+  readonly save?: (result: Result) => Awaitable<void>;
+  /**
+   * In a session with `expires`, waits for required events until then, whatever the steps' `within`. Unlike `pace`, it
+   * lengthens no `wait` step. At the end, this device does not wait for devices that never took part.
+   */
+  readonly untilExpiry?: boolean;
+} & (unknown extends Inputs
+  ? { readonly inputs?: undefined }
+  : {
+      /** This device's private inputs, of the choreography's `device` type. They are never sent. */
+      readonly inputs: Inputs;
+    });
+
+type RunOptions<Result> = Pick<Joining<unknown, Result>, "signal" | "save" | "untilExpiry"> & {
+  readonly inputs?: unknown;
+};
+
+/** The options of a new session: its params, its participants, and this device's own options. */
+export type Starting<Params, Who, Inputs, Result> = Joining<Inputs, Result> & {
+  readonly participants: Who;
+  /** When every unfinished role aborts: a duration from now such as `"1h"`, or an epoch (not a count of epochs). By default, never. */
+  readonly expires?: number | Duration;
+  /**
+   * Multiplies every wait and deadline, for devices that are seldom online together. For example, 3600 turns seconds
+   * into hours.
+   */
+  readonly pace?: number;
+} & (object extends Params ? { readonly params?: Params } : { readonly params: Params });
+
+/** A session that this device is running. */
+export interface SessionRun<Result> {
+  readonly session: Session;
+  /**
+   * The session's result, the same on all devices. It rejects with a `ProtocolError` that gives the step, the cause and
+   * any blame.
+   */
+  readonly result: Promise<Result>;
+  /** This device's notices, from the start of the session to its end: its steps, whom it waits for, and until when. */
+  readonly events: () => AsyncIterable<Notice>;
+  /** The most recent notice. */
+  readonly latest: () => Notice | undefined;
+  /** Aborts this device's roles. The reason is written to the ledger, where every participant can read it. */
+  readonly cancel: (reason?: string) => void;
+}
+
+export class SessionRunner {
+  /** Signs threshold events. It is set after construction, because it needs the agent. */
+  group: Group | undefined;
+  readonly drafts = new Drafts();
+  /** The running sessions, by id. */
+  readonly playing = new Map<string, SessionRun<unknown>>();
+  readonly #options: RunnerOptions;
+
+  constructor(options: RunnerOptions) {
+    this.#options = options;
+  }
+
+  start<Params, Who extends Participants, Inputs, Result, Input = unknown>(
+    protocol: Protocol<Params, Who, Inputs, Result, Input>,
+    starting: NoInfer<Starting<GivenParams<Params, Input>, Who, Inputs, Result>>,
+  ): SessionRun<Result> {
+    const { params = {}, participants, pace } = starting;
+    const expires = deadlineOf("expires", starting.expires, this.#options.time);
+    const { ledger, device } = this.#options;
+    const { name, digest } = protocol;
+    requireProtocol(protocol);
+    requireRoles(protocol, participants);
+    requirePace(protocol, pace);
+    const session = openSession({
+      roster: { account: ledger.account, constitution: ledger.state.constitution },
+      params: openingParams(protocol, params),
+      script: { ...Object.values(protocol.scripts)[0], protocol: name, digest },
+      participants,
+      nonce: device.random(16),
+      ...present({ expires, pace }),
+      epochMs: epochLengthFor(Object.values(protocol.scripts), this.#options.time),
+      sealingKeys: sealingKeysFor(Object.values(protocol.scripts), participants, ledger),
+      groupKey: groupKeyFor(Object.values(protocol.scripts), ledger.state.constitution),
+    });
+    return this.play(protocol, session, starting);
+  }
+
+  /** Runs the roles that this device plays concurrently, and erases their secrets once all have ended. */
+  async run<const Scripts extends ScriptsByRole>(
+    session: Session,
+    scripts: Scripts,
+    inputs: unknown,
+    more: {
+      readonly signal?: AbortSignal;
+      readonly observe?: Observer;
+      readonly save?: (result: unknown) => Awaitable<void>;
+      readonly waitUntil?: number | undefined;
+    },
+  ): Promise<OutcomesByRole<Scripts>> {
+    requireRunnable(Object.values(scripts), session);
+    const { off } = this.#options;
+    const roles = rolesPlayedBy(session.participants, this.#options.device.id);
+    const own = Object.entries(scripts).filter(([role]) => roles.includes(role));
+    if (own.length > 0) announce({ ...this.#options, session });
+    const refusal = await groupKeyFault(session, this.#options);
+    const refused =
+      refusal === undefined
+        ? {}
+        : { signal: AbortSignal.abort(new Cancellation("Declined", refusal)) };
+    const common = {
+      ...this.#options,
+      ...more,
+      ...refused,
+      group: this.group,
+      drafts: this.drafts,
+      // A derived signal: Node warns of a leak when one signal has many listeners.
+      ...(off === undefined ? {} : { off: AbortSignal.any([off]) }),
+    };
+    const roleOptions = own.map(([, script]) => ({ ...common, session, script, scripts, inputs }));
+    const endings = await Promise.allSettled(roleOptions.map((role) => drive(roleTask(role), off)));
+    const failure = endings.find((ending) => ending.status === "rejected");
+    const outcomes = endings.flatMap((each) => (each.status === "fulfilled" ? [each.value] : []));
+    if (off?.aborted !== true) for (const role of roleOptions) await drive(eraseRoleSecrets(role));
+    if (failure !== undefined) throw failure.reason;
+    const byRole = own.map(([role], index) => [role, outcomes[index]] as const);
+    return Object.fromEntries<unknown>(byRole) as OutcomesByRole<Scripts>;
+  }
+
+  /** Like `run`, but registers the session as running, and returns a handle on it. */
+  play<Params, Who extends Participants, Inputs, Result>(
+    protocol: Protocol<Params, Who, Inputs, Result>,
+    session: Session,
+    options: RunOptions<Result>,
+  ): SessionRun<Result>;
+  // The implementation is untyped: every role returns the result of the protocol.
+  play(
+    { scripts }: { readonly scripts: ScriptsByRole },
+    session: Session,
+    { inputs, signal, save, untilExpiry }: RunOptions<unknown>,
+  ): SessionRun<unknown> {
+    requireRunnable(Object.values(scripts), session);
+    this.requireFreeRole(session);
+    const feed = new Feed<Notice>();
+    const observe = (notice: Notice): void => {
+      feed.push(notice);
+      this.#options.observe?.(notice);
+    };
+    const cancelling = new AbortController();
+    const run: SessionRun<unknown> = {
+      session,
+      get result() {
+        return result;
+      },
+      events: () => feed,
+      latest: () => feed.latest,
+      cancel: (reason) => cancelling.abort(reason),
+    };
+    // Registered before the session is announced, so that it never appears as an invitation.
+    this.playing.set(session.id, run);
+    let saving: Promise<void> | undefined;
+    const signals = [cancelling.signal, ...(signal === undefined ? [] : [signal])];
+    const running = this.run(session, scripts, inputs, {
+      observe,
+      signal: AbortSignal.any(signals),
+      waitUntil: untilExpiry === true ? session.expires : undefined,
+      // All of this device's roles have the same result, so it is saved once.
+      save: (made) => (saving ??= Promise.resolve(save?.(made))),
+    });
+    const result = running
+      .then((outcomes) => Object.values(outcomes)[0]?.result)
+      .finally(() => {
+        this.playing.delete(session.id);
+        feed.end();
+      });
+    // Avoids an unhandled rejection if the application never reads `result`.
+    result.catch(() => undefined);
+    return run;
+  }
+
+  requireFreeRole({ id: session, protocol, participants }: Session): void {
+    const { id } = this.#options.device;
+    if (this.playing.has(session)) {
+      throw new ProtocolError({
+        code: "InvalidState",
+        what: `${id} takes part in the session already`,
+        todo: "Use the run that start or join returned",
+        where: { protocol, device: id },
+      });
+    }
+    if (rolesPlayedBy(participants, id).length > 0) return;
+    throw new ProtocolError({
+      code: "InvalidInput",
+      what: `${id} plays no role in the session`,
+      todo: "Start it on a device that takes part, or name this one among the participants",
+      where: { protocol, device: id },
+    });
+  }
+}
