@@ -111,7 +111,7 @@ test("a condition that throws rejects the wait, and not the notifier", async () 
 });
 
 test("a slow check that spans the deadline is followed by a last one", async () => {
-  let finish = (_: boolean): void => undefined;
+  let finish: (holds: boolean) => void = () => undefined;
   const answers = [new Promise<boolean>((resolve) => (finish = resolve)), true];
   const waiting = wait(() => answers.shift() ?? false);
   time.advanceTo(10);
