@@ -16,6 +16,8 @@ import { upgradedVoters } from "../voting.ts";
 
 /** The default lease, in epochs. */
 const LEASE = 600;
+/** Voters wait three epochs for competing requests, and grant no lease that has ended by then. */
+const MIN_LEASE = 4;
 
 export class Locks {
   readonly #context: AccountContext;
@@ -40,7 +42,7 @@ export class Locks {
     const context = this.#context;
     const call = new Call(context, `the lock "${operation}"`, options);
     const { lease: given = LEASE } = options;
-    const lease = epochsOf("lease", given, context.time, { max: MOST_LEASE });
+    const lease = epochsOf("lease", given, context.time, { min: MIN_LEASE, max: MOST_LEASE });
     const devices = devicesIn(options);
     return call.retryIfStale(async () => {
       call.requireVoter();

@@ -113,8 +113,8 @@ it("names the option of an invalid duration, and writes nothing", async () => {
       ["expires", "start", checkout, { ...order, participants, expires: value }],
     ] as const;
   const lengths = [-1, 0, 1.5, Number.NaN, true, {}].flatMap((value) => calls(value).slice(0, 4));
-  const tooLong = [calls("4d")[0], calls("13d")[1]];
-  for (const [option, method, ...args] of [...INVALID.flatMap(calls), ...lengths, ...tooLong])
+  const outOfRange = [calls("4d")[0], calls("13d")[1], calls("3s")[0], calls(3)[0]];
+  for (const [option, method, ...args] of [...INVALID.flatMap(calls), ...lengths, ...outOfRange])
     await expect(
       w.run((async (): Promise<unknown> => Reflect.apply(home[method], home, args))()),
     ).rejects.toMatchObject({
