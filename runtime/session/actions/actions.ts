@@ -15,11 +15,12 @@ import { restore, snapshotOf } from "../../value/snapshot.ts";
 import { answerOf } from "../../wait/user-function.ts";
 import type { Watch } from "../../wait/watch.ts";
 import type { Notices } from "../observe/notices.ts";
-import { branchWritten, contributionState } from "../role/written.ts";
 import { placeOf } from "../role/role-env.ts";
 import type { RoleEnv } from "../role/role-env.ts";
+import { branchWritten, contributionState } from "../role/written.ts";
 import { EncodedPayload, encodePayload } from "../send/payload.ts";
 import { actionContext, commonContext } from "./action-context.ts";
+import { rethrowOwn } from "./own-error.ts";
 
 type Compute = Extract<Instruction, { readonly kind: "Compute" }>;
 
@@ -165,22 +166,10 @@ function isJournalled({ once, writes, purpose, isAgreed }: Compute): boolean {
   return (purpose === "value" || purpose === "branch") && isAgreed !== true;
 }
 
-/** An action's own `ProtocolError` keeps its code, and its reason unless that would promise that the session resumes. */
 function* asAction<Result>(task: Task<Result>): Task<Result> {
   try {
     return yield* task;
-  } catch (cause) {
-    if (!(cause instanceof ProtocolError) || (cause.reason ?? "Paused") !== "Paused") throw cause;
-    const { code, what, todo, where, blamed, missing } = cause;
-    throw new ProtocolError({
-      code,
-      reason: "ActionFailed",
-      what,
-      todo,
-      where,
-      blamed,
-      missing,
-      cause,
-    });
+  } catch (error) {
+    return rethrowOwn(error);
   }
 }

@@ -8,6 +8,7 @@ import { callAuthor } from "../../interpreter/instruction.ts";
 import type { Action, Facts, Step } from "../../interpreter/instruction.ts";
 import { dependsOnTiming, quorumOf } from "../../interpreter/wait-rule.ts";
 import { isPromise } from "../../task.ts";
+import { rethrowOwn } from "./own-error.ts";
 import { watchReads } from "./reads.ts";
 
 /** A verdict that blames nobody, with an explanation for the error. */
@@ -46,8 +47,12 @@ export class Views {
       const explanation = `accept rejected it as ${verdict.reason} after reading '${view}', which can differ between honest devices; compare with a pin or a broadcast instead`;
       return { accepted: false, explanation };
     };
-    const verdict = callAuthor(accept, payload, watched);
-    return isPromise(verdict) ? verdict.then(withoutBlame) : withoutBlame(verdict);
+    try {
+      const verdict = callAuthor(accept, payload, watched);
+      return isPromise(verdict) ? verdict.then(withoutBlame, rethrowOwn) : withoutBlame(verdict);
+    } catch (error) {
+      return rethrowOwn(error);
+    }
   }
 }
 

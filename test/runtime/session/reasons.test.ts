@@ -16,6 +16,11 @@ const throwing = (error: Error) =>
   saying(() => {
     throw error;
   });
+const checking = (accept: () => Promise<never>) =>
+  choreography("inner", { ...abv, session: "Say . Reply" })
+    .broadcast("Say", { by: "a", ...said, accept })
+    .broadcast("Reply", { by: "b", ...said })
+    .returns("nothing");
 const own = { code: "Aborted", what: "no stock", todo: "Order later" } as const;
 const aborting = (reason: string) =>
   choreography("inner", { ...abv, session: "{ Say | abort }" })
@@ -34,7 +39,7 @@ async function reasonsOf(...given: Parameters<typeof play>): Promise<readonly st
   return [...new Set(ends.map(({ error }) => `${error?.reason} ${error?.detail ?? ""}`.trim()))];
 }
 
-type Inner = ReturnType<typeof saying> | ReturnType<typeof aborting>;
+type Inner = ReturnType<typeof saying> | ReturnType<typeof checking> | ReturnType<typeof aborting>;
 const nested = (inner: Inner): GlobalType<unknown> =>
   choreography("outer", { ...abv, session: "Sub" })
     .call("Sub", { choreography: inner, roles, params: () => ({}) })
@@ -49,7 +54,20 @@ describe.each([
     ["ActionFailed", throwing(new ProtocolError(own))],
     ["ActionFailed", throwing(new ProtocolError({ ...own, code: "Storage" }))],
     ["ActionFailed", throwing(new ProtocolError({ ...own, reason: "Paused" }))],
-    ["Conflict", throwing(new ProtocolError({ ...own, reason: "Conflict" }))],
+    ["ActionFailed", throwing(new ProtocolError({ ...own, reason: "Conflict" }))],
+    ["ActionFailed", throwing(new ProtocolError({ ...own, reason: "ServerFull" }))],
+    ["ActionFailed", throwing(new ProtocolError({ ...own, code: "Timeout" }))],
+    [
+      "ActionFailed",
+      checking(() => {
+        throw new ProtocolError({ ...own, reason: "ServerFull" });
+      }),
+    ],
+    [
+      "ActionFailed",
+      checking(() => Promise.reject(new ProtocolError({ ...own, reason: "Conflict" }))),
+    ],
+    ["Declined", throwing(new ProtocolError({ ...own, reason: "Declined" }))],
     ["AbortStep sold out", aborting("sold out")],
     ["AbortStep this device cancelled its part", aborting("this device cancelled its part")],
   ])("all roles get %s (%#)", async (expected, inner) => {
