@@ -106,8 +106,8 @@ export async function drive<Result>(task: Task<Result>, off?: AbortSignal): Prom
       code: "Aborted",
       // A signal that fires with an error says why the task will not resume.
       reason: (off.reason instanceof ProtocolError ? off.reason.reason : undefined) ?? "Paused",
-      what: "this device was switched off",
-      todo: "Open it again and join the session's invitation to resume",
+      what: "this device was closed",
+      todo: "Open it again to resume; a session of your own comes back as an invitation",
     });
   }
   return take();

@@ -219,10 +219,9 @@ export function isDeviceList(value: readonly string[] | object): value is readon
  *
  * @throws ProtocolError `InvalidInput` if they are not a list, or the two names differ
  */
-export function devicesIn({
-  present,
-  devices = present,
-}: DeviceChoice): readonly string[] | undefined {
+export function devicesIn(choice: DeviceChoice): readonly string[] | undefined {
+  const present = choice.present ?? undefined;
+  const devices = choice.devices ?? present;
   const isList = isDeviceList(devices ?? []) && isDeviceList(present ?? []);
   if (isList && isSameSet(devices ?? [], present ?? devices ?? [])) return devices;
   throw new ProtocolError({

@@ -20,7 +20,8 @@ export async function askPolicy<Name extends keyof Requests>(
   asking: Asking,
 ): Promise<Verdict> {
   const ask = policy?.[name];
-  if (typeof ask !== "function") return refusal(`it has no policy.${name}`);
+  const fallback = name === "reshare" && policy?.keyChange === undefined ? " or keyChange" : "";
+  if (typeof ask !== "function") return refusal(`it has no policy.${name}${fallback} function`);
   const answer: unknown = await Reflect.apply(ask, policy, [request, asking]);
   return (
     verdictOf(answer) ?? refusal(`its policy.${name} returned neither a boolean nor a verdict`)

@@ -16,6 +16,7 @@ import type { OpenDevice } from "./lifecycle.ts";
 import { devicesAhead, leftBehind } from "./left-behind.ts";
 import { DAY } from "./options.ts";
 import { relayAccess } from "./platform.ts";
+import { ProtocolError } from "../../dsl/errors.ts";
 
 /** Options of `Home.invite` and `Home.recover`. */
 export interface InviteOptions {
@@ -171,13 +172,16 @@ export class DeviceInvitations {
         "Let it join again",
       );
     if (verdict?.accepted === true) return;
-    throw this.#open.error(
-      "NotAdmitted",
-      `the user of ${device.id} refused ${member.id}${because(verdict?.reason)}`,
-      options.policy?.change === undefined
-        ? "Pass policy.change to Home.open on each device, and invite again"
-        : "If the fingerprints differed, somebody else has the code: withdraw it and invite again",
-    );
+    throw new ProtocolError({
+      code: "NotAdmitted",
+      reason: "Declined",
+      what: `the user of ${device.id} refused ${member.id}${because(verdict?.reason)}`,
+      todo:
+        options.policy?.change === undefined
+          ? "Pass policy.change to Home.open on each device, and invite again"
+          : "If the fingerprints differed, somebody else has the code: withdraw it and invite again",
+      where: { device: device.id },
+    });
   }
 
   async #start(

@@ -187,7 +187,13 @@ export class OpenDevice {
 
   requireOpen(): void {
     if (this.isClosed)
-      throw this.error("InvalidState", "this device is closed", "Open it again with Home.open");
+      throw new ProtocolError({
+        code: "InvalidState",
+        reason: "Closed",
+        what: "this device is closed",
+        todo: "Open it again with Home.open",
+        where: { device: this.device.id },
+      });
   }
 
   requireWritable(): void {

@@ -384,14 +384,16 @@ function read<Value>(encoded: Uint8Array | undefined, schema: Schema<Value>): Va
   throw refused("the two devices do not understand each other: one may need an update");
 }
 
-function closed(reason: string): ProtocolError {
-  const what = CLOSED.get(reason) ?? "the invitation is no longer valid";
-  return new ProtocolError({ code: "NotAdmitted", what, todo: "Use a new invitation" });
+function closed(state: string): ProtocolError {
+  const what = CLOSED.get(state) ?? "the invitation is no longer valid";
+  const reason = state === "withdrawn" ? "Cancelled" : state === "expired" ? "Expired" : undefined;
+  return new ProtocolError({ code: "NotAdmitted", reason, what, todo: "Use a new invitation" });
 }
 
 function unapproved(missing: readonly string[]): ProtocolError {
   return new ProtocolError({
     code: "NotAdmitted",
+    reason: "Expired",
     what: `the invitation has expired without the approval of ${missing.join(", ")}`,
     todo: "Bring them online and invite again. Remove a lost device first, with Home.lost or a recovery",
     missing,
@@ -429,6 +431,7 @@ function late(): ProtocolError {
 function refused(why: string): ProtocolError {
   return new ProtocolError({
     code: "NotAdmitted",
+    reason: "Declined",
     what: `the account did not admit this device: ${why}`,
     todo: "Try again, with a new invitation if this one has ended",
   });

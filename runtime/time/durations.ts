@@ -28,10 +28,11 @@ export function epochsOf(
         : Math.ceil((seconds * 1000) / epochMs);
   if (Number.isSafeInteger(epochs) && epochs >= min && epochs <= max) return epochs;
   const shortest = Math.floor(((min - 1) * epochMs) / 1000) + 1;
+  const numbers = typeof value === "string" ? "" : `. A number counts epochs of ${epochMs} ms`;
   throw new ProtocolError({
     code: "InvalidInput",
     what: `${option} cannot be ${typeof value === "number" ? value : JSON.stringify(String(value))}`,
-    todo: `Pass a duration from ${written(shortest)} to ${written(longest)}, as a whole number with s, m, h or d, such as "2d". A number counts epochs of ${epochMs} ms`,
+    todo: `Pass a duration from ${written(shortest)} to ${written(longest)}, as a whole number with s, m, h or d${numbers}`,
   });
 }
 

@@ -75,8 +75,8 @@ export class Locks {
     const missing = all.filter((id) => !voters.includes(id));
     throw new ProtocolError({
       code: "InvalidState",
-      what: `it takes ${needed} devices with a vote, and ${voters.length} are online without ${missing.join(", ")}`,
-      todo: "Bring more devices online and list them in `devices`. If a device is lost for good, remove it with Home.lost or a recovery",
+      what: `it takes ${needed} devices with a vote, and has ${voters.length} without ${missing.join(", ")}`,
+      todo: "Bring more devices online and list them in `devices`, this one too. If a device is lost for good, remove it with Home.lost or a recovery",
       where: { device: this.#context.device.id },
       missing,
     });

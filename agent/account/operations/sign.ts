@@ -119,9 +119,14 @@ export class Signing {
   ): Promise<Uint8Array> {
     const { agent, device } = this.#context;
     const { publicPackage } = key;
-    const asked = remainingHolders(this.#context, call, key).filter(
-      (id) => devices?.includes(id) ?? true,
-    );
+    const holders = remainingHolders(this.#context, call, key);
+    const asked = holders.filter((id) => devices?.includes(id) ?? true);
+    if (asked.length < publicPackage.threshold)
+      throw call.error(
+        asked.length === 0 ? "InvalidInput" : "Infeasible",
+        `needs ${publicPackage.threshold} share holders, and devices lists ${asked.length}`,
+        `List enough of ${holders.join(", ")}`,
+      );
     const sealedTo = await this.#sealableSigners(call, asked, publicPackage.threshold);
     const signer = sealedTo ?? asked;
     const params = {

@@ -28,8 +28,8 @@ export interface Invitation<Params, Who extends Participants, Device, Result> {
   /** The session, with the params and participants that its opener chose. */
   readonly session: Session & { readonly params: Params; readonly participants: Who };
   /**
-   * After a restart: the private inputs with which this device took part, if they were plain data, so that the user need
-   * not be asked again. Once the device has sent an event, they take precedence over new ones.
+   * After a restart: this device's private inputs, so that the user need not be asked again. Absent unless all of them
+   * were plain data. Once the device has sent an event, the stored fields take precedence over new ones.
    */
   readonly inputs?: Device;
   /** @deprecated Use `inputs`. */

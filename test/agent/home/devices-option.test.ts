@@ -41,3 +41,15 @@ it("takes both names only if they agree, and only lists", async () => {
   const signed = await w.run(home.sign(LOGIN, { devices, present: devices.toReversed() }));
   expect(signed.signature).toHaveLength(64);
 });
+
+it("names the holders if too few are listed, and takes null as absent", async () => {
+  const { w, home } = await scene();
+  for (const devices of [["phone"], ["phon"]])
+    await expect(w.run(home.sign(LOGIN, { devices }))).rejects.toThrow(
+      "List enough of laptop, phone, tablet",
+    );
+  const absent: object = { present: null, devices: null };
+  expect((await w.run(home.sign(LOGIN, absent))).signature).toHaveLength(64);
+  await home.close();
+  await expect((async () => home.sign(LOGIN))()).rejects.toMatchObject({ reason: "Closed" });
+});

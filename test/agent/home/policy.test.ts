@@ -57,7 +57,9 @@ describe("a missing function", () => {
   it("is named to a joining device by the inviter", async () => {
     const w = await Scene.create(["laptop"]);
     await reopen(w, "laptop");
-    await expect(join(w, "phone")).rejects.toThrow("it has no policy.change");
+    const joining = join(w, "phone");
+    await expect(joining).rejects.toThrow("it has no policy.change");
+    await expect(joining).rejects.toMatchObject({ code: "NotAdmitted", reason: "Declined" });
   });
 
   it("does not confirm a loss", async () => {
