@@ -49,6 +49,8 @@ export interface Ledger {
    * Its next event names the first.
    */
   ends(author: string): readonly string[];
+  /** @internal Whether an event of the author has overtaken an earlier one, which has not arrived yet. */
+  hasGap?(author: string): boolean;
   /** Hashes of two events that fill the slot with different content; empty for an honest slot. */
   equivocation(slot: Slot): readonly string[];
   /** The nonces of the session that an author used twice: evidence, the events stay admitted. */

@@ -45,6 +45,8 @@ interface Watching {
   readonly observe?: Observer;
   /** Is given each secret that a device keeps for itself. */
   readonly saved?: (secret: Uint8Array) => void;
+  /** Epochs that an event takes to reach a device. With it, events travel one by one and can overtake each other. */
+  readonly delay?: (event: SignedEvent, to: string) => number;
 }
 
 /** @param policyOf what a device's holder says otherwise than yes to everything */
@@ -68,7 +70,9 @@ export async function teamOf(
   const begin = (device: Device, events: readonly SignedEvent[]): TeamMember =>
     memberOf(device, events, { ...watching, roster, time, observe, policy: policyOf(device.id) });
   const members = devices.map((device) => begin(device, []));
-  members.forEach((one, at) => connect(one, members.slice(at + 1)));
+  const { delay } = watching;
+  if (delay === undefined) members.forEach((one, at) => connect(one, members.slice(at + 1)));
+  else for (const one of members) forward(one, members, time, delay);
   const run = async (isOver: () => boolean): Promise<void> => {
     for (let quiet = 0, before = said; !isOver(); quiet += 1) {
       await new Promise((resolve) => setImmediate(resolve));
@@ -153,4 +157,23 @@ function connect(one: TeamMember, others: readonly TeamMember[]): void {
     replicate(one.ledger, near, other.device.id);
     replicate(other.ledger, far, one.device.id);
   }
+}
+
+function forward(
+  { device, ledger }: TeamMember,
+  members: readonly TeamMember[],
+  time: TimeSource,
+  delay: NonNullable<Watching["delay"]>,
+): void {
+  const send = (event: SignedEvent): void => {
+    if (event.author !== device.id) return;
+    for (const other of members.filter((member) => member.ledger !== ledger)) {
+      const epochs = delay(event, other.device.id);
+      const deliver = (): void => void other.ledger.append(event.bytes);
+      if (epochs === 0) setImmediate(deliver);
+      else time.at(time.epoch() + epochs, deliver);
+    }
+  };
+  for (const session of ledger.sessions()) ledger.events({ session }).forEach(send);
+  ledger.subscribe(send);
 }

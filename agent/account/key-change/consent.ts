@@ -9,6 +9,7 @@ import { amended } from "../../../runtime/account/constitution.ts";
 import { isOutdated } from "../../../protocols/key-change/checks.ts";
 import { show } from "../../../runtime/event/show.ts";
 import type { GroupKey, Proposal } from "../../../runtime/index.ts";
+import { waitUntil } from "../../../runtime/time/wait-until.ts";
 import { askWhileWanted } from "../asking.ts";
 import type { KeyChange } from "../options.ts";
 import { askPolicy } from "../policy.ts";
@@ -49,7 +50,7 @@ export class Consent {
     const { policy, keys } = this.#context;
     const replaces = keys.named(request.keyset) !== undefined;
     return (
-      (await this.#planned(request, true)) ??
+      (await this.#caughtUp(request.proposer, asking, () => this.#planned(request, true))) ??
       askPolicy(policy, "reshare", { ...request, replaces }, asking)
     );
   }
@@ -57,8 +58,11 @@ export class Consent {
   /** Whether this device deals its share. Without a plan, the user is asked now. */
   async toDeal(request: Resharing, asking: Asking): Promise<Verdict> {
     const { policy, keys, ledger } = this.#context;
-    if (isSameSharing(request, dueSharing(this.#context, request.keyset))) return accepted;
-    const planned = await this.#planned(request, false);
+    const planned = await this.#caughtUp(request.proposer, asking, async () =>
+      isSameSharing(request, dueSharing(this.#context, request.keyset))
+        ? accepted
+        : this.#planned(request, false),
+    );
     if (planned !== undefined) return planned;
     const verdict = await askPolicy(policy, "reshare", { ...request, replaces: false }, asking);
     const isEntrusting = request.members.every((id) => guardiansOf(ledger).includes(id));
@@ -75,20 +79,45 @@ export class Consent {
   /** Whether this device votes for the proposal. */
   async toVote(proposal: Proposal, withdrawn: Asking): Promise<boolean | Verdict> {
     const { ledger, policy, signal: closing } = this.#context;
+    const signal = AbortSignal.any([closing, withdrawn.signal]);
     const known =
       proposal.added.length === 0
-        ? await this.#knownVote(proposal).catch((error: unknown) => {
-            if (closing.aborted) return false;
-            throw error;
-          })
+        ? await this.#caughtUp(proposal.from, { signal }, () => this.#knownVote(proposal)).catch(
+            (error: unknown) => {
+              if (signal.aborted) return false;
+              throw error;
+            },
+          )
         : undefined;
     if (known !== undefined) return known;
-    const signal = AbortSignal.any([closing, withdrawn.signal]);
     const isLate = (): boolean => ledger.state.constitution.height >= proposal.next.height;
     const verdict = await askWhileWanted({ ledger, signal, isLate }, (asking) =>
       askPolicy(policy, "change", proposal, asking),
     );
     return verdict ?? false;
+  }
+
+  /**
+   * Looks an answer up, and again once the proposer's earlier events have arrived. A session or a proposal can overtake
+   * its plan, for example on a device that has just connected.
+   */
+  async #caughtUp<Known>(
+    proposer: string,
+    { signal }: Asking,
+    lookUp: () => Promise<Known | undefined>,
+  ): Promise<Known | undefined> {
+    const { ledger, time } = this.#context;
+    const isComplete = (): boolean => ledger.hasGap?.(proposer) !== true;
+    const wasComplete = isComplete();
+    const known = await lookUp();
+    if (known !== undefined || wasComplete) return known;
+    await waitUntil(isComplete, {
+      watch: (wake) => ledger.subscribe(wake),
+      deadline: { time, epoch: time.epoch() + ROUND_TRIP },
+      signal,
+    });
+    signal.throwIfAborted();
+    return lookUp();
   }
 
   /** The vote that follows from a plan or from the account's state; `undefined` if the user has to decide. */
