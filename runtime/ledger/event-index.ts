@@ -143,10 +143,6 @@ export class EventIndex {
     return [...ends.slice(0, 1), ...ends.slice(1).toSorted((a, b) => epoch(b) - epoch(a))];
   }
 
-  hasGap(author: string): boolean {
-    return this.#trails.hasGap(author);
-  }
-
   /** Whether the event would be news: it is neither here, nor does it wait, nor was it dropped. */
   lacks(hash: string): boolean {
     return !this.#has(hash) && !this.#waiting.has(hash);

@@ -38,6 +38,8 @@ export interface Ledger {
   recentSessions?(): readonly SessionState[];
   /** @internal Whether the event or session was deleted under the account's retention. */
   hasExpired?(id: string): boolean;
+  /** @internal Whether the event has never arrived. One that was compacted or has expired is not lacking. */
+  lacks?(hash: string): boolean;
   /** The same events of one session, in causal order, then by hash. */
   ordered(session: string, events: readonly SignedEvent[]): readonly SignedEvent[];
   /** Hex hashes that the next event of the session names as its parents, ascending. */
@@ -49,8 +51,6 @@ export interface Ledger {
    * Its next event names the first.
    */
   ends(author: string): readonly string[];
-  /** @internal Whether an event of the author has overtaken an earlier one, which has not arrived yet. */
-  hasGap?(author: string): boolean;
   /** Hashes of two events that fill the slot with different content; empty for an honest slot. */
   equivocation(slot: Slot): readonly string[];
   /** The nonces of the session that an author used twice: evidence, the events stay admitted. */

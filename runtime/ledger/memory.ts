@@ -178,11 +178,6 @@ export class MemoryLedger implements Ledger {
     return this.index.ends(author);
   }
 
-  /** @internal */
-  hasGap(author: string): boolean {
-    return this.index.hasGap(author);
-  }
-
   equivocation(slot: Slot): readonly string[] {
     return this.index
       .sessionFor({ session: slot.session, step: slot.step, iteration: slot.iteration })

@@ -71,12 +71,6 @@ export class Trails {
     return [...(this.#ends.get(author)?.open ?? [])];
   }
 
-  /** Whether an event of the author names a predecessor that has not arrived. */
-  hasGap(author: string): boolean {
-    this.#settle();
-    return Boolean(this.#ends.get(author)?.followed.size);
-  }
-
   /** How many events lead to each, itself among them. Where two ways meet, the rest is counted once. */
   #lengthsOf(ends: readonly string[], author: string): ReadonlyMap<string, number> {
     const lengths = new Map(this.lengths);

@@ -9,6 +9,7 @@ import { amended } from "../../../runtime/account/constitution.ts";
 import { isOutdated } from "../../../protocols/key-change/checks.ts";
 import { show } from "../../../runtime/event/show.ts";
 import type { GroupKey, Proposal } from "../../../runtime/index.ts";
+import { hasRecentGap } from "../../../runtime/ledger/gaps.ts";
 import { waitUntil } from "../../../runtime/time/wait-until.ts";
 import { askWhileWanted } from "../asking.ts";
 import type { KeyChange } from "../options.ts";
@@ -98,8 +99,8 @@ export class Consent {
   }
 
   /**
-   * Looks an answer up, and again once the proposer's earlier events have arrived. A session or a proposal can overtake
-   * its plan, for example on a device that has just connected.
+   * Looks an answer up. A session or a proposal can overtake its plan, for example on a device that has just joined. So
+   * if there is no answer and recent events of the proposer are missing, it waits up to a round trip and looks again.
    */
   async #caughtUp<Known>(
     proposer: string,
@@ -107,7 +108,7 @@ export class Consent {
     lookUp: () => Promise<Known | undefined>,
   ): Promise<Known | undefined> {
     const { ledger, time } = this.#context;
-    const isComplete = (): boolean => ledger.hasGap?.(proposer) !== true;
+    const isComplete = (): boolean => !hasRecentGap(ledger, proposer, ROUND_TRIP);
     const wasComplete = isComplete();
     const known = await lookUp();
     if (known !== undefined || wasComplete) return known;
