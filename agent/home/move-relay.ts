@@ -1,6 +1,7 @@
 /** Moves an account to another relay. */
 import { equalBytes } from "../../runtime/crypto/hash.ts";
-import { requireFormat } from "../../runtime/ledger/format-support.ts";
+import { requireFormat, supportsFormat } from "../../runtime/ledger/format-support.ts";
+import { PEER_WAIT } from "../account/calls.ts";
 import { partsOf } from "../account/device.ts";
 import type { RelayConnection } from "../network/account-relay.ts";
 import { connectClient } from "../network/connect.ts";
@@ -40,14 +41,11 @@ export async function moveRelay(
     waitingFor: [],
   }));
   try {
+    const ids = members.map(({ id }) => id);
+    // A device that has just joined advertises its format when it first connects.
+    await open.until(() => supportsFormat(ledger, ids, 2), PEER_WAIT, signal);
     await move.prepare();
-    requireFormat(
-      ledger,
-      members.map(({ id }) => id),
-      2,
-      "moving the relay",
-      { device: device.id },
-    );
+    requireFormat(ledger, ids, 2, "moving the relay", { device: device.id });
     await move.to(url);
   } finally {
     hide();

@@ -191,14 +191,15 @@ export class Links {
     const { agent, device, ledger } = this.#context;
     const key = await ownShare(this.#context, call, "link");
     const helpers = await helpersFor(this.#context, call, key, pace);
-    const participant = helpers.filter((id) => formatOf(ledger, id) >= 2);
-    if (participant.length < key.publicPackage.threshold)
+    const upgraded = (): string[] => helpers.filter((id) => formatOf(ledger, id) >= 2);
+    // The advertisement of a device that has just joined may still be on its way.
+    if (!(await call.waitFor(() => upgraded().length >= key.publicPackage.threshold)))
       requireFormat(ledger, helpers, 2, "linking");
     const params = { ...aboutKey(key.publicPackage), managed: true };
     let save: (link: Link) => void = () => undefined;
     const made = new Promise<Link>((resolve) => (save = resolve));
     await agent.start(linkProtocol, {
-      participants: { coordinator: device.id, participant },
+      participants: { coordinator: device.id, participant: upgraded() },
       params,
       inputs: { key, now, approve: () => accepted, request: { ...request, save } },
       signal: call.signal,

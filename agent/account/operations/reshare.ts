@@ -155,9 +155,11 @@ export class Resharings {
   }
 
   async #save(share: KeyShare): Promise<void> {
-    const { keys, reconciler, time, ledger, device } = this.#context;
-    // A guardian has no vote, so it may hear of a new key after the session that entrusts it.
-    if (guardiansOf(ledger).includes(device.id))
+    const { keys, reconciler, time, ledger, device, plans } = this.#context;
+    const { height } = ledger.state.constitution;
+    const isBehind = plans.open(time.epoch()).some(({ params }) => params.height > height);
+    // A guardian, or a device whose vote was not needed, may hear of a new key after the session that shares it.
+    if (isBehind || guardiansOf(ledger).includes(device.id))
       await reconciler.until(() => keys.isOwn(share), { deadline: time.epoch() + ROUND_TRIP });
     await keys.saveReshared(share);
   }
