@@ -5,6 +5,7 @@ import { fromHex } from "../crypto/hash.ts";
 import { EVENT_LIMITS, readEvent } from "../event/envelope.ts";
 import type { SignedEvent } from "../event/envelope.ts";
 import { readRoster } from "../membership/by-hand.ts";
+import { withAbsences } from "./absences.ts";
 import { doesNotHold, receiptOf } from "./receipt.ts";
 import type { Receipt } from "./receipt.ts";
 import { refuseNewer } from "../format.ts";
@@ -20,7 +21,7 @@ const shape = v.object({
  * Works out from the signed events of a receipt what it has to say, and compares.
  *
  * @param text what the file holds
- * @returns what it says, and rightly so
+ * @returns the receipt. If it is completed, `doubts` also names a family whose members all signed nothing or aborted
  * @throws ProtocolError `NotAdmitted` for the first thing that does not hold; `Outdated` for a newer format
  */
 export function checkReceipt(text: string): Receipt {
@@ -36,8 +37,11 @@ export function checkReceipt(text: string): Receipt {
   };
   const made = receiptOf(proof);
   const place = difference(made, given);
-  if (place === undefined) return made;
-  if (difference(inFormat1Wording(made, proof.events), given) === undefined) return made;
+  const checked = withAbsences(made, "roles");
+  if (place === undefined) return checked;
+  // The result of an earlier check can be checked again.
+  const forms = [inFormat1Wording(made, proof.events), checked, withAbsences(checked, "devices")];
+  if (forms.some((form) => difference(form, given) === undefined)) return checked;
   throw doesNotHold(`the field ${place.join(" ")} does not match the signed events`);
 }
 

@@ -2,6 +2,7 @@
 import type { Participants } from "../../../dsl/role.ts";
 import { toHex } from "../../../runtime/crypto/hash.ts";
 import { membersOf } from "../../../runtime/event/session.ts";
+import { hasCompleted, withAbsences } from "../../../runtime/receipt/absences.ts";
 import { checkReceipt } from "../../../runtime/receipt/check.ts";
 import { doesNotHold } from "../../../runtime/receipt/receipt.ts";
 import type { Receipt } from "../../../runtime/receipt/receipt.ts";
@@ -9,7 +10,8 @@ import { parseCard } from "./card.ts";
 
 /**
  * Verifies a receipt as `checkReceipt` does, and requires that each role was played by exactly the given cards. Check
- * the result's `outcome` to see whether the session completed.
+ * the result's `outcome`: it is `completed` only if each party given as a single card completed. `doubts` names every
+ * party that did not, family members included.
  *
  * @param cards by role; a list for a family
  * @throws ProtocolError `NotAdmitted` if the receipt is invalid or has other participants
@@ -25,5 +27,12 @@ export function checkPartyReceipt(text: string, cards: Participants): Receipt {
     if (actual.toSorted().join() !== expected.toSorted().join())
       throw doesNotHold(`its role '${role}' does not match the cards given for it`);
   }
-  return receipt;
+  const checked = withAbsences(receipt, "devices");
+  // The opener may have declared a family where the caller expects one deciding party.
+  const isAwaited = (role: string): boolean =>
+    typeof cards[role] === "string" &&
+    !membersOf(receipt.participants, role).every((id) => hasCompleted(receipt, role, id));
+  return receipt.outcome.status === "completed" && Object.keys(cards).some(isAwaited)
+    ? { ...checked, outcome: { status: "open", by: [] } }
+    : checked;
 }
