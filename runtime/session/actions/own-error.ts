@@ -1,4 +1,4 @@
-/** The reason of a `ProtocolError` that a user's function throws. */
+/** What peers learn of a `ProtocolError` that a user's function throws. */
 import { ProtocolError } from "../../../dsl/errors.ts";
 import type { ProtocolErrorReason } from "../../../dsl/errors.ts";
 
@@ -13,9 +13,13 @@ const KEPT = new Set<ProtocolErrorReason | undefined>([
   "Failed",
 ]);
 
+const thrown = new WeakSet<ProtocolError>();
+
 /** Throws the error again. A `ProtocolError` keeps its code, and usually gets the reason `ActionFailed`. */
 export function rethrowOwn(cause: unknown): never {
-  if (!(cause instanceof ProtocolError) || KEPT.has(cause.reason)) throw cause;
+  if (!(cause instanceof ProtocolError)) throw cause;
+  thrown.add(cause);
+  if (KEPT.has(cause.reason)) throw cause;
   const { code, what, todo, where, blamed, missing } = cause;
   throw new ProtocolError({
     code,
@@ -27,4 +31,17 @@ export function rethrowOwn(cause: unknown): never {
     missing,
     cause,
   });
+}
+
+/**
+ * The error as another party may read it. A user's function, its answer or this device's storage can put private text
+ * into an error, so those keep only their code and reason. Aborts, timeouts and verdicts are meant to be read.
+ */
+export function concealed(error: ProtocolError): ProtocolError {
+  const { code, reason } = error;
+  const isThrown = [error, error.cause].some(
+    (each) => each instanceof ProtocolError && thrown.has(each),
+  );
+  if (!isThrown && reason !== undefined && reason !== "ActionFailed") return error;
+  return new ProtocolError({ code, reason, what: "its role failed", todo: "" });
 }

@@ -2,9 +2,11 @@
 import { ProtocolError } from "../../../dsl/errors.ts";
 import { abortedStep } from "../../event/record.ts";
 import type { Aborts, SessionWait } from "../../wait/aborts.ts";
+import { concealed } from "../actions/own-error.ts";
 import type { Notices } from "../observe/notices.ts";
 import { placeOf } from "../role/role-env.ts";
 import type { RoleEnv } from "../role/role-env.ts";
+import { isBetweenParties } from "../sealing/offers.ts";
 import type { EventWriter } from "../send/write.ts";
 import { abortRecord } from "./abort-record.ts";
 import type { EndRecords } from "./end-records.ts";
@@ -56,8 +58,9 @@ export class RoleAbort {
     const { role, abort: event } = this.env.script;
     const step = error.where.step ?? abortedStep(role);
     notices.tellBlame(step);
+    const shown = isBetweenParties(this.env.ledger) ? concealed(error) : error;
     try {
-      writer.writeRecord(abortedStep(role), event, abortRecord(error, notices.blamed()));
+      writer.writeRecord(abortedStep(role), event, abortRecord(shown, notices.blamed()));
     } catch (failure) {
       // A ledger that refuses this device's events refuses this one too. The caller needs the first error.
       if (!(failure instanceof ProtocolError)) throw failure;

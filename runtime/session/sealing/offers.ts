@@ -121,3 +121,8 @@ export function* keyFor(device: string, session: Session, wait: SessionWait): Ta
   if (found instanceof ProtocolError) throw found;
   return found.key;
 }
+
+/** Whether the ledger is shared with other parties. Only such a ledger has fixed keys. */
+export function isBetweenParties(ledger: Ledger): boolean {
+  return fixedKeys.has(ledger);
+}
