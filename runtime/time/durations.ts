@@ -2,6 +2,7 @@
 import { secondsOf } from "../../dsl/duration.ts";
 import type { Duration } from "../../dsl/duration.ts";
 import { ProtocolError } from "../../dsl/errors.ts";
+import { nowOf } from "./time-source.ts";
 import type { TimeSource } from "./time-source.ts";
 
 /** A century. It keeps a deadline a safe integer on any clock. */
@@ -36,13 +37,13 @@ export function epochsOf(
   });
 }
 
-/** The epoch of a deadline. A number is that epoch already, and a duration counts from the current one. */
+/** The epoch of a deadline. A number is that epoch already, and a duration counts from now. */
 export function deadlineOf<Absolute extends number | undefined>(
   option: string,
   value: Absolute | Duration,
   time: TimeSource,
 ): Absolute | number {
-  return typeof value === "string" ? time.epoch() + epochsOf(option, value, time) : value;
+  return typeof value === "string" ? Math.ceil(nowOf(time)) + epochsOf(option, value, time) : value;
 }
 
 function written(seconds: number): string {

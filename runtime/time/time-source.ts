@@ -13,8 +13,21 @@ export interface TimeSource {
   /** The current epoch: a whole number that never decreases. */
   epoch(): number;
   /**
+   * The elapsed part of the current epoch, from 0 to less than 1. With it, waits last their full length, and `at` is
+   * also called with fractional epochs. A clock that moves in whole epochs leaves it out.
+   */
+  fraction?(): number;
+  /**
    * Calls back once, as soon as `epoch()` has reached the given epoch, and never from within this
    * call. Returns how to cancel.
    */
   at(epoch: number, callback: () => void, order?: DueOrder): () => void;
+}
+
+/** The time in epochs, with the elapsed part of the current one. */
+export function nowOf(time: TimeSource): number {
+  const epoch = time.epoch();
+  const fraction = time.fraction?.() ?? 0;
+  // An epoch can begin between the readings.
+  return fraction === 0 ? epoch : Math.max(epoch + fraction, time.epoch());
 }

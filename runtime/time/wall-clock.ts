@@ -47,7 +47,7 @@ export function wallClock({ epochMs }: WallClockOptions): TimeSource {
     };
     let waited = order === "work";
     const fire = (): void => {
-      if (epoch() < target) {
+      if (now() / epochMs < target) {
         arm(target * epochMs - now());
       } else if (waited) {
         callback();
@@ -60,7 +60,7 @@ export function wallClock({ epochMs }: WallClockOptions): TimeSource {
     arm(target * epochMs - now());
     return () => clearTimeout(timer);
   };
-  return Object.freeze({ epochMs, epoch, at });
+  return Object.freeze({ epochMs, epoch, fraction: () => (now() / epochMs) % 1, at });
 }
 
 /** Runs a task in a turn of the event loop of its own, in order of the calls: timers come between. */

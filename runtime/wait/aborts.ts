@@ -40,13 +40,14 @@ export const startWithoutBlamed = "Start a new session, without the devices that
 /** A watch without a deadline that ends when the session is aborted. Other waits extend it. */
 export function abortWatch(wait: SessionWait): Watch<ProtocolError, never> {
   // Runs for every action, and spreading `wait` is several times slower.
-  const { ledger, sessions, time, signals, place } = wait;
+  const { ledger, sessions, time, signals, place, backlog } = wait;
   return {
     ledger,
     sessions,
     time,
     signals,
     place,
+    backlog,
     check: () => {
       const aborts = wait.aborts();
       return aborts.decided ? abortedError(aborts, place, []) : undefined;

@@ -2,7 +2,9 @@
 import type { ErrorPlace } from "../../dsl/errors.ts";
 import type { Ledger } from "../ledger/ledger.ts";
 import type { Task, WakeCondition } from "../task.ts";
+import { nowOf } from "../time/time-source.ts";
 import type { DueOrder, TimeSource } from "../time/time-source.ts";
+import type { Backlog } from "./backlog.ts";
 
 /** What wakes every wait of a role. */
 export interface WaitScope {
@@ -15,6 +17,7 @@ export interface WaitScope {
   /** Called before each pause. `condition` is lazy because most roles have no observer. */
   readonly onWaiting: (condition: () => WakeCondition) => void;
   readonly place: ErrorPlace;
+  readonly backlog?: Backlog | undefined;
 }
 
 export interface Watch<Answer, Late> extends WaitScope {
@@ -22,7 +25,7 @@ export interface Watch<Answer, Late> extends WaitScope {
   readonly judge?: () => Task<unknown>;
   /** The answer, or `undefined` to keep waiting. */
   readonly check: () => Answer | undefined;
-  /** The last epoch of the wait, or `Infinity`. Events that arrive in that epoch still count. */
+  /** The end of the wait in epochs, or `Infinity`. Events that arrive at that moment still count. */
   readonly deadline: number;
   readonly atDeadline: () => Late;
   readonly order?: DueOrder;
@@ -41,6 +44,7 @@ export interface Watch<Answer, Late> extends WaitScope {
 export function* waitFor<Answer, Late>(watch: Watch<Answer, Late>): Task<Answer | Late> {
   const { time, deadline, judge, check, atDeadline, onWaiting, order, isBusy } = watch;
   let changes = 0;
+  let isHeld = false;
   let wakeUp = (): void => undefined;
   let disarm = (): void => undefined;
   const stops = subscribe(watch, () => {
@@ -54,8 +58,8 @@ export function* waitFor<Answer, Late>(watch: Watch<Answer, Late>): Task<Answer 
       disarm();
       resume();
     };
-    const cancel =
-      deadline === Infinity ? () => undefined : time.at(deadline, wakeUp, order ?? "deadline");
+    const isTimed = deadline !== Infinity && !isHeld;
+    const cancel = isTimed ? time.at(deadline, wakeUp, order ?? "deadline") : () => undefined;
     disarm = () => {
       wakeUp = () => undefined;
       cancel();
@@ -68,7 +72,9 @@ export function* waitFor<Answer, Late>(watch: Watch<Answer, Late>): Task<Answer 
       const answer = check();
       if (answer !== undefined) return answer;
       if (changes !== seen) continue;
-      if (time.epoch() >= deadline) return atDeadline();
+      if (isDue(watch)) return atDeadline();
+      // The backlog's end wakes a wait that is past its deadline.
+      isHeld = watch.backlog?.isUnread() === true && nowOf(time) >= deadline;
       onWaiting(condition);
       const asking = isBusy === undefined ? {} : ({ isAsking: true } as const);
       yield isBusy?.() === true
@@ -81,11 +87,21 @@ export function* waitFor<Answer, Late>(watch: Watch<Answer, Late>): Task<Answer 
   }
 }
 
+/** Whether the deadline has passed. The awaited events may be in the backlog, so that is read first. */
+export function isDue({
+  time,
+  deadline,
+  backlog,
+}: Pick<Watch<unknown, unknown>, "time" | "deadline" | "backlog">): boolean {
+  return nowOf(time) >= deadline && backlog?.isUnread() !== true;
+}
+
 function subscribe(
-  { ledger, sessions, signals, listen }: Watch<unknown, unknown>,
+  { ledger, sessions, signals, listen, backlog }: Watch<unknown, unknown>,
   wake: () => void,
 ): readonly (() => void)[] {
   const others = listen === undefined ? [] : [listen(wake)];
+  if (backlog !== undefined) others.push(backlog.watch(wake));
   for (const signal of signals) signal.addEventListener("abort", wake);
   return [
     ...others,
@@ -100,5 +116,5 @@ function subscribe(
 function conditionOf(watch: Watch<unknown, unknown>, since: number): WakeCondition {
   const { kind, place, deadline, need, missing, have = () => 0 } = watch;
   const { step = "" } = place;
-  return { kind, step, epoch: deadline, from: missing(), have: have(), need, since };
+  return { kind, step, epoch: Math.floor(deadline), from: missing(), have: have(), need, since };
 }

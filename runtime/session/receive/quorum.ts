@@ -6,6 +6,7 @@ import type { Quorum } from "../../interpreter/wait-rule.ts";
 import type { Task } from "../../task.ts";
 import { abortedError, startAgain, startWithoutBlamed } from "../../wait/aborts.ts";
 import type { SessionWait } from "../../wait/aborts.ts";
+import { isDue } from "../../wait/watch.ts";
 import type { Watch } from "../../wait/watch.ts";
 import type { StepCollector } from "./step-collector.ts";
 
@@ -50,7 +51,7 @@ function endBelowQuorum(wait: QuorumWait): QuorumEnd | undefined {
   const tally = { counted: collector.count, declined: uncounted.size, absent: faulty.size };
   if (!isOptional && waitStatus(wait, tally) === "short") return tooFew(wait);
   // Peers with the same deadline may have aborted a moment earlier.
-  if (!isOptional && wait.time.epoch() >= wait.deadline) return timedOut(wait);
+  if (!isOptional && isDue(wait)) return timedOut(wait);
   const aborts = wait.aborts(isOptional);
   if (aborts.decided) return abortedError(aborts, place, collector.blamed());
   const isSilent = (device: string): boolean =>
@@ -98,7 +99,7 @@ function timedOut(wait: QuorumWait): ProtocolError {
   const missing = missingFrom(wait);
   return new ProtocolError({
     code: "Timeout",
-    what: `${wait.collector.count} of ${wait.need} events arrived by epoch ${wait.deadline}; not heard from: ${missing.join(", ")}`,
+    what: `${wait.collector.count} of ${wait.need} events arrived by epoch ${Math.floor(wait.deadline)}; not heard from: ${missing.join(", ")}`,
     todo: "Start a new session when these devices are reachable",
     where: wait.place,
     blamed: wait.collector.blamed(),

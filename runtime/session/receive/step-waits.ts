@@ -4,6 +4,7 @@ import type { Instruction, OpenStep } from "../../interpreter/instruction.ts";
 import { authorsOf, dependsOnTiming, quorumOf } from "../../interpreter/wait-rule.ts";
 import type { EventsWait } from "../../interpreter/wait-rule.ts";
 import type { Task } from "../../task.ts";
+import { nowOf } from "../../time/time-source.ts";
 import { abortWatch, abortedError, vetoError } from "../../wait/aborts.ts";
 import type { Aborts, SessionWait } from "../../wait/aborts.ts";
 import { waitFor } from "../../wait/watch.ts";
@@ -88,7 +89,7 @@ export class StepWaits {
       atDeadline: () =>
         new ProtocolError({
           code: "Timeout",
-          what: `the expected abort from ${missing.join(", ")} did not arrive by epoch ${deadline}`,
+          what: `the expected abort from ${missing.join(", ")} did not arrive by epoch ${Math.floor(deadline)}`,
           todo: "Start a new session when these devices are reachable",
           where: wait.place,
           missing,
@@ -106,7 +107,7 @@ export class StepWaits {
     const count = (this.#sleeps.get(label) ?? 0) + 1;
     this.#sleeps.set(label, count);
     // The end is stored, so that a restart does not begin the sleep again.
-    const deadline = yield* secret.pause(`${session.id} ${label} ${count}`, time.epoch() + epochs);
+    const deadline = yield* secret.pause(`${session.id} ${label} ${count}`, nowOf(time) + epochs);
     const wait = { ...waitAt(label), ...(veto && { aborts: () => vetoes(label, veto.by) }) };
     const aborted = abortWatch(wait);
     const error = yield* waitFor({
@@ -140,7 +141,7 @@ export class StepWaits {
     if (wait === undefined) {
       // One deadline covers the step's events to all members of a family.
       const slot = `${label} ${iteration} out`;
-      const deadline = this.#deadlines.get(slot) ?? this.#env.time.epoch() + within;
+      const deadline = this.#deadlines.get(slot) ?? nowOf(this.#env.time) + within;
       this.#deadlines.set(slot, deadline);
       return { ...aborted, deadline, atDeadline: () => "late" };
     }
@@ -171,6 +172,6 @@ export class StepWaits {
 
   #deadline(within: number, isOptional: boolean): number {
     const { time, minDeadline = 0 } = this.#env;
-    return Math.max(time.epoch() + within, isOptional ? 0 : minDeadline);
+    return Math.max(nowOf(time) + within, isOptional ? 0 : minDeadline);
   }
 }

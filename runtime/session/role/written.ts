@@ -24,6 +24,7 @@ export function clockFrom(time: TimeSource, epoch: number): TimeSource {
   if (ahead <= 0) return time;
   return {
     epoch: () => time.epoch() + ahead,
+    fraction: () => time.fraction?.() ?? 0,
     at: (due, callback, order) => time.at(due - ahead, callback, order),
   };
 }

@@ -1,0 +1,9 @@
+/** The events that a device's relay or server holds for it, and that it has not applied yet. */
+
+/** While there are such events, the device offers no invitation, starts no action and lets no wait time out. */
+export interface Backlog {
+  /** Must become false after a bounded time, even if the relay does not answer. */
+  isUnread(): boolean;
+  /** Calls back when `isUnread` may have changed. Returns how to unsubscribe. */
+  watch(wake: () => void): () => void;
+}
