@@ -16,6 +16,7 @@ export const REASONS = [
   "Conflict",
   "LockLost",
   "ClockSkew",
+  "Orphaned",
   "Paused",
   "Closed",
   "ServerFull",

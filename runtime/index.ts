@@ -7,6 +7,7 @@ export type {
   SessionRun,
   Starting,
 } from "./session/open/session-runner.ts";
+export type { Orphan } from "./session/journal/orphan.ts";
 export { localAgents } from "./session/open/local.ts";
 export { withVersions } from "./session/open/versions.ts";
 export type { Invitation, Invitations } from "./session/open/invitations.ts";

@@ -7,7 +7,7 @@ import { ProtocolError } from "../dsl/errors.ts";
 import type { ErrorPlace } from "../dsl/errors.ts";
 
 /** Why a task is waiting. */
-interface Pause {
+export interface Pause {
   /** Arranges for `resume` to be called once, asynchronously, when the task can continue. */
   readonly until: (resume: () => void) => void;
   /** The events or epochs that it waits for. Absent while the device is busy with local work. */
@@ -16,6 +16,8 @@ interface Pause {
   readonly isAsking?: true;
   /** The step whose function keeps the device busy. */
   readonly acting?: ErrorPlace;
+  /** It waits for a write to the device's storage, which nothing may interrupt. */
+  readonly isWriting?: true;
 }
 
 /** What a waiting role needs in order to continue. */
@@ -37,7 +39,7 @@ export interface WakeCondition {
 export type Task<Result> = Generator<Pause, Result, void>;
 
 /** Awaits the value. The task pauses only for a promise. */
-export function* settled<T>(value: Awaitable<T>): Task<T> {
+export function* settled<T>(value: Awaitable<T>, kind?: Pick<Pause, "isWriting">): Task<T> {
   if (!isPromise(value)) return value;
   let take = (): T => {
     throw new TypeError("a task resumed before its promise settled");
@@ -51,8 +53,13 @@ export function* settled<T>(value: Awaitable<T>): Task<T> {
     };
     void Promise.resolve(value).then(succeed, fail).then(resume);
   };
-  yield { until };
+  yield { until, ...kind };
   return take();
+}
+
+/** Awaits a write to the device's storage. */
+export function stored(write: Awaitable<void>): Task<void> {
+  return settled(write, { isWriting: true });
 }
 
 /** Like `then`, but synchronous if `value` is not a promise. */

@@ -11,57 +11,72 @@ import type { Watch } from "./watch.ts";
 /** Calls the function. Its signal is created on first use. */
 type Run<Value> = (signal: () => AbortSignal) => Awaitable<Value>;
 
+/** How the function ended. */
+type Settled<Value> =
+  | { readonly status: "answered"; readonly answer: Value }
+  | { readonly status: "threw"; readonly error: unknown };
+
 /**
- * The function's signal fires when it has answered or is no longer needed. Anything that it returns or throws after
- * that is ignored.
+ * The function's signal fires when it has answered or is no longer needed.
  *
  * @param needed ends when the answer is no longer needed
- * @returns the answer, or the result of `needed`
- * @throws what the function throws while it is needed
+ * @param onLate receives what the function returns or throws after that, or after the task was dropped
+ * @returns how the function ended, or the result of `needed`
  */
 export function* answerOf<Value, Over>(
   run: Run<Value>,
   needed: Watch<Over, Over>,
-): Task<{ readonly answer: Value } | { readonly over: Over }> {
+  onLate?: (end: Settled<Value>) => void,
+): Task<Settled<Value> | { readonly status: "over"; readonly over: Over }> {
   let controller: AbortController | undefined;
   let onChange = (): void => undefined;
-  const returned = run(() => {
-    if (controller === undefined) {
-      controller = new AbortController();
-      onChange();
-    }
-    return controller.signal;
-  });
+  let returned: Awaitable<Value>;
+  try {
+    returned = run(() => {
+      if (controller === undefined) {
+        controller = new AbortController();
+        onChange();
+      }
+      return controller.signal;
+    });
+  } catch (error) {
+    return { status: "threw", error };
+  }
   if (!isPromise(returned)) {
     controller?.abort();
-    return { answer: returned };
+    return { status: "answered", answer: returned };
   }
-  let answer: { readonly take: () => Value } | undefined;
-  const fail = (error: unknown): void => {
-    const take = (): never => {
-      throw error;
-    };
-    answer = { take };
-  };
-  const done = returned.then((value) => void (answer = { take: () => value }), fail);
-  // An immediate answer is used even if the step is already over.
-  yield* settled(Promise.race([done, aMoment()]));
-  const end = yield* waitFor({
-    ...needed,
-    check: () => {
-      if (answer !== undefined) return answer;
-      const over = needed.check();
-      return over === undefined ? undefined : { over };
-    },
-    atDeadline: () => ({ over: needed.atDeadline() }),
-    listen: (wake) => {
-      onChange = wake;
-      void done.then(wake);
-      return () => undefined;
-    },
-    // A function that has not read its signal is taken to be computing, not waiting for input.
-    isBusy: () => controller === undefined,
-  });
-  controller?.abort();
-  return "take" in end ? { answer: end.take() } : end;
+  let result: Settled<Value> | undefined;
+  let status: "waiting" | "taken" | "over" = "waiting";
+  const done = Promise.resolve(returned).then(
+    (answer) => (result = { status: "answered", answer }),
+    (error: unknown) => (result = { status: "threw", error }),
+  );
+  try {
+    // An immediate answer is used even if the step is already over.
+    yield* settled(Promise.race([done, aMoment()]));
+    const end = yield* waitFor({
+      ...needed,
+      check: () => {
+        if (result !== undefined) return result;
+        const over = needed.check();
+        return over === undefined ? undefined : ({ status: "over", over } as const);
+      },
+      atDeadline: () => ({ status: "over", over: needed.atDeadline() }) as const,
+      listen: (wake) => {
+        onChange = wake;
+        void done.then(wake);
+        return () => undefined;
+      },
+      // A function that has not read its signal is taken to be computing, not waiting for input.
+      isBusy: () => controller === undefined,
+    });
+    status = end.status === "over" ? "over" : "taken";
+    return end;
+  } finally {
+    // A simulated crash drops the task without a signal, and must run none of the user's code.
+    if (status !== "waiting" || needed.signals.some(({ aborted }) => aborted))
+      (controller ??= new AbortController()).abort();
+    if (status !== "taken") void done.then(onLate);
+  }
 }

@@ -4,7 +4,8 @@ import { present } from "../../../dsl/present.ts";
 import { recordStep } from "../../../runtime/event/record.ts";
 import { rolesPlayedBy } from "../../../runtime/event/session.ts";
 import { DeviceAgent } from "../../../runtime/session/open/agent.ts";
-import { eraseRole, hasEnded, roleSecretName } from "../../../runtime/session/journal/secret.ts";
+import { eraseRole } from "../../../runtime/session/journal/erase.ts";
+import { hasEnded } from "../../../runtime/session/journal/secret.ts";
 import { drive } from "../../../runtime/task.ts";
 import type { ContactsContext } from "./context.ts";
 import { ContactOutbox } from "./contact-outbox.ts";
@@ -88,10 +89,11 @@ export class OpenSession {
 
   archive(): void {
     const { device, onError } = this.#context;
+    const eraser = { device, ledger: this.agent.ledger, effects: this.agent.effects };
     this.#stop();
     for (const outbox of this.#outboxes) void outbox.close();
     for (const role of this.#roles())
-      drive(eraseRole(device, roleSecretName(this.stored.charter.session, role))).catch(onError);
+      drive(eraseRole(eraser, this.stored.charter.session, role)).catch(onError);
     this.stored.archive();
     this.#onArchived();
   }

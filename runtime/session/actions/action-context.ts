@@ -38,7 +38,7 @@ export function actionContext(
     entropy,
     ...extra,
     get idempotencyKey() {
-      return uuidOf(session.id, call, script.role, device.id);
+      return idempotencyKeyOf(env, call, false);
     },
     get signal() {
       return signal();
@@ -53,17 +53,22 @@ export function actionContext(
 }
 
 /** For a shared computation: the fields of `CommonContext`, and the agreed values by label. */
-export function commonContext({ session }: Pick<RoleEnv, "session">, known: Call): Facts {
+export function commonContext(env: RoleEnv, known: Call): Facts {
   return Object.freeze({
-    ...knownValues(session, known),
+    ...knownValues(env.session, known),
     get idempotencyKey() {
-      return uuidOf(session.id, known.call);
+      return idempotencyKeyOf(env, known.call, true);
     },
   });
 }
 
-/** A name-based UUID of version 8 (RFC 9562, section 5.8). */
-function uuidOf(...name: readonly string[]): string {
+/** A name-based UUID of version 8 (RFC 9562, section 5.8). That of a shared computation is the same on all devices. */
+export function idempotencyKeyOf(
+  { session, script, device }: RoleEnv,
+  call: string,
+  isCommon: boolean,
+): string {
+  const name = [session.id, call, ...(isCommon ? [] : [script.role, device.id])];
   const hex = toHex(labelled("aura/session/idempotency/v1", ...name));
   return hex.replace(/^(.{8})(.{4})(.{3})(.{3})(.{12}).*/, "$1-$2-8$3-8$4-$5");
 }

@@ -14,12 +14,13 @@ import { canonicalText } from "../../value/canonical.ts";
 import { restore, snapshotOf } from "../../value/snapshot.ts";
 import { answerOf } from "../../wait/user-function.ts";
 import type { Watch } from "../../wait/watch.ts";
+import type { ActionCall } from "../journal/role-effects.ts";
 import type { Notices } from "../observe/notices.ts";
 import { placeOf } from "../role/role-env.ts";
 import type { RoleEnv } from "../role/role-env.ts";
 import { branchWritten, contributionState } from "../role/written.ts";
 import { EncodedPayload, encodePayload } from "../send/payload.ts";
-import { actionContext, commonContext } from "./action-context.ts";
+import { actionContext, commonContext, idempotencyKeyOf } from "./action-context.ts";
 import { rethrowOwn } from "./own-error.ts";
 
 type Compute = Extract<Instruction, { readonly kind: "Compute" }>;
@@ -34,6 +35,10 @@ interface ActionsHooks {
       isWritten: boolean,
     ): Watch<unknown, unknown>;
   };
+  /** The role's session and its callers. */
+  readonly sessions: readonly string[];
+  /** Waits until an action may start. Throws if the session has ended. */
+  readonly mayAct: (label: string, once: boolean) => Task<void>;
   /** The action computed a value that all devices must agree on. */
   readonly onAgreed: (call: string, value: unknown) => void;
 }
@@ -66,6 +71,7 @@ export class Actions {
       firsts === undefined || isAgreed === true ? undefined : branchWritten(this.#env, firsts);
     const answer = decided === undefined ? yield* this.#answer(step, call) : { value: decided };
     if (answer === undefined) return { kind: "Overtaken" };
+    if (step.once === true) this.#env.effects.used(this.#keyOf(call), this.#hooks.sessions);
     const { value, diverged }: Answer = answer;
     if (isAgreed === true) onAgreed(call, value);
     if (decided === undefined)
@@ -82,21 +88,35 @@ export class Actions {
     return `${name} ${count}`;
   }
 
+  /** The journal key of the call's answer. */
+  #keyOf(call: string): string {
+    return `action ${this.#env.session.id} ${call}`;
+  }
+
+  #effectOf({ label, isCommon }: Compute, call: string): ActionCall {
+    const idempotencyKey = idempotencyKeyOf(this.#env, call, isCommon === true);
+    return { key: this.#keyOf(call), step: label, idempotencyKey };
+  }
+
   /** `undefined` if the step ended without this device's part. */
   *#answer(step: Compute, call: string): Task<Answer | undefined> {
-    const { session, secret } = this.#env;
-    const { open, once, writes, purpose } = step;
+    const { secret, effects } = this.#env;
+    const { label, open, once, writes, purpose, isCommon } = step;
     const state = open === undefined ? "open" : contributionState(this.#env, open);
     if (state === "passed") return undefined;
-    const key = `action ${session.id} ${call}`;
+    const key = this.#keyOf(call);
     const entry = secret.journal.recovered(key);
     const earlier = this.#earlier(step, entry);
     if (earlier !== undefined && (once === true || purpose === "branch")) return earlier;
     if (once === true) {
       secret.requireJournal();
+      yield* this.#hooks.mayAct(label, true);
+      effects.intend(this.#effectOf(step, call));
       yield* secret.journal.flush();
     }
-    const answer = yield* this.#call(step, call, state === "written");
+    // A shared computation has no access to the device. A `once` action is checked again, because the flush takes time.
+    if (once === true || isCommon !== true) yield* this.#hooks.mayAct(label, once === true);
+    const answer = yield* this.#call(step, call, state === "written", earlier !== undefined);
     if (earlier !== undefined || answer === undefined) return earlier;
     if (!isJournalled(step)) return answer;
     if (writes === undefined) return yield* this.#record(step, key, answer.value);
@@ -118,7 +138,12 @@ export class Actions {
     return written && { value: new EncodedPayload(written.payload) };
   }
 
-  *#call(step: Compute, call: string, isWritten: boolean): Task<Answer | undefined> {
+  *#call(
+    step: Compute,
+    call: string,
+    isWritten: boolean,
+    isReplay: boolean,
+  ): Task<Answer | undefined> {
     const { label, action, to, open, isCommon, facts, turns } = step;
     const known = { facts, turns, call };
     const receiver = to === undefined ? {} : { to };
@@ -129,10 +154,17 @@ export class Actions {
           ? commonContext(this.#env, known)
           : actionContext(this.#env, known, signal, receiver),
       );
-    const end = yield* asAction(
-      answerOf(run, this.#hooks.waits.answerWatch(label, open, isWritten)),
-    );
-    if ("answer" in end) return { value: end.answer };
+    const { effects } = this.#env;
+    const watch = this.#hooks.waits.answerWatch(label, open, isWritten);
+    const effect = step.once === true ? this.#effectOf(step, call) : undefined;
+    if (effect !== undefined) effects.began(effect);
+    const end = yield* answerOf(run, watch, (late) => {
+      if (effect !== undefined || !(isReplay || isCommon === true))
+        effects.late(effect ?? this.#effectOf(step, call), late, effect !== undefined);
+    });
+    if (effect !== undefined && end.status !== "over") effects.ended(effect, end);
+    if (end.status === "answered") return { value: end.answer };
+    if (end.status === "threw") return rethrowOwn(end.error);
     if (end.over instanceof ProtocolError) throw end.over;
     return undefined;
   }
@@ -164,12 +196,4 @@ export class Actions {
 function isJournalled({ once, writes, purpose, isAgreed }: Compute): boolean {
   if (once === true || writes?.isSealed === true) return true;
   return (purpose === "value" || purpose === "branch") && isAgreed !== true;
-}
-
-function* asAction<Result>(task: Task<Result>): Task<Result> {
-  try {
-    return yield* task;
-  } catch (error) {
-    return rethrowOwn(error);
-  }
 }

@@ -119,6 +119,7 @@ export class RoleAbort {
       sessions,
       signals,
       time: env.time,
+      backlog: env.backlog,
       aborts: (isOptional) => this.aborts(from, isOptional),
       onWaiting: (condition) => this.#hooks.notices.waiting(condition),
       place: placeOf(env, label),

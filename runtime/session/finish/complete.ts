@@ -76,7 +76,7 @@ export function* complete(
   if (caller === undefined && !records.isCompleted()) {
     const error = (yield* confirm(role, step, commitment)) ?? (yield* stay(role, step, options));
     if (error !== undefined) throw abort.abort(error);
-    yield* settled(options.save?.(returned.result));
+    yield* settled(env.effects.saving(options.save?.(returned.result)));
   }
   caller?.callees.push(role);
   if (commitment !== undefined && !records.isCompleted()) writeConfirmed(role, commitment);

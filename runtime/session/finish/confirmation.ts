@@ -30,6 +30,7 @@ export class Confirmation {
   readonly #peers: readonly Peer[];
   /** Roles that no step can continue without. */
   readonly #required: ReadonlySet<string>;
+  readonly #dispensable: ReadonlySet<string>;
   /** The agreed events that this role has counted. */
   readonly #agreed: AgreedEvent[] = [];
   #isDue = false;
@@ -44,7 +45,13 @@ export class Confirmation {
     const nodes = new Map(
       Object.values(scripts).map((script) => [script.role, allNodes(script.steps)]),
     );
-    const partial = [...nodes.values()].flat().filter(isEventWait).filter(isPartial);
+    const all = [...nodes.values()].flat();
+    const partial = all.filter(isEventWait).filter(isPartial);
+    const isNeeded = (role: string): boolean =>
+      all.some(
+        (node) => "from" in node && node.from === role && !partial.some((wait) => wait === node),
+      );
+    this.#dispensable = new Set(partial.map(({ from }) => from).filter((role) => !isNeeded(role)));
     const hasAllScripts = Object.keys(session.participants).every((role) => nodes.has(role));
     this.#required = new Set(
       hasAllScripts
@@ -64,6 +71,11 @@ export class Confirmation {
    */
   isOptional(role: string): boolean {
     return !this.#required.has(role);
+  }
+
+  /** Whether every step that waits for the role can continue without it, and there is such a step. */
+  isDispensable(role: string): boolean {
+    return this.#dispensable.has(role);
   }
 
   /** The role continues with these agreed events. Peers can object until `deadline`. */

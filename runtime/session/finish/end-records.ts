@@ -17,6 +17,8 @@ export class EndRecords {
   readonly #players: ReadonlySet<string>;
   /** Cached, because every wait asks after every event. */
   #aborts: readonly SignedEvent[] | undefined;
+  /** Also those whose past is incomplete. */
+  #recorded: readonly SignedEvent[] | undefined;
 
   constructor(env: Env) {
     this.#env = env;
@@ -32,7 +34,7 @@ export class EndRecords {
 
   /** Drops the cached aborts. */
   invalidate(): void {
-    this.#aborts = undefined;
+    [this.#aborts, this.#recorded] = [undefined, undefined];
   }
 
   /**
@@ -77,13 +79,35 @@ export class EndRecords {
     return { ...this.aborts(), decided: this.#validAborts().some(isEnd) && !this.isCompleted() };
   }
 
+  /**
+   * The aborts, if the ledger has this role's own, or one of a single-device role that `stops` it. The abort may have
+   * overtaken earlier events: that is too early to continue without its author, but not too early to stop.
+   */
+  recorded(stops: (abort: SignedEvent) => boolean): Aborts | undefined {
+    const { monitor } = this.#env;
+    const end = this.#recordedAborts().find(
+      (event) =>
+        (this.#isOwn(event) || (this.#isDecisive(event) && stops(event))) &&
+        (this.#counts(event) || monitor.judge(event).status === "waiting"),
+    );
+    if (end === undefined || this.isCompleted()) return undefined;
+    const aborts = this.aborts();
+    if (aborts.decided) return aborts;
+    return { by: [end.author], left: [], decided: true, cause: abortCauseOf(end) };
+  }
+
   #validAborts(): readonly SignedEvent[] {
+    this.#aborts ??= this.#recordedAborts().filter((event) => this.#counts(event));
+    return this.#aborts;
+  }
+
+  #recordedAborts(): readonly SignedEvent[] {
     const { ledger, session, script } = this.#env;
-    this.#aborts ??= ledger
+    this.#recorded ??= ledger
       .events({ session: session.id })
       .filter((event) => event.type === script.abort.name || isUnknownVersionRecord(event))
-      .filter((event) => this.#players.has(event.author) && this.#counts(event));
-    return this.#aborts;
+      .filter((event) => this.#players.has(event.author));
+    return this.#recorded;
   }
 
   #isOwn({ author, step }: SignedEvent): boolean {

@@ -6,7 +6,7 @@ import * as v from "valibot";
 import { ProtocolError } from "../../../dsl/errors.ts";
 import type { ErasableSecrets } from "../../event/erasable.ts";
 import { FORMAT, refuseNewer } from "../../format.ts";
-import { isPromise, settled } from "../../task.ts";
+import { isPromise, settled, stored } from "../../task.ts";
 import type { Task } from "../../task.ts";
 
 /** A page with this many characters is full. */
@@ -72,7 +72,7 @@ export class Journal {
     while (this.#unsaved.length > 0) {
       // Parallel blocks share the journal, and take turns.
       this.#saving ??= this.#savePage();
-      yield* settled(this.#saving);
+      yield* stored(this.#saving);
     }
   }
 

@@ -18,7 +18,6 @@ import { rolesPlayedBy } from "../../event/session.ts";
 import type { Session } from "../../event/session.ts";
 import { FORMAT, refuseNewer } from "../../format.ts";
 import type { Ledger } from "../../ledger/ledger.ts";
-import { recentSessions } from "../../ledger/live.ts";
 import {
   anything,
   boolean,
@@ -30,14 +29,14 @@ import {
   table,
   text,
 } from "../../schema.ts";
-import { settled } from "../../task.ts";
+import { settled, stored } from "../../task.ts";
 import type { Task } from "../../task.ts";
 import { encode, readCbor } from "../../value/cbor.ts";
 import { mutableCopy } from "../../value/plain.ts";
 import { restore } from "../../value/snapshot.ts";
 import { renewedInputs, resumedInputs, storedInputs } from "./inputs.ts";
 import type { RestoredInputs } from "./inputs.ts";
-import { Journal, isStored } from "./journal.ts";
+import { Journal } from "./journal.ts";
 
 interface RoleIdentity {
   readonly device: Device;
@@ -101,11 +100,11 @@ export function* beginSecret(
   );
   const { secret = device.random(32), pauses = {} } = before ?? {};
   let saved: StoredRole = before ?? { secret, pauses, isWhole: false };
-  const save = () => settled(store.save(name, encode(saved)));
+  const save = () => stored(store.save(name, encode(saved)));
   const pause: RoleSecret["pause"] = function* (place, end) {
     const known = saved.pauses[place];
     if (known !== undefined) return known;
-    saved = { ...saved, pauses: { ...saved.pauses, [place]: end } };
+    saved = { ...saved, pauses: { ...saved.pauses, [place]: Math.ceil(end) } };
     yield* save();
     return end;
   };
@@ -130,8 +129,8 @@ function inputsIn(saved: StoredRole, journal: Journal): unknown {
 }
 
 function* loadRole({ erasable }: Device, name: string): Task<StoredRole | undefined> {
-  const stored = yield* settled(erasable.load(name));
-  const reading = stored && readCbor(stored, { maxBytes: MAX_KEPT_BYTES, maxDepth: 34 });
+  const loaded = yield* settled(erasable.load(name));
+  const reading = loaded && readCbor(loaded, { maxBytes: MAX_KEPT_BYTES, maxDepth: 34 });
   if (reading?.ok === true) refuseNewer(`the stored record "${name}"`, reading.value);
   return reading?.ok === true && fits(storedRole, reading.value) ? reading.value : undefined;
 }
@@ -157,33 +156,6 @@ export function nestedSecret(secret: RoleSecret, identity: RoleIdentity): RoleSe
   return secret.isNew && hasActed(identity)
     ? { ...secret, derive: lostSecret(identity), requireJournal: lostSecret(identity) }
     : secret;
-}
-
-/** Erases the secret, once the ledger says that the role has ended. */
-export function* eraseSecret({ device, ledger, session, script }: RoleIdentity): Task<void> {
-  if (!hasEnded({ ledger, device: device.id }, session.id, script.role)) return;
-  yield* eraseRole(device, roleSecretName(session.id, script.role));
-}
-
-export function* eraseRole({ erasable }: Device, name: string): Task<void> {
-  if (yield* isStored(erasable, name)) yield* new Journal(erasable, name).erase();
-  yield* settled(erasable.erase(name));
-}
-
-/**
- * Erases leftover secrets: of sessions that peers aborted while this device was offline, and of roles that crashed just
- * after their last record.
- */
-export function* eraseLeftOver({
-  device,
-  ledger,
-}: Pick<RoleIdentity, "device" | "ledger">): Task<void> {
-  for (const { id, status, participants } of recentSessions(ledger)) {
-    const roles = rolesPlayedBy(participants, device.id);
-    const isDone = roles.every((role) => hasEnded({ ledger, device: device.id }, id, role));
-    if (!isDone && status !== "Aborted" && status !== "TimedOut") continue;
-    for (const role of roles) yield* eraseRole(device, roleSecretName(id, role));
-  }
 }
 
 /** Whether the device plays a role in the session that has not ended, or may yet begin. */

@@ -13,6 +13,8 @@ import { accountSays } from "../../membership/account-says.ts";
 import type { ScriptsByRole } from "../../monitor/local-types.ts";
 import { drive } from "../../task.ts";
 import type { TimeSource } from "../../time/time-source.ts";
+import type { Effects } from "../journal/effects.ts";
+import { eraseAborted } from "../journal/erase.ts";
 import { storedInputsOf } from "../journal/secret.ts";
 import { Cancellation } from "../run/cancel.ts";
 import { offeredBy } from "../sealing/offers.ts";
@@ -49,6 +51,16 @@ export class DeviceAgent {
     this.#runner = new SessionRunner(options);
     advertiseFormat(options.device, options.ledger, options.off);
     this.#runner.group = options.group?.(this);
+    eraseAborted(this.#holder, (session) => this.#runner.playing.has(session));
+  }
+
+  /** @internal */
+  get effects(): Effects {
+    return this.#runner.effects;
+  }
+
+  get #holder(): AgentOptions & { readonly effects: Effects } {
+    return { ...this.#options, effects: this.effects };
   }
 
   get device(): Device {
@@ -84,7 +96,7 @@ export class DeviceAgent {
    * @throws ProtocolError `NotAdmitted` if the device is not a member of the account
    */
   offerSealingKey(): Promise<void> {
-    return drive(offerKey(this.#options), this.#options.off);
+    return drive(offerKey(this.#holder), this.#options.off);
   }
 
   /** Waits until the sealing keys of these devices have arrived. */
@@ -121,6 +133,7 @@ export class DeviceAgent {
       ledger,
       device: device.id,
       off: this.#options.off,
+      backlog: this.#options.backlog,
       isPlaying: (session) => this.#runner.playing.has(session),
       isServedElsewhere: (digest) => this.#versions.isServedElsewhere(digest, versions),
       storedInputsOf: (session) => drive(storedInputsOf(device, session)),
@@ -168,7 +181,7 @@ export class DeviceAgent {
     const [script] = Object.values(protocol.scripts);
     if (session.digest !== protocol.digest && script !== undefined) {
       this.#runner.requireFreeRole(session);
-      return declineUnknownVersion({ ...this.#options, session }, script, reason);
+      return declineUnknownVersion({ ...this.#holder, session }, script, reason);
     }
     this.#runner.play<Params, Who, Inputs, Result>(protocol, session, {
       signal: AbortSignal.abort(new Cancellation("Declined", reason)),

@@ -7,11 +7,12 @@ import { rolesPlayedBy } from "../../event/session.ts";
 import { UNKNOWN_VERSION } from "../../event/unknown-version.ts";
 import { abortPayload } from "../../schema.ts";
 import { drive } from "../../task.ts";
+import { abortRecord } from "../finish/abort-record.ts";
+import type { Eraser } from "../journal/erase.ts";
 import { hasEnded } from "../journal/secret.ts";
 import { eraseRoleSecrets } from "../run/driver.ts";
 import { writeRecordAlone } from "../send/write.ts";
 import type { Participant } from "../send/write.ts";
-import { abortRecord } from "../finish/abort-record.ts";
 
 /**
  * Aborts each role of this device, and erases its secrets if it had joined under a version it no longer has.
@@ -19,11 +20,11 @@ import { abortRecord } from "../finish/abort-record.ts";
  * @param script of another version. Its abort event names the record, which peers of earlier releases require
  */
 export function declineUnknownVersion(
-  participant: Participant,
+  participant: Participant & Eraser,
   script: Script,
   reason?: string,
 ): void {
-  const { session, device, ledger, time } = participant;
+  const { session, device, ledger } = participant;
   const what = reason === undefined ? UNKNOWN_VERSION : `${UNKNOWN_VERSION}: ${reason}`;
   const refusal = new ProtocolError({ code: "Outdated", reason: "Declined", what, todo: "" });
   for (const role of rolesPlayedBy(session.participants, device.id)) {
@@ -34,7 +35,7 @@ export function declineUnknownVersion(
       payload: abortRecord(refusal, []),
       place: { protocol: session.protocol, role, device: device.id },
     });
-    const ended = { session, device, ledger, time, script: { ...script, role }, inputs: undefined };
+    const ended = { ...participant, script: { ...script, role }, inputs: undefined };
     // If erasing fails, eraseLeftOver tries again at the next start.
     drive(eraseRoleSecrets(ended)).catch(() => undefined);
   }

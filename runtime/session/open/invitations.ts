@@ -11,6 +11,7 @@ import type { Session } from "../../event/session.ts";
 import type { Ledger } from "../../ledger/ledger.ts";
 import { recentSessions } from "../../ledger/live.ts";
 import { withParsedParams } from "../../origin/params.ts";
+import type { Backlog } from "../../wait/backlog.ts";
 import type { RestoredInputs } from "../journal/inputs.ts";
 import { hasEnded } from "../journal/secret.ts";
 import { paramsFault } from "./arguments.ts";
@@ -46,6 +47,7 @@ export interface InvitationsOptions<Params, Who extends Participants, Device, Re
   readonly device: string;
   /** If it fires with a ProtocolError, the agent is being replaced: loops end, and `next` rejects. */
   readonly off?: AbortSignal | undefined;
+  readonly backlog?: Backlog | undefined;
   /** Whether the device is running the session. */
   readonly isPlaying: (session: string) => boolean;
   /** Whether another listener of the agent serves this version. */
@@ -73,7 +75,7 @@ export class Invitations<Params, Who extends Participants, Device, Result> {
     this.#options = options;
   }
 
-  /** The open invitations with valid params. */
+  /** The open invitations with valid params. They may include sessions whose end is still in the backlog. */
   now(): readonly Invitation<Params, Who, Device, Result>[] {
     return this.#open().filter((invitation) => this.#faultOf(invitation) === undefined);
   }
@@ -104,17 +106,18 @@ export class Invitations<Params, Who extends Participants, Device, Result> {
   ): AsyncGenerator<Invitation<Params, Who, Device, Result>, void> {
     let wake = (): void => undefined;
     const end = (): void => wake();
-    const { off } = this.#options;
+    const { off, backlog } = this.#options;
     const stopped = AbortSignal.any([signal, off].filter((each) => each !== undefined));
     for (const each of [signal, stopped]) each?.addEventListener("abort", end);
     const stop = this.#options.ledger.subscribe(({ step }) => {
       if (step === openedStep) wake();
     });
+    const unwatch = backlog?.watch(end);
     try {
       for (;;) {
         if (signal?.aborted === true || off?.reason instanceof ProtocolError) return;
         const changed = new Promise<void>((resolve) => (wake = resolve));
-        const invitation = await this.#first();
+        const invitation = backlog?.isUnread() === true ? undefined : await this.#first();
         if (invitation === undefined) {
           await changed;
           continue;
@@ -125,6 +128,7 @@ export class Invitations<Params, Who extends Participants, Device, Result> {
       }
     } finally {
       stop();
+      unwatch?.();
       for (const each of [signal, stopped]) each?.removeEventListener("abort", end);
     }
   }

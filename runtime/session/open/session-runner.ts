@@ -14,6 +14,10 @@ import { openSession } from "../../origin/new-session.ts";
 import { drive } from "../../task.ts";
 import { deadlineOf } from "../../time/durations.ts";
 import type { TimeSource } from "../../time/time-source.ts";
+import type { Backlog } from "../../wait/backlog.ts";
+import { Effects } from "../journal/effects.ts";
+import type { EffectsOptions } from "../journal/effects.ts";
+import type { OrphanHandlers } from "../journal/orphan.ts";
 import type { Notice, Observer } from "../observe/notices.ts";
 import { Cancellation } from "../run/cancel.ts";
 import { eraseRoleSecrets, roleTask } from "../run/driver.ts";
@@ -28,13 +32,15 @@ import { announce } from "../send/write.ts";
 import { openingParams, requirePace, requireProtocol, requireRoles } from "./arguments.ts";
 import { Feed } from "./feed.ts";
 
-export interface RunnerOptions {
+export interface RunnerOptions extends EffectsOptions {
   readonly device: Device;
   readonly ledger: Ledger;
   readonly time: TimeSource;
   readonly observe?: Observer;
   /** Shuts the agent down. It writes nothing more, and its sessions can be resumed after a restart. */
   readonly off?: AbortSignal;
+  /** Tells the agent while events that were sent to it are still being fetched. */
+  readonly backlog?: Backlog | undefined;
 }
 
 /** The outcomes of the roles that a device played. */
@@ -52,6 +58,11 @@ export type Joining<Inputs, Result> = {
    */
   readonly save?: (result: Result) => Awaitable<void>;
   /**
+   * Receives each action of this session whose answer is in no result: a `once` action if the session fails, and any
+   * action that answers when it is no longer awaited. It replaces the device's `onOrphan` for this run.
+   */
+  readonly onOrphan?: OrphanHandlers["onOrphan"];
+  /**
    * In a session with `expires`, waits for required events until then, whatever the steps' `within`. Unlike `pace`, it
    * lengthens no `wait` step. At the end, this device does not wait for devices that never took part.
    */
@@ -63,7 +74,10 @@ export type Joining<Inputs, Result> = {
       readonly inputs: Inputs;
     });
 
-type RunOptions<Result> = Pick<Joining<unknown, Result>, "signal" | "save" | "untilExpiry"> & {
+type RunOptions<Result> = Pick<
+  Joining<unknown, Result>,
+  "signal" | "save" | "onOrphan" | "untilExpiry"
+> & {
   readonly inputs?: unknown;
 };
 
@@ -101,9 +115,11 @@ export class SessionRunner {
   readonly drafts = new Drafts();
   /** The running sessions, by id. */
   readonly playing = new Map<string, SessionRun<unknown>>();
+  readonly effects: Effects;
   readonly #options: RunnerOptions;
 
   constructor(options: RunnerOptions) {
+    this.effects = new Effects(options);
     this.#options = options;
   }
 
@@ -141,6 +157,7 @@ export class SessionRunner {
       readonly signal?: AbortSignal;
       readonly observe?: Observer;
       readonly save?: (result: unknown) => Awaitable<void>;
+      readonly onOrphan?: OrphanHandlers["onOrphan"];
       readonly waitUntil?: number | undefined;
     },
   ): Promise<OutcomesByRole<Scripts>> {
@@ -158,6 +175,8 @@ export class SessionRunner {
       ...this.#options,
       ...more,
       ...refused,
+      onOrphan: more.onOrphan,
+      effects: this.effects,
       group: this.group,
       drafts: this.drafts,
       // A derived signal: Node warns of a leak when one signal has many listeners.
@@ -183,7 +202,7 @@ export class SessionRunner {
   play(
     { scripts }: { readonly scripts: ScriptsByRole },
     session: Session,
-    { inputs, signal, save, untilExpiry }: RunOptions<unknown>,
+    { inputs, signal, save, onOrphan, untilExpiry }: RunOptions<unknown>,
   ): SessionRun<unknown> {
     requireRunnable(Object.values(scripts), session);
     this.requireFreeRole(session);
@@ -208,10 +227,11 @@ export class SessionRunner {
     const signals = [cancelling.signal, ...(signal === undefined ? [] : [signal])];
     const running = this.run(session, scripts, inputs, {
       observe,
+      onOrphan,
       signal: AbortSignal.any(signals),
       waitUntil: untilExpiry === true ? session.expires : undefined,
       // All of this device's roles have the same result, so it is saved once.
-      save: (made) => (saving ??= Promise.resolve(save?.(made))),
+      ...(save && { save: (made: unknown) => (saving ??= Promise.resolve(save(made))) }),
     });
     const result = running
       .then((outcomes) => Object.values(outcomes)[0]?.result)

@@ -11,10 +11,12 @@ import type { Ledger } from "../../ledger/ledger.ts";
 import type { ScriptsByRole } from "../../monitor/local-types.ts";
 import type { SessionMonitor } from "../../monitor/monitor.ts";
 import type { TimeSource } from "../../time/time-source.ts";
+import type { Backlog } from "../../wait/backlog.ts";
+import type { RoleEffects } from "../journal/role-effects.ts";
 import type { RoleSecret } from "../journal/secret.ts";
 import type { CausalPast } from "./causal-past.ts";
 
-/** One role of one session, on one device. A call runs as a role of its own, with the caller's secret. */
+/** One role of one session, on one device. A call runs as a role of its own, with the caller's secret and effects. */
 export interface RoleEnv {
   readonly session: Session;
   readonly script: Script;
@@ -25,7 +27,9 @@ export interface RoleEnv {
   /** The device's private inputs, which actions get as `device`. */
   readonly inputs: unknown;
   readonly secret: RoleSecret;
+  readonly effects: RoleEffects;
   readonly ledger: Ledger;
+  readonly backlog: Backlog | undefined;
   readonly past: CausalPast;
   readonly monitor: SessionMonitor;
   readonly time: TimeSource;

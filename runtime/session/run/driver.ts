@@ -17,7 +17,9 @@ import { withParsedParams } from "../../origin/params.ts";
 import { sideBySide } from "../../task.ts";
 import type { Task } from "../../task.ts";
 import { explainTimeout } from "../calls/params-mismatch.ts";
-import { beginSecret, eraseSecret, nestedSecret } from "../journal/secret.ts";
+import { Effects } from "../journal/effects.ts";
+import { eraseRole } from "../journal/erase.ts";
+import { beginSecret, hasEnded, nestedSecret } from "../journal/secret.ts";
 import { isSealed } from "../sealing/offers.ts";
 import { eraseKeys, missingSealingKey, renewKey } from "../sealing/one-time-keys.ts";
 import { announce } from "../send/write.ts";
@@ -34,9 +36,10 @@ import type { Stages } from "./stages.ts";
 
 /** Runs a script of any format to its end, and then erases the role's secrets. */
 export function* scriptTask<const S extends Script>(
-  options: RoleOptions & { readonly script: S },
+  given: RoleOptions & { readonly script: S },
   caller?: Stages,
 ): Task<Outcome<S>> {
+  const options = { effects: new Effects({}), ...given };
   const { digest } = options.session;
   const script = scriptUnder<S>(options.script, digest);
   const all = options.scripts && { scripts: scriptsUnder(options.scripts, digest) };
@@ -54,7 +57,9 @@ export function* scriptTask<const S extends Script>(
 
 /** Erases the secret, the journal and the sealing keys of a role that has ended. */
 export function* eraseRoleSecrets(options: RoleOptions): Task<void> {
-  yield* eraseSecret(options);
+  const { ledger, device, session, script } = options;
+  if (hasEnded({ ledger, device: device.id }, session.id, script.role))
+    yield* eraseRole(options, session.id, script.role);
   yield* eraseKeys(options, options.session);
 }
 
@@ -153,9 +158,11 @@ function* runCall(
   // On replay the callee might succeed, with events that came too late the first time.
   const key = `call ${env.session.id} ${call.label} ${call.iteration}`;
   if (journal.recovered(key) !== undefined) return { kind: "SubProtocol", result: undefined };
+  let id = "";
   try {
     const callee = yield* calls.callee(call, childSession(env.session, call));
     const { session } = callee;
+    id = session.id;
     requireRunnable([script], session);
     announce({ ...env, session });
     const scripts = calledScripts(env.scripts, call.label);
@@ -170,6 +177,7 @@ function* runCall(
     // A callee that ended because its caller did is a failure, not an absent value.
     if (!isAbsent || stages.abort.aborts().decided) return { kind: "Failed", error };
     journal.record(key, "absent");
+    env.effects.discard(id);
     return { kind: "SubProtocol", result: undefined };
   }
 }

@@ -3,6 +3,7 @@ import { ProtocolError } from "../../../dsl/errors.ts";
 import { completedStep } from "../../event/record.ts";
 import { startAgain } from "../../wait/aborts.ts";
 import type { RoleAbort } from "../finish/abort.ts";
+import type { RoleEnv } from "../role/role-env.ts";
 
 /**
  * A role that has already completed keeps its result.
@@ -11,23 +12,32 @@ import type { RoleAbort } from "../finish/abort.ts";
  * @throws ProtocolError `Timeout` if the session has already expired
  */
 export function abortAtExpiry(role: RoleAbort): () => void {
-  const { session, script, device, ledger, time } = role.env;
-  const { id, expires, protocol } = session;
-  const slot = { session: id, step: completedStep(script.role), authors: [device.id] };
-  if (expires === undefined || ledger.events(slot).length > 0) return () => undefined;
-  const expire = (todo: string = startAgain): ProtocolError =>
-    role.abort(
-      new ProtocolError({
-        code: "Timeout",
-        reason: "Expired",
-        what: `the session expired at epoch ${expires}`,
-        todo,
-        where: { protocol, role: script.role, device: device.id },
-      }),
-    );
-  if (time.epoch() >= expires)
-    throw expire(
-      `The clock of ${device.id} shows ${time.epoch()}: correct it, or start a session that expires later`,
-    );
-  return time.at(expires, () => expire());
+  const { env } = role;
+  const { session, device, time } = env;
+  if (session.expires === undefined || hasCompleted(env)) return () => undefined;
+  const todo = `The clock of ${device.id} shows ${time.epoch()}: correct it, or start a session that expires later`;
+  if (time.epoch() >= session.expires) throw role.abort(expired(env, todo));
+  return time.at(session.expires, () => role.abort(expired(env, startAgain)));
+}
+
+/** The error, if the session has expired. The timer can be late, for example after the process was suspended. */
+export function expiryError(env: RoleEnv): ProtocolError | undefined {
+  const { expires } = env.session;
+  const isExpired = expires !== undefined && env.time.epoch() >= expires && !hasCompleted(env);
+  return isExpired ? expired(env, startAgain) : undefined;
+}
+
+function hasCompleted({ ledger, session, script, device }: RoleEnv): boolean {
+  const slot = { session: session.id, step: completedStep(script.role), authors: [device.id] };
+  return ledger.events(slot).length > 0;
+}
+
+function expired({ session, script, device }: RoleEnv, todo: string): ProtocolError {
+  return new ProtocolError({
+    code: "Timeout",
+    reason: "Expired",
+    what: `the session expired at epoch ${session.expires}`,
+    todo,
+    where: { protocol: session.protocol, role: script.role, device: device.id },
+  });
 }

@@ -6,6 +6,9 @@ import type { Session } from "../../event/session.ts";
 import type { Ledger } from "../../ledger/ledger.ts";
 import type { ScriptsByRole } from "../../monitor/local-types.ts";
 import type { TimeSource } from "../../time/time-source.ts";
+import type { Backlog } from "../../wait/backlog.ts";
+import type { Effects } from "../journal/effects.ts";
+import type { OrphanHandlers } from "../journal/orphan.ts";
 import type { Observer } from "../observe/notices.ts";
 import type { CallSite } from "../role/role-env.ts";
 import type { Drafts } from "../send/draft-approval.ts";
@@ -35,6 +38,12 @@ export interface RoleOptions {
   readonly off?: AbortSignal;
   /** Stores the result. The role writes its completion record only after this has returned. */
   readonly save?: (result: unknown) => Awaitable<void>;
+  /** Receives the role's orphans, instead of the device's handler. */
+  readonly onOrphan?: OrphanHandlers["onOrphan"];
+  /** @internal */
+  readonly effects?: Effects;
+  /** @internal */
+  readonly backlog?: Backlog | undefined;
   /** No required wait times out before this epoch: see `Joining.untilExpiry`. */
   readonly waitUntil?: number | undefined;
   /** Epochs that a vetoer stays for an overdue sleeper. The simulator shortens it, since idle epochs cost heartbeats. */

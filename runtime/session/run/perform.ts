@@ -4,6 +4,7 @@ import type { Ending, Instruction, InstructionResult } from "../../interpreter/i
 import type { Task } from "../../task.ts";
 import { complete, finalAbort } from "../finish/complete.ts";
 import { send } from "../send/send.ts";
+import { untilSessionEnd } from "./session-end.ts";
 import type { Stages } from "./stages.ts";
 
 /** Calls and parallel blocks run further scripts, so the driver performs those itself. */
@@ -23,7 +24,7 @@ export function* perform(stages: Stages, instruction: Performable): Task<Instruc
     const error = stages.step === openedStep ? finalAbort(stages, label) : undefined;
     if (error !== undefined) throw error;
     stages.step = label;
-    return yield* dispatch(stages, instruction);
+    return yield* untilSessionEnd(stages, label, dispatch(stages, instruction), false);
   } catch (error) {
     return { kind: "Failed", error: abort.errorAt(label, error) };
   }
@@ -36,7 +37,9 @@ export function* performReturn(
   label: string | undefined,
 ): Task<void> {
   const { options, env, step } = stages;
-  yield* complete(stages, { result, label, lastStep: step }, options);
+  const completing = complete(stages, { result, label, lastStep: step }, options);
+  // A `save` that succeeds in time completes the role after all.
+  yield* untilSessionEnd(stages, label ?? step, completing, true);
   options.drafts?.retain(env);
 }
 

@@ -11,17 +11,21 @@ import { Confirmation } from "../finish/confirmation.ts";
 import { EndRecords } from "../finish/end-records.ts";
 import { ResultCheck } from "../finish/result-check.ts";
 import { vetoesAgainst } from "../finish/veto.ts";
+import { Effects } from "../journal/effects.ts";
+import { RoleEffects } from "../journal/role-effects.ts";
+import { hasEnded } from "../journal/secret.ts";
 import type { RoleSecret } from "../journal/secret.ts";
 import { Notices } from "../observe/notices.ts";
 import { Collectors } from "../receive/collectors.ts";
 import { Receiver } from "../receive/receive.ts";
 import { StepWaits } from "../receive/step-waits.ts";
 import { CausalPast } from "../role/causal-past.ts";
-import { clockFrom, lastEpoch } from "../role/written.ts";
 import type { RoleEnv } from "../role/role-env.ts";
+import { clockFrom, lastEpoch } from "../role/written.ts";
 import { EventWriter } from "../send/write.ts";
 import { obeySignals } from "./cancel.ts";
 import type { RoleOptions } from "./options.ts";
+import { mayAct } from "./session-end.ts";
 
 export interface Stages extends Finishing {
   readonly options: RoleOptions;
@@ -41,7 +45,7 @@ export interface Stages extends Finishing {
 /** @param caller the stages of the calling role, for a nested session */
 export function openStages(options: RoleOptions, secret: RoleSecret, caller?: Stages): Stages {
   const { observe, drafts } = options;
-  const env = roleEnv(options, secret);
+  const env = roleEnv(options, secret, caller?.env);
   const stopped = new AbortController();
   const views = new Views();
   const collectors = new Collectors(env, views, stopped.signal);
@@ -68,6 +72,8 @@ export function openStages(options: RoleOptions, secret: RoleSecret, caller?: St
     actions: new Actions(env, {
       notices,
       waits,
+      sessions: abort.sessions,
+      mayAct: (label, once) => mayAct(stages, label, once, options.off),
       onAgreed: (call, value) => results.note(call, value),
     }),
     views,
@@ -98,10 +104,20 @@ export function closeStages(stages: Stages): void {
   for (const callee of stages.callees.splice(0)) closeStages(callee);
   stages.env.past.close();
   for (const stop of stages.stops) stop();
+  if (stages.caller === undefined) endEffects(stages);
 }
 
-function roleEnv(options: RoleOptions, secret: RoleSecret): RoleEnv {
+function endEffects({ env, records, abort }: Stages): void {
+  const { effects, ledger, device, session, script } = env;
+  const failed = abort.failure === undefined ? "interrupted" : "aborted";
+  const isRecorded = hasEnded({ ledger, device: device.id }, session.id, script.role);
+  effects.end(records.isCompleted() ? "completed" : failed, isRecorded);
+}
+
+function roleEnv(options: RoleOptions, secret: RoleSecret, caller: RoleEnv | undefined): RoleEnv {
   const { session, script, scripts = { [script.role]: script }, device, inputs, ledger } = options;
+  const { effects = new Effects({}), onOrphan, backlog } = options;
+  const { journal } = secret;
   return {
     session,
     script,
@@ -110,7 +126,11 @@ function roleEnv(options: RoleOptions, secret: RoleSecret): RoleEnv {
     device,
     inputs,
     secret,
+    effects:
+      caller?.effects ??
+      new RoleEffects(effects, { session, role: script.role, journal, onOrphan }),
     ledger,
+    backlog,
     past: new CausalPast(ledger),
     monitor: new SessionMonitor({
       session,

@@ -12,13 +12,13 @@ import { factEvent } from "../../membership/propose.ts";
 import { settled } from "../../task.ts";
 import type { Task } from "../../task.ts";
 import type { TimeSource } from "../../time/time-source.ts";
-import { eraseLeftOver, hasOpenRole } from "../journal/secret.ts";
+import { eraseLeftOver } from "../journal/erase.ts";
+import type { Eraser } from "../journal/erase.ts";
+import { hasOpenRole } from "../journal/secret.ts";
 import { lastEpoch } from "../role/written.ts";
 import { fixedKeys, nameOfKey, offeredBy } from "./offers.ts";
 
-export interface Keyholder {
-  readonly device: Device;
-  readonly ledger: Ledger;
+export interface Keyholder extends Eraser {
   readonly time: TimeSource;
 }
 

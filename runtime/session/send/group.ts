@@ -131,7 +131,7 @@ export function* signedByGroup(
     (signal) => group.sign(event, session, signal(), judge),
     abortWatch(wait),
   );
-  if ("over" in end) throw end.over;
+  if (end.status !== "answered") throw end.status === "over" ? end.over : end.error;
   const payload = end.answer;
   // Peers would blame this device for an invalid signature.
   const reading = readSigned(type, { ...event, payload }, session.groupKey);

@@ -1,0 +1,51 @@
+/** A device's side effects in progress, for a shutdown that must not cut them off. */
+import { Notifier } from "../../time/notifier.ts";
+import { waitUntil } from "../../time/wait-until.ts";
+import type { OrphanHandlers } from "./orphan.ts";
+
+/** What the device knows of one role's effects. */
+export interface TrackedRole {
+  readonly options: { readonly session: { readonly id: string }; readonly role: string };
+  readonly isBusy: boolean;
+  readonly isDone: boolean;
+  abandon(): void;
+}
+
+export interface EffectsOptions extends OrphanHandlers {
+  /** @internal The device's sessions cannot resume, so an interrupted role reports all of its effects. */
+  readonly isVolatile?: boolean;
+}
+
+export class Effects {
+  readonly options: EffectsOptions;
+  /** The roles that are running or reporting, or that have reported and are not erased yet. */
+  readonly roles = new Set<TrackedRole>();
+  readonly changes = new Notifier();
+  /** Whether a `once` action has ever begun. */
+  hasBegun = false;
+  isHeld = false;
+
+  constructor(options: EffectsOptions) {
+    this.options = options;
+  }
+
+  /** Starts no further `once` action. The roles wait there until they are stopped. */
+  hold(): void {
+    this.isHeld = true;
+  }
+
+  /** Whether a `once` action, a `save` or `onOrphan` is running, or an answer is not journalled yet. */
+  get isBusy(): boolean {
+    return [...this.roles].some(({ isBusy }) => isBusy);
+  }
+
+  /** Resolves when `isBusy` is false. */
+  async drained(): Promise<void> {
+    await waitUntil(() => !this.isBusy, this.changes);
+  }
+
+  /** Reports the running `once` actions as unknown, for a process that may exit now. A later answer is reported too. */
+  abandon(): void {
+    for (const role of this.roles) role.abandon();
+  }
+}

@@ -1,0 +1,111 @@
+/** Erases the secret and the journal of a role that has ended, once its orphans have been reported. */
+import { ProtocolError } from "../../../dsl/errors.ts";
+import type { SessionState } from "../../account/sessions.ts";
+import type { Device } from "../../event/device.ts";
+import { completedStep, openedStep, readRecord, recordStep } from "../../event/record.ts";
+import { rolesPlayedBy } from "../../event/session.ts";
+import type { Ledger } from "../../ledger/ledger.ts";
+import { recentSessions } from "../../ledger/live.ts";
+import { drive, settled } from "../../task.ts";
+import type { Task } from "../../task.ts";
+import { waitUntil } from "../../time/wait-until.ts";
+import { Effects } from "./effects.ts";
+import type { TrackedRole } from "./effects.ts";
+import { Journal, isStored } from "./journal.ts";
+import { RoleEffects } from "./role-effects.ts";
+import { hasEnded, roleSecretName } from "./secret.ts";
+
+export interface Eraser {
+  readonly device: Device;
+  readonly ledger: Ledger;
+  readonly effects?: Effects;
+}
+
+/** If the role, one of its `once` actions or `onOrphan` is still running, this happens later, in the background. */
+export function* eraseRole(eraser: Eraser, session: string, role: string): Task<void> {
+  const { device, effects = new Effects({}) } = eraser;
+  const name = roleSecretName(session, role);
+  const known = (): readonly TrackedRole[] =>
+    [...effects.roles].filter(
+      ({ options }) => options.session.id === session && options.role === role,
+    );
+  const isDone = (): boolean => known().every((each) => each.isDone);
+  const journal = new Journal(device.erasable, name);
+  const wasStored = yield* isStored(device.erasable, name);
+  if (wasStored && known().length === 0 && (yield* isReadable(journal)) && known().length === 0)
+    reportJournal({ ...eraser, effects }, session, role, journal);
+  if (!isDone()) {
+    // If erasing fails, the next start tries again.
+    waitUntil(isDone, effects.changes)
+      .then(() => drive(eraseRole({ ...eraser, effects }, session, role)))
+      .catch(() => undefined);
+    return;
+  }
+  if (wasStored) yield* journal.erase();
+  yield* settled(device.erasable.erase(name));
+  for (const each of known()) effects.roles.delete(each);
+}
+
+/**
+ * Erases leftover secrets: of sessions that peers aborted while this device was not running them, and of roles that
+ * crashed just after their last record.
+ */
+export function* eraseLeftOver(
+  eraser: Eraser,
+  sessions: readonly SessionState[] = recentSessions(eraser.ledger),
+): Task<void> {
+  const { device, ledger } = eraser;
+  for (const { id, status, participants } of sessions) {
+    const roles = rolesPlayedBy(participants, device.id);
+    const isDone = roles.every((role) => hasEnded({ ledger, device: device.id }, id, role));
+    if (!isDone && status !== "Aborted" && status !== "TimedOut") continue;
+    for (const role of roles) yield* eraseRole(eraser, id, role);
+  }
+}
+
+/** Erases a role's leftovers as soon as an abort arrives for a session that the device is not running. */
+export function eraseAborted(
+  eraser: Eraser & { readonly off?: AbortSignal },
+  isPlaying: (session: string) => boolean,
+): void {
+  const { ledger, off } = eraser;
+  const erase = function* (id: string): Task<void> {
+    const session = ledger.state.session(id);
+    if (session !== undefined && off?.aborted !== true) yield* eraseLeftOver(eraser, [session]);
+  };
+  const stop = ledger.subscribe(({ session, step }) => {
+    // If erasing fails, the next start tries again.
+    if (recordStep(step)?.kind === "aborted" && !isPlaying(session))
+      drive(erase(session), off).catch(() => undefined);
+  });
+  off?.addEventListener("abort", stop);
+}
+
+/** A damaged journal, or one of a newer format, must not stop the erasure. */
+function* isReadable(journal: Journal): Task<boolean> {
+  try {
+    yield* journal.recover();
+    return true;
+  } catch (error) {
+    if (error instanceof ProtocolError) return false;
+    throw error;
+  }
+}
+
+/** Reports the orphans of a role that ran before a restart. */
+function reportJournal(
+  { device, ledger, effects }: Required<Eraser>,
+  id: string,
+  role: string,
+  journal: Journal,
+): void {
+  const records = ledger.events({ session: id, step: openedStep }).map(readRecord);
+  const opened = records.find((record) => record.kind === "opened");
+  if (opened === undefined) return;
+  const session = { ...opened.session, account: ledger.account, origin: opened.origin };
+  const left = new RoleEffects(effects, { session, role, journal });
+  const completion = { session: id, step: completedStep(role), authors: [device.id] };
+  const isCompleted = ledger.events(completion).length > 0;
+  if (isCompleted) left.assumeUsed();
+  left.end(isCompleted ? "completed" : "aborted", true);
+}

@@ -1,0 +1,87 @@
+/** Orphans, the actions whose answer is in no result, and how they reach the application. */
+import type { Awaitable } from "../../../dsl/action.ts";
+import { ProtocolError } from "../../../dsl/errors.ts";
+import type { Session } from "../../event/session.ts";
+import { isPromise } from "../../task.ts";
+
+/** How an action ended. It is `"unknown"` if the device stopped while the action was running. */
+export type ActionEnd =
+  | { readonly status: "answered"; readonly answer: unknown }
+  | { readonly status: "threw"; readonly error: unknown }
+  | { readonly status: "unknown" };
+
+/**
+ * An action whose answer is in no result, so that the application must undo or record its side effect. After a crash
+ * it can be reported again, with the same `idempotencyKey`.
+ */
+export type Orphan = ActionEnd & {
+  /** For a step of a called choreography, this and `role` are the outermost caller's. */
+  readonly session: Session;
+  readonly role: string;
+  /** The step's label. */
+  readonly step: string;
+  /** The key that the action received. */
+  readonly idempotencyKey: string;
+  /** Whether the step has `once: true`. */
+  readonly once: boolean;
+  /** The role is only interrupted. If it resumes, it may use this answer or call the action again: undo nothing yet. */
+  readonly resumes: boolean;
+};
+
+export interface OrphanHandlers {
+  /** Receives each `once` action whose answer is in no result. */
+  readonly onOrphan?: ((orphan: Orphan) => Awaitable<void>) | undefined;
+  /** Receives an error with the reason `Orphaned` if `onOrphan` is absent or throws. By default it is logged. */
+  readonly onError?: ((error: ProtocolError) => void) | undefined;
+}
+
+/** Never throws or rejects. */
+export function reportOrphan(
+  orphan: Orphan,
+  { onOrphan, onError = warnHost }: OrphanHandlers,
+): Awaitable<void> {
+  const warn = (cause?: unknown): void => {
+    const error = orphanError(orphan, onOrphan !== undefined, cause);
+    try {
+      onError(error);
+    } catch {
+      warnHost(error);
+    }
+  };
+  if (onOrphan === undefined) return warn();
+  try {
+    const handled = onOrphan(orphan);
+    return isPromise(handled) ? handled.then(undefined, warn) : undefined;
+  } catch (cause) {
+    return warn(cause);
+  }
+}
+
+/** The answer may be private, so it is in a property that loggers do not print. */
+function orphanError(orphan: Orphan, hasHandler: boolean, cause: unknown): ProtocolError {
+  const { session, role, step, idempotencyKey, status, resumes } = orphan;
+  const state = resumes ? "was interrupted" : "has no result with it";
+  const error = new ProtocolError({
+    code: "Aborted",
+    reason: "Orphaned",
+    what: `an action ${status === "answered" ? "has run" : "may have run"} with the idempotency key ${idempotencyKey}, and session ${session.id} ${state}`,
+    todo: hasHandler
+      ? "See this error's cause, and fix onOrphan"
+      : "Pass onOrphan to undo or record its side effect",
+    where: { protocol: session.protocol, role, step },
+    cause,
+  });
+  return Object.defineProperty(error, "orphan", { value: orphan });
+}
+
+interface Host {
+  readonly process?: { emitWarning?(error: Error): void };
+  reportError?(error: Error): void;
+}
+
+/** Node prints a warning, and a browser logs the error. Neither stops the program. */
+function warnHost(error: Error): void {
+  const host: Host = globalThis;
+  if (host.process?.emitWarning === undefined) host.reportError?.(error);
+  else host.process.emitWarning(error);
+}

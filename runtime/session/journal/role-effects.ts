@@ -1,0 +1,202 @@
+/**
+ * Follows each `once` action of a role, and of its calls, until its answer is in the role's result or has been
+ * reported. The journal has an entry from before the action starts, so that this also holds across a restart.
+ */
+import * as v from "valibot";
+import type { Awaitable } from "../../../dsl/action.ts";
+import type { Session } from "../../event/session.ts";
+import { andThen, isPromise } from "../../task.ts";
+import { restore } from "../../value/snapshot.ts";
+import type { Effects, TrackedRole } from "./effects.ts";
+import type { Journal } from "./journal.ts";
+import { reportOrphan } from "./orphan.ts";
+import type { ActionEnd, OrphanHandlers } from "./orphan.ts";
+
+/** One call of an action. */
+export interface ActionCall {
+  /** The journal key of its answer. */
+  readonly key: string;
+  readonly step: string;
+  readonly idempotencyKey: string;
+}
+
+interface Effect {
+  readonly call: ActionCall;
+  /** Absent while the action runs. */
+  readonly end?: ActionEnd;
+  /** A restart would find all that is known of it. */
+  readonly isJournalled?: true;
+  /** The session that continued with its answer, and that session's callers. */
+  usedBy?: readonly string[] | undefined;
+  isAbandoned?: true;
+}
+
+/** How a role stopped: with a result, with an abort, or by a shutdown or a failed `save`. */
+export type RoleEnd = "completed" | "aborted" | "interrupted";
+
+interface RoleEffectsOptions extends Pick<OrphanHandlers, "onOrphan"> {
+  readonly session: Session;
+  readonly role: string;
+  readonly journal: Journal;
+}
+
+const PREFIX = "effect ";
+const REPORTED = "";
+const entryShape = v.object({ step: v.string(), idempotencyKey: v.string() });
+
+export class RoleEffects implements TrackedRole {
+  readonly options: RoleEffectsOptions;
+  readonly device: Effects;
+  /** The role's end is on the ledger, so it never resumes. */
+  isFinal = false;
+  readonly #effects = new Map<string, Effect>();
+  #end: RoleEnd | undefined;
+  #reports = 0;
+  #save: "running" | "abandoned" | "done" | undefined;
+
+  constructor(device: Effects, options: RoleEffectsOptions) {
+    [this.device, this.options] = [device, options];
+    const { journal } = options;
+    for (const name of journal.keys) {
+      const entry = journal.recovered(name) ?? REPORTED;
+      if (!name.startsWith(PREFIX) || entry === REPORTED) continue;
+      const key = name.slice(PREFIX.length);
+      const answer = journal.recovered(key);
+      this.#effects.set(key, {
+        call: { key, ...v.parse(entryShape, JSON.parse(entry)) },
+        end:
+          answer === undefined
+            ? { status: "unknown" }
+            : { status: "answered", answer: restore(answer) },
+        isJournalled: true,
+      });
+    }
+    device.roles.add(this);
+  }
+
+  get isBusy(): boolean {
+    const isOpen = [...this.#effects.values()].some(({ isJournalled }) => !isJournalled);
+    return isOpen || this.#reports > 0 || this.#save === "running";
+  }
+
+  /** The role has stopped, and nothing is left to report. */
+  get isDone(): boolean {
+    return this.#end !== undefined && !this.isBusy;
+  }
+
+  /** Call before the journal's last flush before the action. */
+  intend({ key, step, idempotencyKey }: ActionCall): void {
+    this.options.journal.record(PREFIX + key, JSON.stringify({ step, idempotencyKey }));
+  }
+
+  began(call: ActionCall): void {
+    this.device.hasBegun = true;
+    this.#effects.set(call.key, { call });
+  }
+
+  /** The action ended while it was awaited. If it threw, the role fails with its error, which is the report. */
+  ended(call: ActionCall, end: ActionEnd): void {
+    if (end.status === "answered") this.#effects.set(call.key, { call, end });
+    else this.#effects.delete(call.key);
+    this.#review();
+  }
+
+  /** The role continues with the journalled answer, in the first of these sessions. */
+  used(key: string, usedBy: readonly string[]): void {
+    const effect = this.#effects.get(key);
+    if (effect !== undefined) this.#effects.set(key, { ...effect, usedBy, isJournalled: true });
+    this.#review();
+  }
+
+  /** The role continues without the result of this nested session. */
+  discard(session: string): void {
+    for (const effect of this.#effects.values())
+      if (effect.usedBy?.includes(session) === true) effect.usedBy = undefined;
+  }
+
+  /** An action ended when it was no longer awaited. */
+  late(call: ActionCall, end: ActionEnd, once: boolean): void {
+    const { onOrphan, journal } = this.options;
+    // An action that resumes usually throws only because its signal fired.
+    const isNews = end.status === "answered" || (once && !this.#resumes);
+    if (once) this.#effects.delete(call.key);
+    if (once && this.#end === undefined) journal.record(PREFIX + call.key, REPORTED);
+    // The device's handler gets no other answers, because those of built-in protocols hold key shares.
+    if (isNews && (once || onOrphan !== undefined)) this.#report(call, end, once);
+    this.#review();
+  }
+
+  /** Follows the role's `save`. If that succeeds, the effects are in a result, whatever happens to the role. */
+  saving(saved: Awaitable<void>): Awaitable<void> {
+    const finish = (save?: "done"): void => {
+      this.#save = save;
+      this.#review();
+    };
+    this.#save = isPromise(saved) ? "running" : undefined;
+    if (isPromise(saved))
+      void saved.then(
+        () => finish("done"),
+        () => finish(),
+      );
+    return saved;
+  }
+
+  /** @param isRecorded whether the role's end is on the ledger */
+  end(end: RoleEnd, isRecorded: boolean): void {
+    [this.#end, this.isFinal] = [end, isRecorded];
+    this.#review();
+  }
+
+  /** For a role that completed before a restart: its result had the journalled answers. */
+  assumeUsed(): void {
+    for (const effect of this.#effects.values())
+      if (effect.end?.status === "answered") effect.usedBy = [];
+  }
+
+  abandon(): void {
+    if (this.#save === "running") this.#save = "abandoned";
+    for (const effect of this.#effects.values()) {
+      if (effect.end !== undefined || effect.isAbandoned) continue;
+      effect.isAbandoned = true;
+      this.#report(effect.call, { status: "unknown" }, true, this.#end ?? "interrupted");
+    }
+    this.#review();
+  }
+
+  get #resumes(): boolean {
+    return this.#resumesAfter(this.#end);
+  }
+
+  #resumesAfter(end: RoleEnd | undefined): boolean {
+    return end !== undefined && !this.isFinal && this.device.options.isVolatile !== true;
+  }
+
+  /** Once the role has stopped, reports the finished actions that neither a result nor a later run accounts for. */
+  #review(): void {
+    if (this.#end !== undefined && this.#save !== "running") {
+      const hasResult = this.#end === "completed" || this.#save === "done";
+      const isPaused = this.#end === "interrupted" && this.#resumes;
+      for (const [key, { call, end, usedBy, isJournalled }] of this.#effects) {
+        if (end === undefined) continue;
+        this.#effects.delete(key);
+        const isKept = isPaused ? isJournalled === true : hasResult && usedBy !== undefined;
+        if (!isKept) this.#report(call, end, true);
+      }
+    }
+    if (this.isDone && !this.isFinal) this.device.roles.delete(this);
+    this.device.changes.notify();
+  }
+
+  #report(call: ActionCall, end: ActionEnd, once: boolean, roleEnd = this.#end): void {
+    const { options } = this.device;
+    const { session, role, onOrphan = options.onOrphan } = this.options;
+    const { step, idempotencyKey } = call;
+    const resumes = this.#resumesAfter(roleEnd);
+    const orphan = { session, role, step, idempotencyKey, once, resumes, ...end };
+    this.#reports += 1;
+    void andThen(reportOrphan(orphan, { ...options, onOrphan }), () => {
+      this.#reports -= 1;
+      this.#review();
+    });
+  }
+}

@@ -1,0 +1,80 @@
+/** Keeps a role from starting an action, or from waiting for a user's promise, once its session has ended. */
+import type { ProtocolError } from "../../../dsl/errors.ts";
+import type { SignedEvent } from "../../event/envelope.ts";
+import { recordStep } from "../../event/record.ts";
+import { aMoment, settled } from "../../task.ts";
+import type { Task } from "../../task.ts";
+import { abortWatch, abortedError } from "../../wait/aborts.ts";
+import { interruptible } from "../../wait/interrupt.ts";
+import { waitFor } from "../../wait/watch.ts";
+import { abortCauseOf } from "../finish/abort-record.ts";
+import type { Finishing } from "../finish/complete.ts";
+import { placeOf } from "../role/role-env.ts";
+import { expiryError } from "./expiry.ts";
+
+/** Whether the abort of a single-device role stops this role. */
+type Stops = (abort: SignedEvent, role: Finishing) => boolean;
+
+/** A role can complete without another that every step can do without. */
+const stopsWaits: Stops = ({ step }, { confirmation }) =>
+  !confirmation.isDispensable(recordStep(step)?.role ?? "");
+
+/** An `abort` step comes after the steps before it, also those of a role that is behind. */
+const stopsActions: Stops = (abort, role) =>
+  stopsWaits(abort, role) && abortCauseOf(abort)?.reason !== "AbortStep";
+
+/**
+ * Waits until the device has read its backlog. The action must start before the task pauses again.
+ *
+ * @throws ProtocolError if the session has ended
+ */
+export function* mayAct(
+  role: Finishing,
+  label: string,
+  once: boolean,
+  off: AbortSignal | undefined,
+): Task<void> {
+  const { backlog, effects } = role.env;
+  const check = (): ProtocolError | true | undefined => {
+    const isHeld = backlog?.isUnread() === true || (once && effects.device.isHeld);
+    return sessionEnd(role, label, once ? () => true : stopsActions) ?? (isHeld ? undefined : true);
+  };
+  // A task is dropped at its next pause.
+  if (off?.aborted === true) yield* settled(aMoment());
+  const end = check() ?? (yield* waitFor({ ...abortWatch(role.abort.waitAt(label)), check }));
+  if (end !== true) throw end;
+}
+
+/**
+ * Runs a part of the role that may wait for a user's promise.
+ *
+ * @param isPatient whether the promise gets a moment longer even if this device has ended the role itself
+ */
+export function untilSessionEnd<Result>(
+  role: Finishing,
+  label: string,
+  task: Task<Result>,
+  isPatient: boolean,
+): Task<Result> {
+  const { abort } = role;
+  return interruptible(task, {
+    wait: () => abort.waitAt(label),
+    end: () => sessionEnd(role, label, stopsWaits),
+    isUrgent: () => !isPatient && abort.signals.some(({ aborted }) => aborted),
+    abort: (error) => abort.abort(error),
+  });
+}
+
+/** The error, if this device knows that the role's session or a calling one has ended. */
+function sessionEnd(role: Finishing, label: string, stops: Stops): ProtocolError | undefined {
+  for (let level: Finishing | undefined = role; level !== undefined; level = level.caller) {
+    const each = level;
+    const aborts = each.records.recorded((abort) => stops(abort, each));
+    const error =
+      each.abort.failure ??
+      (aborts && abortedError(aborts, placeOf(role.env, label), role.notices.blamed())) ??
+      expiryError(each.env);
+    if (error !== undefined) return error;
+  }
+  return undefined;
+}

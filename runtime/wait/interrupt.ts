@@ -1,0 +1,67 @@
+/** Ends a task that is waiting for a user's promise, such as an `accept`, an asynchronous schema or `save`. */
+import type { ProtocolError } from "../../dsl/errors.ts";
+import type { Pause, Task } from "../task.ts";
+import { nowOf } from "../time/time-source.ts";
+import { abortWatch } from "./aborts.ts";
+import type { SessionWait } from "./aborts.ts";
+import { waitFor } from "./watch.ts";
+
+/** Epochs that a promise still gets. A check that is about to finish can name the culprit of a peer's abort. */
+const GRACE = 2;
+
+export interface Interruption {
+  readonly wait: () => SessionWait;
+  /** The error, if the session has ended. */
+  readonly end: () => ProtocolError | undefined;
+  /** Whether the promise gets no more time. */
+  readonly isUrgent: () => boolean;
+  /** Aborts the role, and returns its first error. */
+  readonly abort: (error: ProtocolError) => ProtocolError;
+}
+
+/**
+ * Runs the task. Its waits for events end by themselves.
+ *
+ * @throws ProtocolError the session's end, after dropping the task
+ */
+export function* interruptible<Result>(task: Task<Result>, by: Interruption): Task<Result> {
+  const running: Iterator<Pause, Result, void> = task;
+  try {
+    for (;;) {
+      const next = running.next();
+      if (next.done === true) return next.value;
+      const { wake, acting, isWriting } = next.value;
+      if (wake === undefined && acting === undefined && isWriting === undefined)
+        yield* awaitPromise(next.value, by);
+      else yield next.value;
+    }
+  } finally {
+    running.return?.();
+  }
+}
+
+function* awaitPromise({ until }: Pause, { wait, end, isUrgent, abort }: Interruption): Task<void> {
+  let isSettled = false;
+  let wake = (): void => undefined;
+  until(() => {
+    isSettled = true;
+    wake();
+  });
+  const watch = {
+    ...abortWatch(wait()),
+    listen: (listener: () => void) => {
+      wake = listener;
+      return () => undefined;
+    },
+    isBusy: () => true,
+  };
+  const error = yield* waitFor({ ...watch, check: () => isSettled || end() });
+  if (error === true) return;
+  const isInTime = yield* waitFor({
+    ...watch,
+    check: () => isSettled || (isUrgent() ? false : undefined),
+    deadline: nowOf(watch.time) + GRACE,
+    atDeadline: () => false,
+  });
+  if (!isInTime) throw abort(error);
+}
