@@ -15,6 +15,8 @@ export type Waiter = RolePlace & WakeCondition;
 
 /** What a role asks of the world around it. */
 interface Surroundings {
+  /** Whether time passes while a user's function keeps the role busy. */
+  readonly isSlow: boolean;
   readonly hasPower: () => boolean;
   /** Plans the next turn of a role that can go on. */
   readonly resume: (run: () => void) => void;
@@ -109,7 +111,8 @@ export class SimulatedRole {
     const { value } = next;
     const goOn = (): void => this.#step(task);
     this.#wake = value.wake;
-    if (value.wake === undefined) this.#world.busy(value.until, goOn);
+    const isPassing = this.#world.isSlow && value.acting !== undefined;
+    if (value.wake === undefined && !isPassing) this.#world.busy(value.until, goOn);
     else value.until(() => this.#world.resume(goOn));
   }
 }

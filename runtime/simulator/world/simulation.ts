@@ -2,44 +2,47 @@
  * A simulated world, decided by one seed: an account of devices, each with its own clock, disk and replica
  * of the ledger, on a network that has its faults. What runs on them is what runs on real devices.
  */
-import type { Script } from "../../../dsl/projection/script.ts";
 import { ProtocolError } from "../../../dsl/errors.ts";
+import { present } from "../../../dsl/present.ts";
+import type { Script } from "../../../dsl/projection/script.ts";
+import type { AccountRoster } from "../../account/authority.ts";
 import { seededEntropy } from "../../crypto/entropy.ts";
 import type { Device } from "../../event/device.ts";
 import { memorySecrets } from "../../event/erasable.ts";
 import type { ErasableSecrets } from "../../event/erasable.ts";
-import type { AccountRoster } from "../../account/authority.ts";
-import { keysOf, rosterOf, votesOf } from "./keys.ts";
-import { keepSecret } from "../../membership/voting-memory.ts";
 import { membersOf } from "../../event/session.ts";
 import type { Session } from "../../event/session.ts";
+import { keepSecret } from "../../membership/voting-memory.ts";
 import type { ScriptsByRole } from "../../monitor/local-types.ts";
+import { withSealingSecret } from "../../parties/sealing.ts";
+import type { Orphan } from "../../session/journal/orphan.ts";
 import type { Observer } from "../../session/observe/notices.ts";
+import { scriptTask } from "../../session/run/driver.ts";
+import type { RoleOptions } from "../../session/run/options.ts";
+import type { Outcome } from "../../session/run/outcome-type.ts";
 import { isSealed } from "../../session/sealing/offers.ts";
 import { offerKey } from "../../session/sealing/one-time-keys.ts";
-import { scriptTask } from "../../session/run/driver.ts";
-import { aMoment, drive } from "../../task.ts";
-import type { Task } from "../../task.ts";
-import type { Outcome } from "../../session/run/outcome-type.ts";
 import { announce } from "../../session/send/write.ts";
 import { replicate } from "../../sync/replicator.ts";
 import type { Replicator } from "../../sync/replicator.ts";
+import { aMoment, drive } from "../../task.ts";
+import type { Task } from "../../task.ts";
+import type { End, Trial } from "../trial.ts";
+import { beginTrial } from "./begin-trial.ts";
+import type { Begun } from "./begin-trial.ts";
 import { Chance } from "./chance.ts";
 import { SimulatedDevice, unknownDevice } from "./device.ts";
 import { SimulatedDisk } from "./disk.ts";
 import { SimulatedGroup } from "./group.ts";
+import { keysOf, rosterOf, votesOf } from "./keys.ts";
 import { SimulatedNetwork } from "./network.ts";
 import type { NetworkOptions, NetworkStats } from "./network.ts";
-import { withSealingSecret } from "../../parties/sealing.ts";
 import { sealingSecretOf } from "./parties.ts";
 import { SimulatedRole } from "./role.ts";
 import type { Waiter } from "./role.ts";
 import { SimulatedTimeSource, SimulationScheduler } from "./scheduler.ts";
 import type { Strategy } from "./scheduler.ts";
 import { strategies } from "./strategies.ts";
-import type { End, Trial } from "../trial.ts";
-import { beginTrial } from "./begin-trial.ts";
-import type { Begun } from "./begin-trial.ts";
 
 export interface SimulationOptions {
   /** Decides what happens first: `in-order` where not given. */
@@ -61,6 +64,15 @@ export interface SimulationOptions {
   readonly drawn?: (device: string, secret: Uint8Array) => void;
   /** Told of all that the roles do. */
   readonly notice?: Observer;
+  /** Receives each action whose answer is in no result. By default they are ignored. */
+  readonly onOrphan?: (orphan: Orphan, device: string) => void;
+  /**
+   * Time passes while any function of the user runs, not only one that has read its signal. The functions must then
+   * wait on their device's clock alone.
+   */
+  readonly slowFunctions?: boolean;
+  /** @internal Replaces options of a role, each time that it starts. */
+  readonly roleOptions?: (options: RoleOptions) => Partial<RoleOptions>;
   /** The script that a device runs for one of its roles: another than the given one where it errs. */
   readonly scriptOf?: (script: Script, device: SimulatedDevice, session: Session) => Script;
 }
@@ -299,6 +311,8 @@ export class Simulation {
   async #runWhile(goOn: () => boolean, until?: number): Promise<void> {
     for (;;) {
       if (this.#asking.size > 0) await aMoment();
+      // An answer that is ready may still be passing through the runtime's own promises.
+      if (this.#options.slowFunctions === true) await aMoment().then(aMoment);
       if (this.#busy > 0) await this.#untilFree();
       else if (!goOn() || !this.scheduler.step(until)) return;
     }
@@ -352,11 +366,11 @@ export class Simulation {
     group: SimulatedGroup,
   ): SimulatedRole {
     const { keys, time } = device;
-    const { notice: observe, scriptOf } = this.#options;
+    const { notice: observe, scriptOf, onOrphan, roleOptions, slowFunctions } = this.#options;
     const script = scriptOf?.(part.script, device, part.session) ?? part.script;
     const play = function* (signal: AbortSignal): Task<Outcome> {
-      const { ledgers, keeper } = device;
-      const ledger = ledgers.get(part.session.id) ?? device.ledger;
+      const { ledgers, keeper, ledger: account } = device;
+      const ledger = ledgers.get(part.session.id) ?? account;
       const inputs = part.inputs(keys, time, keeper);
       const drafts = group.draftsOf(device.id);
       const world = {
@@ -371,11 +385,18 @@ export class Simulation {
         group,
         drafts,
         maxVetoStay: 600,
+        // A restart replaces the ledger: what happens in a process that has crashed reaches nobody.
+        onOrphan: (orphan: Orphan) => {
+          const isAlive = device.state !== "off" && device.disk?.hasPower !== false;
+          if (isAlive && device.ledger === account) onOrphan?.(orphan, device.id);
+        },
+        ...present({ observe }),
       };
-      return yield* scriptTask(observe === undefined ? world : { ...world, observe });
+      return yield* scriptTask({ ...world, ...roleOptions?.(world) });
     };
     const { scheduler } = this;
     const played = new SimulatedRole({ device: device.id, role: script.role }, play, {
+      isSlow: slowFunctions === true,
       hasPower: () => device.disk?.hasPower ?? true,
       resume: (run) => {
         scheduler.plan({ kind: "resume", actor: device.id }, () => device.act(run));
