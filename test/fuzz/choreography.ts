@@ -19,9 +19,10 @@ const simple = {
 } as const;
 const deep = { ...simple, choice: 4, rec: 3, parallel: 1, call: 1 } as const;
 
-/** The choreography of a seed. */
-export function randomChoreography(seed: number): Global {
-  const roles = { p: "one", q: "one", r: "one", f: "many" } as const;
+const allRoles = { p: "one", q: "one", r: "one", f: "many" } as const;
+
+/** The choreography of a seed. It has `p`, `q` and some of the other roles. */
+export function randomChoreography(seed: number, roles: Global["roles"] = allRoles): Global {
   return new Maker(new Chance(seed, "choreography"), roles).global("fuzz", 3);
 }
 
