@@ -1,22 +1,23 @@
 /** Invites devices and guardians, and the new device of a recovery. */
 import type { Duration } from "../../dsl/duration.ts";
-import { recoveringRoster } from "../../protocols/recovery/account.ts";
+import { ProtocolError } from "../../dsl/errors.ts";
 import type { Asking } from "../../protocols/index.ts";
-import { changedByHand } from "../../runtime/membership/by-hand.ts";
+import { recoveringRoster } from "../../protocols/recovery/account.ts";
 import type { Member, VotingKey } from "../../runtime/index.ts";
+import { changedByHand } from "../../runtime/membership/by-hand.ts";
 import { lossesIn } from "../../runtime/membership/loss.ts";
 import { because } from "../../runtime/membership/proposal-notes.ts";
 import { epochsOf } from "../../runtime/time/durations.ts";
+import { nowOf } from "../../runtime/time/time-source.ts";
 import { askWhileWanted } from "../account/asking.ts";
 import { partsOf } from "../account/device.ts";
 import { askPolicy } from "../account/policy.ts";
 import { invite } from "../network/invitation.ts";
 import type { DeviceInvitation, Inviting } from "../network/invitation.ts";
-import type { OpenDevice } from "./lifecycle.ts";
 import { devicesAhead, leftBehind } from "./left-behind.ts";
+import type { OpenDevice } from "./lifecycle.ts";
 import { DAY } from "./options.ts";
 import { relayAccess } from "./platform.ts";
-import { ProtocolError } from "../../dsl/errors.ts";
 
 /** Options of `Home.invite` and `Home.recover`. */
 export interface InviteOptions {
@@ -203,7 +204,7 @@ export class DeviceInvitations {
       time,
       admit,
       relay,
-      expires: time.epoch() + epochs,
+      expires: Math.ceil(nowOf(time)) + epochs,
       access: relayAccess(options, storage.disk),
       roster: () => ledger.state.roster,
       onError: options.onError,

@@ -1,10 +1,17 @@
 /** Between parties an epoch is a second, whatever each one's clock counts. */
+import { nowOf } from "../../runtime/time/time-source.ts";
 import type { TimeSource } from "../../runtime/time/time-source.ts";
 
 export function inSeconds(time: TimeSource): TimeSource {
   const { epochMs = 1000 } = time;
+  const isContinuous = time.fraction !== undefined;
+  const now = (): number => (nowOf(time) * epochMs) / 1000;
   return {
-    epoch: () => Math.floor((time.epoch() * epochMs) / 1000),
-    at: (second, callback, order) => time.at(Math.ceil((second * 1000) / epochMs), callback, order),
+    epoch: () => Math.floor(now()),
+    fraction: () => (isContinuous ? now() % 1 : 0),
+    at: (second, callback, order) => {
+      const epoch = (second * 1000) / epochMs;
+      return time.at(isContinuous ? epoch : Math.ceil(epoch), callback, order);
+    },
   };
 }

@@ -1,6 +1,7 @@
 /** Every wait ends with its session, also one for the user's own function, and none ends early. */
 import * as v from "valibot";
 import { afterEach, describe, expect, it, vi } from "vitest";
+import { inSeconds } from "../../../agent/parties/seconds.ts";
 import { accepted, rejected } from "../../../dsl/action.ts";
 import { event } from "../../../dsl/event.ts";
 import { wallClock } from "../../../runtime/index.ts";
@@ -129,6 +130,19 @@ describe.each([1, 2500, 4000, 4999])("%i ms into an epoch of five seconds", (ela
     expect(await stateOf(run)).toBe("running");
     await vi.advanceTimersByTimeAsync(20);
     expect(await stateOf(run)).toEqual(end && expect.objectContaining(end));
+  });
+
+  it("so does a wait between parties, who count seconds", async () => {
+    const protocol = protocolOf({
+      customer: scriptOf("customer"),
+      shop: scriptOf("shop", sleep("Cool", "3s")),
+    });
+    const { shop } = shopWorld(protocol, { time: inSeconds(clock()) });
+    const run = shop.start(protocol, { participants: { customer: "customer", shop: "shop" } });
+    await vi.advanceTimersByTimeAsync(2990);
+    expect(await stateOf(run)).toBe("running");
+    await vi.advanceTimersByTimeAsync(20);
+    expect(await stateOf(run)).toBeUndefined();
   });
 
   it("an expiry is at least its duration away", () => {
