@@ -47,9 +47,16 @@ export function* waitFor<Answer, Late>(watch: Watch<Answer, Late>): Task<Answer 
   let isHeld = false;
   let wakeUp = (): void => undefined;
   let disarm = (): void => undefined;
-  const stops = subscribe(watch, () => {
+  // A change of the backlog alone is no news for observers.
+  let isNews = true;
+  const wake = (): void => {
     changes += 1;
     wakeUp();
+  };
+  const unwatch = watch.backlog?.watch(wake);
+  const stops = subscribe(watch, () => {
+    isNews = true;
+    wake();
   });
   const since = time.epoch();
   const condition = (): WakeCondition => conditionOf(watch, since);
@@ -75,7 +82,9 @@ export function* waitFor<Answer, Late>(watch: Watch<Answer, Late>): Task<Answer 
       if (isDue(watch)) return atDeadline();
       // The backlog's end wakes a wait that is past its deadline.
       isHeld = watch.backlog?.isUnread() === true && nowOf(time) >= deadline;
-      onWaiting(condition);
+      const mustTell = isNews;
+      isNews = false;
+      if (mustTell) onWaiting(condition);
       const asking = isBusy === undefined ? {} : ({ isAsking: true } as const);
       yield isBusy?.() === true
         ? { until, acting: watch.place }
@@ -83,6 +92,7 @@ export function* waitFor<Answer, Late>(watch: Watch<Answer, Late>): Task<Answer 
     }
   } finally {
     disarm();
+    unwatch?.();
     for (const stop of stops) stop();
   }
 }
@@ -97,11 +107,10 @@ export function isDue({
 }
 
 function subscribe(
-  { ledger, sessions, signals, listen, backlog }: Watch<unknown, unknown>,
+  { ledger, sessions, signals, listen }: Watch<unknown, unknown>,
   wake: () => void,
 ): readonly (() => void)[] {
   const others = listen === undefined ? [] : [listen(wake)];
-  if (backlog !== undefined) others.push(backlog.watch(wake));
   for (const signal of signals) signal.addEventListener("abort", wake);
   return [
     ...others,
