@@ -19,6 +19,8 @@ export const REASONS = [
   "Orphaned",
   "Paused",
   "Closed",
+  "HandshakeTimeout",
+  "OutcomeUnknown",
   "ServerFull",
   "ServerClosing",
   "ServerRestarted",

@@ -15,3 +15,8 @@ export function inSeconds(time: TimeSource): TimeSource {
     },
   };
 }
+
+/** The first whole second at which so many have passed. */
+export function secondAfter(time: TimeSource, seconds: number): number {
+  return seconds === 0 ? time.epoch() : Math.ceil(nowOf(time)) + seconds;
+}

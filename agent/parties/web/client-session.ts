@@ -1,34 +1,39 @@
 /** One client session: the handshake, the run, and the exchange of the last events. */
+import type { Duration } from "../../../dsl/duration.ts";
 import { ProtocolError } from "../../../dsl/errors.ts";
 import { present } from "../../../dsl/present.ts";
 import { sealingKeyOf } from "../../../runtime/crypto/hpke.ts";
 import { signatures } from "../../../runtime/crypto/signature.ts";
 import { systemEntropy as random } from "../../../runtime/crypto/system-entropy.ts";
 import { memorySecrets } from "../../../runtime/event/erasable.ts";
-import { printable } from "../../../runtime/event/show.ts";
 import type { Receipt } from "../../../runtime/receipt/receipt.ts";
 import { SessionRunner } from "../../../runtime/session/open/session-runner.ts";
-import type { Observer } from "../../../runtime/session/observe/notices.ts";
+import type { Notice, Observer } from "../../../runtime/session/observe/notices.ts";
 import { isSealed } from "../../../runtime/session/sealing/offers.ts";
 import type { TimeSource } from "../../../runtime/time/time-source.ts";
 import { wallClock } from "../../../runtime/time/wall-clock.ts";
 import { withSealingSecret } from "../../../runtime/parties/sealing.ts";
 import type { AnyProtocol } from "../../../runtime/parties/requirements.ts";
-import { inSeconds } from "../seconds.ts";
+import { inSeconds, secondAfter } from "../seconds.ts";
+import {
+  cancelled,
+  finalError,
+  invalid,
+  refused,
+  slowHandshake,
+  unfinished,
+} from "./client-errors.ts";
 import { ClientSocket } from "./client-socket.ts";
 import { FINISHED, subprotocolOf } from "./web-frames.ts";
 import type { Frame } from "./web-frames.ts";
 import { Link } from "./link.ts";
+import { LinkBacklog } from "./link-backlog.ts";
 import { SERVER, participantsOf } from "./roles.ts";
 import { completedStep } from "../../../runtime/event/record.ts";
 import { rolesPlayedBy } from "../../../runtime/event/session.ts";
-import type { Session } from "../../../runtime/event/session.ts";
-import type { Ledger } from "../../../runtime/ledger/ledger.ts";
+import { epochsOf } from "../../../runtime/time/durations.ts";
 import { Notifier } from "../../../runtime/time/notifier.ts";
 import { waitUntil } from "../../../runtime/time/wait-until.ts";
-import { reasonNamed } from "../../../dsl/reasons.ts";
-import { translateRefusal } from "../../../runtime/compat/abort-reasons.ts";
-import { abortCauseOf } from "../../../runtime/session/finish/abort-record.ts";
 import { cancelRun } from "../../../runtime/session/run/cancel.ts";
 
 export interface ClientSessionOptions {
@@ -36,7 +41,8 @@ export interface ClientSessionOptions {
   readonly role: string | readonly string[];
   readonly credential?: string | undefined;
   readonly params?: unknown;
-  readonly signal?: AbortSignal;
+  readonly signal: AbortSignal;
+  readonly handshakeTimeout?: number | Duration;
   readonly observe?: Observer;
   readonly time?: TimeSource;
 }
@@ -47,6 +53,9 @@ interface Joined {
   readonly link: Link;
   readonly runner: SessionRunner;
 }
+
+/** How long a client whose session has failed keeps reconnecting, to tell the server. */
+const FAREWELL_SECONDS = 10;
 
 export class ClientSession {
   readonly #protocol: AnyProtocol;
@@ -59,6 +68,8 @@ export class ClientSession {
   #joined: Joined | undefined;
   #failure: unknown;
   #isClosed = false;
+  /** Whether the server's session can have a side effect, or has had one. A server of version 0.2 does not say. */
+  #hasEffects: boolean | undefined;
 
   constructor(protocol: AnyProtocol, options: ClientSessionOptions) {
     [this.#protocol, this.#options] = [protocol, options];
@@ -66,39 +77,78 @@ export class ClientSession {
   }
 
   async run(): Promise<unknown> {
-    const { role, signal } = this.#options;
     try {
-      await this.#connect();
-      await this.#until(() => this.#joined !== undefined, signal);
-      if (this.#joined === undefined) throw cancelled(signal);
-      const { id, link, runner } = this.#joined;
-      const participants = participantsOf(this.#protocol, [role].flat(), id);
-      const run = runner.start(this.#protocol, { ...this.#options, participants });
-      const result = await run.result.finally(() => link.finish());
-      await this.#until(() => false, signal);
-      if (isCompleted(link.party.ledger, run.session)) return result;
-      throw link.isPeerDone ? unfinished(link.party.ledger, run.session) : cancelled(signal);
-    } catch (error) {
-      // An open connection stays until the server has the abort.
-      if (this.#joined?.link.isDone !== true || this.#socket?.isOpen !== true) this.#close(error);
-      throw this.#failure ?? error;
+      return await this.#play(await this.#handshake());
+    } catch (thrown) {
+      const joined = this.#joined;
+      const mayHaveActed =
+        joined?.link.party.session !== undefined &&
+        (this.#hasEffects !== false || joined.runner.effects.hasBegun);
+      const error = finalError(this.#failure ?? thrown, mayHaveActed);
+      void this.#leave();
+      throw error;
     }
   }
 
-  async receipt(): Promise<Receipt> {
-    await this.#until(() => false);
+  /** Call once `run` has ended. Returns nothing if no session was opened. */
+  async receipt(): Promise<Receipt | undefined> {
     const party = this.#joined?.link.party;
-    if (party?.session === undefined) throw this.#failure;
+    if (party?.session === undefined) return undefined;
+    await this.#until(() => false);
     const { makeReceipt } = await import("../../../runtime/receipt/make.ts");
     return makeReceipt(party.ledger, party.session.id);
   }
 
-  async #connect(): Promise<void> {
-    const { url, role, credential } = this.#options;
-    const { scripts, digest } = this.#protocol;
-    const sealingKey = isSealed(Object.values(scripts))
+  async #handshake(): Promise<Joined> {
+    const [{ signal, handshakeTimeout = 60 }, time] = [this.#options, this.#time];
+    const seconds = epochsOf("handshakeTimeout", handshakeTimeout, time);
+    const deadline = secondAfter(time, seconds);
+    // An invalid clock must throw here, and not in a socket's listener.
+    time.at(deadline, () => undefined)();
+    const sealingKey = isSealed(Object.values(this.#protocol.scripts))
       ? await sealingKeyOf(this.#sealingSecret)
       : undefined;
+    try {
+      if (!signal.aborted) this.#connect(sealingKey);
+    } catch (error) {
+      throw invalid(
+        "cannot open a WebSocket",
+        "Check that this platform has WebSockets, and that an https page uses a wss URL",
+        error,
+      );
+    }
+    await this.#until(() => this.#joined !== undefined, signal, deadline);
+    if (signal.aborted) throw cancelled(signal);
+    if (this.#joined === undefined || this.#isClosed) throw slowHandshake(seconds);
+    return this.#joined;
+  }
+
+  async #play({ id, link, runner }: Joined): Promise<unknown> {
+    const { role, signal } = this.#options;
+    const participants = participantsOf(this.#protocol, [role].flat(), id);
+    const run = runner.start(this.#protocol, { ...this.#options, participants });
+    const result = await run.result.finally(() => link.finish());
+    await this.#until(() => false, signal);
+    if (this.#hasServerCompleted()) return result;
+    // This side has completed, so it can write no abort. Only leaving stops the server.
+    this.#close();
+    const written = link.party.ledger.events({ session: run.session.id, authors: [SERVER] });
+    throw link.isPeerDone ? unfinished(written) : cancelled(signal);
+  }
+
+  /** The connection stays until the server has the abort. A lost one is restored only if that can prevent a side effect. */
+  async #leave(): Promise<void> {
+    const link = this.#joined?.link;
+    if (link?.isDone === true && (this.#socket?.isOpen === true || this.#hasEffects === true)) {
+      const deadline = this.#time.epoch() + FAREWELL_SECONDS;
+      if (await this.#until(() => link.isDelivered, undefined, deadline)) return;
+    }
+    this.#close();
+  }
+
+  #connect(sealingKey: Uint8Array | undefined): void {
+    const { url, role, credential } = this.#options;
+    const { digest } = this.#protocol;
     const [token, key] = [random(32), this.#signing.publicKey];
     const hello: Frame = {
       type: "hello",
@@ -117,17 +167,17 @@ export class ClientSession {
           ? hello
           : { type: "resume", token, have: this.#joined.link.received },
       ping: () => this.#joined?.link.flush(),
+      onLoss: () => this.#joined?.link.detach(),
       onFailure: (error) => this.#close(error),
       onFrame: (frame, send) => {
-        if (frame.type === "refusal")
-          throw new ProtocolError({
-            code: frame.code,
-            reason: reasonNamed(frame.reason ?? translateRefusal(frame.what)) ?? "Failed",
-            what: printable(frame.what),
-            todo: printable(frame.todo),
-          });
-        if (frame.type === "welcome")
+        if (frame.type === "refusal") {
+          this.#hasEffects = frame.hasActed ?? this.#hasEffects;
+          throw refused(frame);
+        }
+        if (frame.type === "welcome") {
+          this.#hasEffects = frame.hasEffects;
           (this.#joined ??= this.#join(frame, sealingKey)).link.attach(send, frame.have);
+        }
         if (frame.type === "events" && this.#joined !== undefined)
           this.#receive(this.#joined.link, frame);
         this.#changes.notify();
@@ -137,12 +187,13 @@ export class ClientSession {
 
   #join(welcome: Frame<"welcome">, sealingKey: Uint8Array | undefined): Joined {
     const [id, signing] = [welcome.client, this.#signing];
-    const link = new Link({ id, key: signing.publicKey, sealingKey }, { ...welcome, id: SERVER });
+    const backlog = new LinkBacklog(this.#time, () => this.#socket?.isOpen === true);
+    const self = { id, key: signing.publicKey, sealingKey };
+    const link = new Link(self, { ...welcome, id: SERVER }, backlog);
     const device = withSealingSecret(
       { id, signing, random, erasable: memorySecrets() },
       this.#sealingSecret,
     );
-    const { observe } = this.#options;
     return {
       id,
       link,
@@ -150,9 +201,21 @@ export class ClientSession {
         device,
         ledger: link.party.ledger,
         time: this.#time,
-        ...present({ observe }),
+        backlog,
+        isVolatile: true,
+        observe: (notice) => this.#observe(notice),
       }),
     };
+  }
+
+  #observe(notice: Notice): void {
+    const { observe, signal } = this.#options;
+    try {
+      observe?.(notice);
+    } catch (error) {
+      // A cancellation runs in an event listener, where nothing would catch it.
+      if (!signal.aborted && !this.#isClosed) throw error;
+    }
   }
 
   #receive(link: Link, frame: Frame<"events">): void {
@@ -165,48 +228,34 @@ export class ClientSession {
     if (link.isDone && link.isPeerDone && link.isDelivered) this.#close();
   }
 
+  #hasServerCompleted(): boolean {
+    const { session, ledger } = this.#joined?.link.party ?? {};
+    return (
+      session !== undefined &&
+      rolesPlayedBy(session.participants, SERVER).every((role) => {
+        const slot = { session: session.id, step: completedStep(role), authors: [SERVER] };
+        return ledger?.events(slot)[0] !== undefined;
+      })
+    );
+  }
+
   #close(failure?: unknown): void {
     if (this.#isClosed) return;
-    [this.#isClosed, this.#failure] = [true, failure];
+    this.#isClosed = true;
     this.#socket?.close(FINISHED);
-    for (const run of this.#joined?.runner.playing.values() ?? [])
-      cancelRun(run, "Disconnected", "the connection was lost");
+    // Once the server has completed, this side has every event and finishes alone.
+    if (!this.#hasServerCompleted()) {
+      this.#failure = failure;
+      for (const run of this.#joined?.runner.playing.values() ?? [])
+        cancelRun(run, "Disconnected", "the connection was lost");
+    }
+    this.#joined?.link.backlog.clear();
     this.#changes.notify();
   }
 
-  /** Also returns when the session is closed. */
-  #until(condition: () => boolean, signal?: AbortSignal): Promise<boolean> {
-    return waitUntil(() => condition() || this.#isClosed, { watch: this.#changes.watch, signal });
+  /** Also returns true when the session is closed. */
+  #until(condition: () => boolean, signal?: AbortSignal, epoch = Infinity): Promise<boolean> {
+    const [{ watch }, deadline] = [this.#changes, { time: this.#time, epoch }];
+    return waitUntil(() => condition() || this.#isClosed, { watch, signal, deadline });
   }
-}
-
-function isCompleted(ledger: Ledger, { id, participants }: Session): boolean {
-  return rolesPlayedBy(participants, SERVER).every(
-    (role) =>
-      ledger.events({ session: id, step: completedStep(role), authors: [SERVER] }).length > 0,
-  );
-}
-
-/** A server whose `save` throws writes neither a completion nor an abort. */
-function unfinished(ledger: Ledger, { id }: Session): ProtocolError {
-  const [cause] = ledger
-    .events({ session: id, authors: [SERVER] })
-    .flatMap((event) => abortCauseOf(event) ?? []);
-  return new ProtocolError({
-    code: "Aborted",
-    reason: cause?.reason ?? "SaveFailed",
-    detail: cause?.detail,
-    what: "the server did not complete its role",
-    todo: "See the server's onError for the cause",
-  });
-}
-
-function cancelled(signal: AbortSignal | undefined): ProtocolError {
-  return new ProtocolError({
-    code: "Aborted",
-    reason: "Cancelled",
-    detail: typeof signal?.reason === "string" ? signal.reason : undefined,
-    what: "the session was cancelled before the server answered",
-    todo: "Call connect again to start a new one",
-  });
 }

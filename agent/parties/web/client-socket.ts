@@ -1,8 +1,10 @@
 /** A client's connection to the server. It gives up once the server no longer keeps the session. */
 import { ProtocolError } from "../../../dsl/errors.ts";
+import { printable } from "../../../runtime/event/show.ts";
 import type { TimeSource } from "../../../runtime/time/time-source.ts";
 import { ReconnectingSocket } from "../../network/reconnecting-socket.ts";
-import { MAX_FRAME_BYTES, RESUME_SECONDS, readFrame, writeFrame } from "./web-frames.ts";
+import type { ConnectionLoss } from "../../network/reconnecting-socket.ts";
+import { MAX_FRAME_BYTES, RESUME_SECONDS, TRY_LATER, readFrame, writeFrame } from "./web-frames.ts";
 import type { Frame } from "./web-frames.ts";
 
 interface ClientSocketOptions {
@@ -13,6 +15,8 @@ interface ClientSocketOptions {
   /** `send` writes to the connection that the frame came on. */
   readonly onFrame: (frame: Frame, send: (frame: Frame) => void) => void;
   readonly ping: () => void;
+  /** A connection was lost. Another may follow. */
+  readonly onLoss: () => void;
   readonly onFailure: (error: unknown) => void;
 }
 
@@ -24,6 +28,7 @@ export class ClientSocket {
   readonly #options: ClientSocketOptions;
   readonly #socket: ReconnectingSocket;
   #heardAt = -Infinity;
+  #wasTurnedAway = false;
 
   constructor(options: ClientSocketOptions) {
     const { url, subprotocol, time, greeting, ping } = options;
@@ -34,12 +39,13 @@ export class ClientSocket {
       settings: OPTIONS,
       time,
       pingInterval: PING_SECONDS,
-      patience: () => PATIENCE,
+      // The server is silent while it authenticates. The handshake has a time limit of its own.
+      patience: () => (this.#heardAt === -Infinity && this.isOpen ? Infinity : PATIENCE),
       backoff: (failures) => Math.min(failures, MAX_RETRY_SECONDS),
       greeting: () => writeFrame(greeting()),
       ping,
       onMessage: (bytes, reply) => this.#receive(bytes, reply),
-      onLoss: ({ cause }) => this.#lost(cause),
+      onLoss: (loss) => this.#lost(loss),
     });
   }
 
@@ -65,18 +71,26 @@ export class ClientSocket {
     return true;
   }
 
-  #lost(cause: string = ""): void {
-    const { url, time, onFailure } = this.#options;
+  #lost({ cause = "", closed }: ConnectionLoss): void {
+    const { url, time, onLoss, onFailure } = this.#options;
+    this.#wasTurnedAway ||= closed?.code === TRY_LATER;
     if (this.#socket.failures < FIRST_ATTEMPTS || time.epoch() < this.#heardAt + RESUME_SECONDS)
-      return;
+      return onLoss();
     this.close();
     onFailure(
-      new ProtocolError({
-        code: "InvalidState",
-        reason: "Disconnected",
-        what: `cannot connect to the server at ${new URL(url).host}${cause && ` (${cause})`}`,
-        todo: "Check that it is running and serves this protocol at that URL",
-      }),
+      this.#wasTurnedAway && this.#heardAt === -Infinity
+        ? new ProtocolError({
+            code: "InvalidState",
+            reason: "ServerFull",
+            what: "the server has too many handshakes in progress",
+            todo: "Try again later, or raise its limits.handshakes",
+          })
+        : new ProtocolError({
+            code: "InvalidState",
+            reason: "Disconnected",
+            what: `cannot connect to the server at ${new URL(url).host}${cause && ` (${printable(cause)})`}`,
+            todo: "Check that it is running and serves this protocol at that URL",
+          }),
     );
   }
 }

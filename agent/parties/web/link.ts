@@ -2,10 +2,12 @@
 import type { SignedEvent } from "../../../runtime/event/envelope.ts";
 import { PartyLedger, firstBatch, readEvents } from "../ledger.ts";
 import type { Party } from "../../../runtime/parties/roster.ts";
+import type { LinkBacklog } from "./link-backlog.ts";
 import type { Frame } from "./web-frames.ts";
 
 export class Link {
   readonly party: PartyLedger;
+  readonly backlog: LinkBacklog;
   received = 0;
   isDone = false;
   isPeerDone = false;
@@ -14,8 +16,10 @@ export class Link {
   #sent = 0;
   #acknowledged = 0;
   #isFlushDue = false;
+  #wasAttached = false;
 
-  constructor(self: Party, peer: Party) {
+  constructor(self: Party, peer: Party, backlog: LinkBacklog) {
+    this.backlog = backlog;
     this.party = new PartyLedger([self, peer], self.id, (events) => {
       const own = events.filter(({ author }) => author === self.id);
       this.#own.push(...own);
@@ -31,11 +35,24 @@ export class Link {
   attach(send: (frame: Frame) => void, have: number): void {
     this.#send = send;
     this.#sent = Math.min(have, this.#own.length);
-    if (this.#own.length > 0) this.flush();
+    if (this.#wasAttached) {
+      // Each side learns from the other's first message whether it has missed anything.
+      this.backlog.expect();
+      this.flush();
+    }
+    this.#wasAttached = true;
+  }
+
+  /** The connection is lost. The peer may be writing events meanwhile. */
+  detach(): void {
+    if (this.#send !== undefined) this.backlog.expect();
+    this.#send = undefined;
   }
 
   /** Returns whether all events were valid. */
-  receive({ events, have, isDone }: Frame<"events">): boolean {
+  receive({ events, have, isDone, hasMore }: Frame<"events">): boolean {
+    if (hasMore === true) this.backlog.expect();
+    else this.backlog.drain();
     const read = readEvents(events);
     this.received += events.length;
     [this.#acknowledged, this.isPeerDone] = [have, isDone];
@@ -60,8 +77,9 @@ export class Link {
     do {
       const events = firstBatch(this.#own.slice(this.#sent));
       this.#sent += events.length;
-      const isDone = this.isDone && this.#sent === this.#own.length;
-      this.#send?.({ type: "events", events, have: this.received, isDone });
+      const hasMore = this.#sent < this.#own.length;
+      const isDone = this.isDone && !hasMore;
+      this.#send?.({ type: "events", events, have: this.received, isDone, hasMore });
     } while (this.#sent < this.#own.length);
   }
 }

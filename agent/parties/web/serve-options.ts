@@ -1,12 +1,15 @@
 /** The options of `serve`. */
 import type { IncomingMessage, Server } from "node:http";
 import type { Awaitable } from "../../../dsl/action.ts";
+import type { Duration } from "../../../dsl/duration.ts";
+import type { Participants } from "../../../dsl/role.ts";
 import type { Receipt } from "../../../runtime/receipt/receipt.ts";
+import type { Orphan } from "../../../runtime/session/journal/orphan.ts";
 import type { Observer } from "../../../runtime/session/observe/notices.ts";
 import type { TimeSource } from "../../../runtime/time/time-source.ts";
 import type { RolesOf } from "./roles.ts";
 
-/** The client of one session, as passed to `inputs`, `save` and `onReceipt`. */
+/** The client of one session, as passed to `inputs`, `save` and the callbacks. */
 export interface ServedClient<Params, User> {
   /** The value that `authenticate` returned. */
   readonly user: User;
@@ -16,6 +19,8 @@ export interface ServedClient<Params, User> {
   readonly params: Params;
   /** The session's id. */
   readonly session: string;
+  /** Who plays each role: `"server"`, or the id that the server gave this client. The client cannot choose. */
+  readonly participants: Participants;
 }
 
 /** Bounds on the resources that clients can use. */
@@ -39,13 +44,30 @@ export interface ServerSettings<Params, Who, Result, User> {
   readonly authenticate: (client: {
     readonly credential: string | undefined;
     readonly request: IncomingMessage;
+    /** Who will play each role, as in `ServedClient`. */
+    readonly participants: Participants;
   }) => Awaitable<User | false | null | undefined>;
   /** Stores the result before the server records its completion. */
   readonly save?: (result: Result, client: ServedClient<Params, NoInfer<User>>) => unknown;
   /** Receives the signed record of each session that has ended, completed or not. */
   readonly onReceipt?: (receipt: Receipt, client: ServedClient<Params, NoInfer<User>>) => unknown;
-  /** Receives failed sessions and errors thrown by these callbacks. By default, all but a client's faults are process warnings. */
-  readonly onError?: (error: unknown) => void;
+  /**
+   * Receives each action whose answer is in no result, such as a charge in a session that the client cancelled. Without
+   * it, `onError` gets those of `once` steps, with the reason `Orphaned`.
+   */
+  readonly onOrphan?: (orphan: Orphan, client: ServedClient<Params, NoInfer<User>>) => unknown;
+  /**
+   * Receives failed sessions and errors thrown by these callbacks, with the client unless `authenticate` failed. By
+   * default, all but a client's faults are process warnings.
+   */
+  readonly onError?: (error: unknown, client?: ServedClient<Params, NoInfer<User>>) => void;
+  /** How long a client has to greet and be authenticated: a duration, or seconds. Defaults to `"10s"`. */
+  readonly handshakeTimeout?: number | Duration;
+  /**
+   * How long `close` waits for sessions in which a `once` action or `save` has begun, and how long a `save` may outlast
+   * its client: a duration, or seconds. Defaults to `"10s"`.
+   */
+  readonly closeTimeout?: number | Duration;
   /** 32 secret bytes that sign the server's events. Defaults to a new key. */
   readonly secretKey?: Uint8Array;
   /** Bounds on handshakes, open sessions and bytes per session. */
@@ -55,6 +77,11 @@ export interface ServerSettings<Params, Who, Result, User> {
   /** Defaults to the wall clock. */
   readonly time?: TimeSource;
 }
+
+/** The options without their types. */
+export type Settings = ServerSettings<unknown, Participants, unknown, unknown> & {
+  readonly inputs?: unknown;
+};
 
 /** Options of `serve`. */
 export type ServeOptions<Params, Who, Inputs, Result, User> = ServerSettings<
@@ -73,6 +100,9 @@ export interface Service {
   readonly publicKey: string;
   /** How many sessions are open. */
   readonly sessions: number;
-  /** Aborts the open sessions and detaches from the HTTP server, which keeps running. */
+  /**
+   * Takes no new session, and aborts those without a side effect so far. The others get `closeTimeout` to finish. Then it
+   * detaches from the HTTP server, which keeps running.
+   */
   close(): Promise<void>;
 }

@@ -1,37 +1,38 @@
 /** The server's side of one authenticated client's session. It outlives a dropped connection. */
-import type { WebSocket } from "ws";
+import { WebSocket } from "ws";
 import type { ProtocolErrorReason } from "../../../dsl/errors.ts";
 import { present } from "../../../dsl/present.ts";
-import type { Participants } from "../../../dsl/role.ts";
-import { toHex } from "../../../runtime/crypto/hash.ts";
-import type { Device } from "../../../runtime/event/device.ts";
-import { makeReceipt } from "../../../runtime/receipt/make.ts";
-import { cancelRun } from "../../../runtime/session/run/cancel.ts";
-import { DeviceAgent } from "../../../runtime/session/open/agent.ts";
-import type { TimeSource } from "../../../runtime/time/time-source.ts";
-import { sameValue } from "../../../runtime/value/canonical.ts";
+import { nodesWithin } from "../../../runtime/monitor/local-types.ts";
 import type { AnyProtocol } from "../../../runtime/parties/requirements.ts";
+import { hasEnded } from "../../../runtime/session/journal/secret.ts";
+import { secondAfter } from "../seconds.ts";
 import { FINISHED, RESUME_SECONDS, readFrame, writeFrame } from "./web-frames.ts";
 import type { Frame } from "./web-frames.ts";
 import { Link } from "./link.ts";
+import { LinkBacklog } from "./link-backlog.ts";
+import { ended, refuse } from "./refusals.ts";
+import type { Refusal } from "./refusals.ts";
 import { participantsOf } from "./roles.ts";
-import type { ServedClient, ServerSettings } from "./serve-options.ts";
+import { ServerRole } from "./server-role.ts";
+import type { ServerRoleOptions } from "./server-role.ts";
 
-export type Settings = ServerSettings<unknown, Participants, unknown, unknown> & {
-  readonly inputs?: unknown;
-};
-
-interface ServerSessionOptions {
-  readonly settings: Settings;
+/** A client that may open a session. */
+export interface Admitted {
   readonly protocol: AnyProtocol;
   readonly hello: Frame<"hello">;
+  /** The name that the server gave it. */
+  readonly id: string;
   readonly user: unknown;
-  readonly device: Device;
+}
+
+interface ServerSessionOptions extends Admitted, ServerRoleOptions {
   readonly sealingKey: Uint8Array | undefined;
-  readonly time: TimeSource;
   readonly maxBytes: number;
-  readonly onError: (error: unknown) => void;
-  readonly onEnd: () => void;
+  /** How long a running `save` may outlast the session. */
+  readonly saveSeconds: number;
+  readonly onEnd: (refusal: Refusal) => void;
+  /** The session has ended, and none of its actions and callbacks runs. */
+  readonly onSettled: () => void;
 }
 
 /** Each reconnection counts against the session's bytes. */
@@ -39,152 +40,135 @@ const CONNECTION_COST = 4096;
 /** How long a client may take to open its session, and to finish after the server has. */
 const [OPEN_SECONDS, FINISH_SECONDS] = [30, 3600];
 
-type Refusal = Omit<Frame<"refusal">, "type"> & { readonly reason: ProtocolErrorReason };
-
-export function refuse(socket: WebSocket, refusal: Refusal): void {
-  socket.send(writeFrame({ type: "refusal", ...refusal }));
-  socket.close();
-}
-
 export class ServerSession {
   readonly #options: ServerSessionOptions;
-  readonly #clientId: string;
   readonly #link: Link;
-  readonly #agent: DeviceAgent;
+  readonly #role: ServerRole;
   #socket: WebSocket | undefined;
-  #client: ServedClient<unknown, unknown> | undefined;
   #bytes = 0;
   #doneAt = Infinity;
   #heardAt: number;
   #cancelTimer: () => void;
-  #isStarted = false;
+  #playing: Promise<void> | undefined;
   #isEnded = false;
 
   constructor(options: ServerSessionOptions) {
-    const { device, sealingKey, hello, time, settings } = options;
+    const { device, sealingKey, hello, id, time } = options;
     this.#options = options;
-    // A fresh name makes a fresh ledger id, so that no earlier session's events can be replayed.
-    this.#clientId = `client-${toHex(device.random(12))}`;
     this.#link = new Link(
       { id: device.id, key: device.signing.publicKey, sealingKey },
-      { ...hello, id: this.#clientId },
+      { ...hello, id },
+      new LinkBacklog(time, () => this.#socket?.readyState === WebSocket.OPEN),
     );
-    this.#agent = new DeviceAgent({
-      device,
-      ledger: this.#link.party.ledger,
-      time,
-      ...present({ observe: settings.observe }),
-    });
+    this.#role = new ServerRole(options, this.#link);
     this.#heardAt = time.epoch();
     this.#cancelTimer = time.at(this.#heardAt + OPEN_SECONDS, () => this.#watch());
   }
 
   attach(socket: WebSocket, have: number): void {
-    const { device, sealingKey } = this.#options;
+    const { device, sealingKey, id, protocol, settings } = this.#options;
     const send = (frame: Frame): void => socket.send(writeFrame(frame));
     this.#socket?.terminate();
     this.#socket = socket;
     if (!this.#charge(CONNECTION_COST)) return;
     socket.on("message", (bytes: Buffer) => this.#socket === socket && this.#receive(bytes));
-    socket.on(
-      "close",
-      (code) => code === FINISHED && void this.end("Disconnected", "the client left"),
-    );
+    socket.on("close", (code) => {
+      if (code === FINISHED) this.#end("Disconnected", "the client left");
+      else if (this.#socket === socket) this.#link.detach();
+    });
     send({
       type: "welcome",
-      client: this.#clientId,
+      client: id,
       have: this.#link.received,
       key: device.signing.publicKey,
+      hasEffects: settings.save !== undefined || hasOnceStep(protocol),
       ...present({ sealingKey }),
     });
     this.#link.attach(send, have);
   }
 
-  async end(reason: ProtocolErrorReason, why: string): Promise<void> {
-    const { settings, onEnd, onError } = this.#options;
-    const [socket, client, [run]] = [this.#socket, this.#client, this.#agent.playing];
+  /** For a shutdown. A session with a side effect continues, so that the client learns of it. */
+  endUnlessActed(): void {
+    if (!this.#role.hasActed) this.#end("ServerClosing", "it is shutting down");
+  }
+
+  /** For a shutdown that has reached its deadline. */
+  abandon(): void {
+    const why = "it shut down before the session had finished";
+    this.#end("OutcomeUnknown", why);
+    this.#role.abandon(why);
+  }
+
+  #end(reason: ProtocolErrorReason, why: string): void {
+    const { time, saveSeconds, onEnd } = this.#options;
+    const [socket, role] = [this.#socket, this.#role];
     if (this.#isEnded) return;
     [this.#isEnded, this.#socket] = [true, undefined];
     this.#cancelTimer();
-    onEnd();
-    if (socket !== undefined && socket.readyState === socket.OPEN)
-      refuse(socket, {
-        code: "Aborted",
-        reason,
-        what: `the server ended the session: ${why}`,
-        todo: "Call connect again to start a new one",
-      });
-    if (run !== undefined) cancelRun(run, reason, why);
-    await run?.result.catch(() => undefined);
-    try {
-      if (client !== undefined)
-        await settings.onReceipt?.(makeReceipt(this.#agent.ledger, client.session), client);
-    } catch (error) {
-      onError(error);
-    }
+    const refusal = ended(reason, why, role.hasActed);
+    onEnd(refusal);
+    if (socket !== undefined) refuse(socket, refusal);
+    // A session whose result is about to be stored should count as completed.
+    if (role.isSaving)
+      this.#cancelTimer = time.at(secondAfter(time, saveSeconds), () =>
+        role.abandon(`${why}, and save has not returned`),
+      );
+    else role.cancel(reason, why);
+    this.#link.backlog.clear();
+    void this.#conclude();
+  }
+
+  async #conclude(): Promise<void> {
+    await this.#playing;
+    await this.#role.conclude();
+    this.#cancelTimer();
+    this.#options.onSettled();
   }
 
   #watch(): void {
     const { time } = this.#options;
     const deadline = Math.min(this.#heardAt + RESUME_SECONDS, this.#doneAt + FINISH_SECONDS);
-    if (!this.#isStarted || time.epoch() >= deadline)
-      void this.end("Disconnected", "the client was silent for too long");
+    if (this.#playing === undefined || time.epoch() >= deadline)
+      this.#end("Disconnected", "the client was silent for too long");
     else this.#cancelTimer = time.at(deadline, () => this.#watch());
   }
 
   #charge(bytes: number): boolean {
     const { maxBytes } = this.#options;
     if ((this.#bytes += bytes) > maxBytes)
-      void this.end("LimitExceeded", `the client sent more than limits.sessionBytes (${maxBytes})`);
+      this.#end("LimitExceeded", `the client sent more than limits.sessionBytes (${maxBytes})`);
     return !this.#isEnded;
   }
 
   #receive(bytes: Uint8Array): void {
-    const [{ time, onError }, link] = [this.#options, this.#link];
+    const [{ time, hello, id }, link] = [this.#options, this.#link];
     if (!this.#charge(bytes.length)) return;
     try {
       const frame = readFrame(new Uint8Array(bytes));
       if (frame?.type !== "events" || !link.receive(frame))
-        return void this.end("Rejected", "the client sent an invalid message");
+        return this.#end("Rejected", "the client sent an invalid message");
       this.#heardAt = time.epoch();
       if (frame.isDone || frame.events.length === 0) link.flush();
     } catch {
-      return void this.end("Rejected", "the client sent an unreadable message");
+      return this.#end("Rejected", "the client sent an unreadable message");
     }
-    if (this.#isStarted || link.party.session === undefined) return;
-    this.#isStarted = true;
-    void this.#play()
-      .catch(onError)
-      .finally(() => {
-        this.#doneAt = time.epoch();
-        link.finish();
-      });
+    const { session, ledger } = link.party;
+    if (session === undefined) return;
+    const isOver = (role: string): boolean => hasEnded({ device: id, ledger }, session.id, role);
+    if (link.isPeerDone && !hello.roles.some(isOver))
+      return this.#end("Failed", "the client's role failed");
+    this.#playing ??= this.#play();
   }
 
   async #play(): Promise<void> {
-    const { protocol, settings, hello, user } = this.#options;
-    const [invitation] = this.#agent.invitations(protocol).now();
-    if (invitation === undefined)
-      return this.end("Declined", "its params are invalid, or it was cancelled");
-    const { id, params, participants, pace, digest } = invitation.session;
-    const isAgreed = sameValue(
-      { ...participants },
-      participantsOf(protocol, hello.roles, this.#clientId),
-    );
-    if (!isAgreed || pace !== undefined || digest !== protocol.digest)
-      return this.end("Rejected", "it does not match the client's greeting");
-    const client = (this.#client = { user, params, session: id });
-    let result: Promise<unknown> | undefined;
-    try {
-      const inputs: unknown =
-        typeof settings.inputs === "function"
-          ? await Reflect.apply(settings.inputs, undefined, [client])
-          : settings.inputs;
-      const joining: object = { inputs, save: (made: unknown) => settings.save?.(made, client) };
-      if (!this.#isEnded) result = this.#agent.join(invitation, joining).result;
-    } finally {
-      if (result === undefined) await this.end("ActionFailed", "it could not start its role");
-    }
-    await result;
+    const { protocol, hello, id, time } = this.#options;
+    const unrecorded = await this.#role.play(participantsOf(protocol, hello.roles, id));
+    this.#doneAt = time.epoch();
+    if (unrecorded === undefined) this.#link.finish();
+    else this.#end(unrecorded.reason, unrecorded.why);
   }
+}
+
+function hasOnceStep({ scripts }: AnyProtocol): boolean {
+  return nodesWithin(Object.values(scripts)).some((node) => "once" in node && node.once);
 }

@@ -1,6 +1,5 @@
 /** Plays a role for clients that call `connect`, each in a private ledger of its own. */
 import type { IncomingMessage } from "node:http";
-import { WebSocketServer } from "ws";
 import type { WebSocket } from "ws";
 import { ProtocolError } from "../../../dsl/errors.ts";
 import type { Protocol } from "../../../dsl/protocol.ts";
@@ -13,32 +12,35 @@ import { systemEntropy as random } from "../../../runtime/crypto/system-entropy.
 import { memorySecrets } from "../../../runtime/event/erasable.ts";
 import { isSealed } from "../../../runtime/session/sealing/offers.ts";
 import { versionsOf } from "../../../runtime/session/open/versions.ts";
+import { epochsOf } from "../../../runtime/time/durations.ts";
+import { Notifier } from "../../../runtime/time/notifier.ts";
 import type { TimeSource } from "../../../runtime/time/time-source.ts";
+import { waitUntil } from "../../../runtime/time/wait-until.ts";
 import { wallClock } from "../../../runtime/time/wall-clock.ts";
 import { requirePositive } from "../../relay/options.ts";
 import { withSealingSecret } from "../../../runtime/parties/sealing.ts";
 import { requireAccountless } from "../../../runtime/parties/requirements.ts";
 import type { AnyProtocol } from "../../../runtime/parties/requirements.ts";
-import { inSeconds } from "../seconds.ts";
-import { MAX_FRAME_BYTES, readFrame, subprotocolOf } from "./web-frames.ts";
+import { inSeconds, secondAfter } from "../seconds.ts";
+import { Handshakes } from "./handshakes.ts";
+import * as refusals from "./refusals.ts";
+import { refuse } from "./refusals.ts";
+import type { Refusal } from "./refusals.ts";
+import { Reporter } from "./reporter.ts";
+import { subprotocolOf } from "./web-frames.ts";
 import type { Frame } from "./web-frames.ts";
-import { SERVER, otherRoles } from "./roles.ts";
-import type { ServeLimits, ServeOptions, Service } from "./serve-options.ts";
-import { ServerSession, refuse } from "./server-session.ts";
-import type { Settings } from "./server-session.ts";
-import { refuseUpgrade, route } from "./upgrades.ts";
+import { SERVER, otherRoles, participantsOf } from "./roles.ts";
+import type { ServeLimits, ServeOptions, Service, Settings } from "./serve-options.ts";
+import { ServerSession } from "./server-session.ts";
+import type { Admitted } from "./server-session.ts";
+import { route } from "./upgrades.ts";
 import { sameValue } from "../../../runtime/value/canonical.ts";
 
 export type { ServeLimits, ServeOptions, ServedClient, Service } from "./serve-options.ts";
 
-const HANDSHAKE_SECONDS = 10;
-const SOCKETS = {
-  noServer: true,
-  maxPayload: MAX_FRAME_BYTES,
-  closeTimeout: 2000,
-  autoPong: false,
-};
-const CLIENT_FAULTS: ReadonlySet<string> = new Set(["Aborted", "Timeout", "Rejected"]);
+/** How long `close` waits, after its deadline, for the callbacks that report what was cut off. */
+const REPORT_SECONDS = 2;
+const MAX_ENDINGS = 1000;
 
 /**
  * Serves the protocol over WebSockets on an existing HTTP server.
@@ -71,14 +73,22 @@ class ProtocolService implements Service {
   readonly #settings: Settings;
   readonly #limits: Required<ServeLimits>;
   readonly #time: TimeSource;
+  readonly #closeSeconds: number;
   readonly #signing: SignatureKeyPair;
-  readonly #sockets = new WebSocketServer(SOCKETS);
-  /** By the hash of the client's resumption token. */
+  readonly #reporter: Reporter;
+  readonly #handshakes: Handshakes;
+  /** The open sessions, by the hash of the client's resumption token. */
   readonly #sessions = new Map<string, ServerSession>();
-  readonly #handshakes = new Set<WebSocket>();
+  /** Why the latest sessions were ended, for clients that were offline then. */
+  readonly #endings = new Map<string, Refusal>();
+  /** The open sessions, and the ended ones whose actions or callbacks still run. */
+  readonly #unsettled = new Set<ServerSession>();
+  readonly #changes = new Notifier();
   readonly #detach: () => void;
+  #closing: Promise<void> | undefined;
 
   constructor(protocol: AnyProtocol, settings: Settings) {
+    const { handshakeTimeout = 10, closeTimeout = 10 } = settings;
     const {
       handshakes = 256,
       sessions = 1000,
@@ -88,150 +98,103 @@ class ProtocolService implements Service {
     this.#limits = { handshakes, sessions, sessionBytes };
     for (const [name, limit] of Object.entries(this.#limits))
       requirePositive(`limits.${name}`, limit);
-    this.#time = inSeconds(settings.time ?? wallClock({ epochMs: 1000 }));
+    const time = (this.#time = inSeconds(settings.time ?? wallClock({ epochMs: 1000 })));
+    this.#closeSeconds =
+      closeTimeout === 0 || closeTimeout === "0s"
+        ? 0
+        : epochsOf("closeTimeout", closeTimeout, time);
     this.#signing = signatures.keyPair(settings.secretKey ?? random(32));
     this.publicKey = toHex(this.#signing.publicKey);
-    this.#detach = route(
-      settings.server,
-      subprotocolOf(protocol),
-      settings.path,
-      (request, stream, head) => {
-        if (this.#handshakes.size >= handshakes) refuseUpgrade(stream, "503 Service Unavailable");
-        else
-          this.#sockets.handleUpgrade(
-            request,
-            stream,
-            head,
-            (socket) => void this.#handshake(socket, request),
-          );
-      },
-    );
+    this.#reporter = new Reporter(settings);
+    this.#handshakes = new Handshakes({
+      limit: handshakes,
+      seconds: epochsOf("handshakeTimeout", handshakeTimeout, time),
+      time,
+      greet: (socket, request, frame) => this.#greet(socket, request, frame),
+      onError: (error) => this.#reporter.error(error),
+    });
+    this.#detach = route(settings.server, subprotocolOf(protocol), settings.path, {
+      upgrade: (request, stream, head) => this.#handshakes.upgrade(request, stream, head),
+      isClosing: () => this.#closing !== undefined,
+    });
   }
 
   get sessions(): number {
     return this.#sessions.size;
   }
 
-  async close(): Promise<void> {
-    this.#detach();
-    for (const socket of this.#handshakes) socket.terminate();
-    await Promise.all(
-      [...this.#sessions.values()].map((session) =>
-        session.end("ServerClosing", "it is shutting down"),
-      ),
-    );
-    await new Promise((resolve) => this.#sockets.close(resolve));
+  close(): Promise<void> {
+    return (this.#closing ??= this.#close());
   }
 
-  /** Until it is authenticated, a client gets one message and ten seconds, and no public-key operation. */
-  async #handshake(socket: WebSocket, request: IncomingMessage): Promise<void> {
-    let bytes = 0;
-    const count = ({ length }: Buffer): void =>
-      void ((bytes += length) > MAX_FRAME_BYTES && socket.terminate());
-    const release = (): void => {
-      cancelTimer();
-      request.socket.off("data", count);
-      this.#handshakes.delete(socket);
-    };
-    const cancelTimer = this.#time.at(this.#time.epoch() + HANDSHAKE_SECONDS, () => {
-      socket.terminate();
-      release();
-    });
-    this.#handshakes.add(socket);
-    request.socket.on("data", count);
-    socket.on("error", () => socket.terminate());
-    socket.on("ping", (data) => socket.bufferedAmount === 0 && socket.pong(data));
-    const closed = new Promise<undefined>((resolve) =>
-      socket.once("close", () => resolve(undefined)),
-    );
-    const greeting = await Promise.race([
-      closed,
-      new Promise<Buffer>((resolve) => socket.once("message", resolve)),
-    ]);
-    try {
-      if (greeting !== undefined)
-        await this.#greet(socket, request, readFrame(new Uint8Array(greeting)));
-    } catch (error) {
-      if (error instanceof ProtocolError && error.code === "Outdated")
-        refuse(socket, {
-          code: "Outdated",
-          reason: "Declined",
-          what: "the server has an older version of aura-choreography",
-          todo: "Upgrade the server",
-        });
-      else socket.terminate();
-    }
-    if (socket.readyState !== socket.OPEN) await closed;
-    release();
+  /** The route stays while sessions drain, so that their clients can reconnect. */
+  async #close(): Promise<void> {
+    this.#handshakes.refuseWaiting();
+    for (const session of this.#sessions.values()) session.endUnlessActed();
+    await this.#settle(this.#closeSeconds);
+    this.#detach();
+    for (const session of this.#unsettled) session.abandon();
+    await Promise.all([this.#settle(REPORT_SECONDS), this.#handshakes.close()]);
+  }
+
+  /** Waits until no session, action or callback runs, for at most so many seconds. */
+  async #settle(seconds: number): Promise<void> {
+    const deadline = { time: this.#time, epoch: secondAfter(this.#time, seconds) };
+    await waitUntil(() => this.#unsettled.size === 0, { watch: this.#changes.watch, deadline });
   }
 
   async #greet(
     socket: WebSocket,
     request: IncomingMessage,
-    frame: Frame | undefined,
+    frame: Frame<"hello" | "resume">,
   ): Promise<void> {
-    if (frame?.type !== "hello" && frame?.type !== "resume") return socket.terminate();
-    const known = this.#sessions.get(sha256Hex(frame.token));
+    const token = sha256Hex(frame.token);
+    const known = this.#sessions.get(token);
     if (known !== undefined) return known.attach(socket, frame.type === "resume" ? frame.have : 0);
     if (frame.type === "resume")
-      return refuse(socket, {
-        code: "Aborted",
-        reason: "ServerRestarted",
-        what: "the server no longer has the session: it restarted, or the connection was down too long",
-        todo: "Call connect again to start a new one",
-      });
-    let user: unknown;
-    try {
-      user = await this.#settings.authenticate({ credential: frame.credential, request });
-    } catch (error) {
-      this.#report(error);
-    }
-    const isAdmitted = Boolean(user);
-    if (isAdmitted) await this.#admit(socket, frame, user);
-    else
-      refuse(socket, {
-        code: "NotAdmitted",
-        reason: "Declined",
-        what: "the server did not authenticate this client",
-        todo: "Pass a credential that it accepts",
-      });
+      return refuse(socket, this.#endings.get(token) ?? refusals.UNKNOWN_SESSION);
+    if (this.#closing !== undefined) return refuse(socket, refusals.CLOSING);
+    const admitted = await this.#authenticate(request, frame);
+    if ("code" in admitted) refuse(socket, admitted);
+    else await this.#open(socket, token, admitted);
   }
 
-  async #admit(socket: WebSocket, hello: Frame<"hello">, user: unknown): Promise<void> {
-    const [settings, token] = [this.#settings, sha256Hex(hello.token)];
+  /** Until it is authenticated, a client causes no public-key operation and learns nothing of the protocol. */
+  async #authenticate(
+    request: IncomingMessage,
+    hello: Frame<"hello">,
+  ): Promise<Admitted | Refusal> {
     const protocol = versionsOf(this.#protocol).find(({ digest }) => digest === hello.digest);
-    if (protocol === undefined)
-      return refuse(socket, {
-        code: "Outdated",
-        reason: "Declined",
-        what: `the server runs another version of ${this.#protocol.name}`,
-        todo: "Update the older side, or serve both versions with withVersions",
-      });
-    const roles = otherRoles(protocol, settings.role);
-    if (!sameValue(hello.roles.toSorted(), roles.toSorted()))
-      return refuse(socket, {
-        code: "InvalidInput",
-        reason: "Declined",
-        what: "the client must play exactly the roles that the server does not",
-        todo: `Pass role: ${JSON.stringify(roles)}`,
-      });
+    const roles = otherRoles(protocol ?? this.#protocol, this.#settings.role);
+    // A fresh name makes a fresh ledger id, so that no earlier session's events can be replayed.
+    const id = `client-${toHex(random(12))}`;
+    const participants = participantsOf(protocol ?? this.#protocol, roles, id);
+    let user: unknown;
+    try {
+      const { credential } = hello;
+      user = await this.#settings.authenticate({ credential, request, participants });
+    } catch (error) {
+      this.#reporter.error(error);
+      return refusals.AUTHENTICATE_THREW;
+    }
+    const isKnown = Boolean(user);
+    if (!isKnown) return refusals.UNKNOWN_USER;
+    if (protocol === undefined) return refusals.otherVersion(this.#protocol.name);
+    if (!sameValue(hello.roles.toSorted(), roles.toSorted())) return refusals.wrongRoles(roles);
+    return { protocol, hello, id, user };
+  }
+
+  async #open(socket: WebSocket, token: string, admitted: Admitted): Promise<void> {
     const secret = random(32);
-    const sealingKey = isSealed(Object.values(protocol.scripts))
+    const sealingKey = isSealed(Object.values(admitted.protocol.scripts))
       ? await sealingKeyOf(secret)
       : undefined;
-    if (socket.readyState !== socket.OPEN || this.#sessions.has(token)) return socket.terminate();
-    if (this.sessions >= this.#limits.sessions)
-      return refuse(socket, {
-        code: "Aborted",
-        reason: "ServerFull",
-        what: "the server has too many open sessions",
-        todo: "Try again later, or raise its limits.sessions",
-      });
+    if (socket.readyState !== socket.OPEN) return;
+    if (this.#sessions.has(token)) return socket.terminate();
+    if (this.sessions >= this.#limits.sessions) return refuse(socket, refusals.TOO_MANY_SESSIONS);
     const session = new ServerSession({
-      settings,
-      protocol,
-      hello,
-      user,
+      ...admitted,
+      settings: this.#settings,
       sealingKey,
       device: withSealingSecret(
         { id: SERVER, signing: this.#signing, random, erasable: memorySecrets() },
@@ -239,18 +202,24 @@ class ProtocolService implements Service {
       ),
       time: this.#time,
       maxBytes: this.#limits.sessionBytes,
-      onError: (error) => this.#report(error),
-      onEnd: () => this.#sessions.delete(token),
+      saveSeconds: this.#closeSeconds,
+      onEnd: (refusal) => this.#forget(token, refusal),
+      onSettled: () => {
+        this.#unsettled.delete(session);
+        this.#changes.notify();
+      },
     });
     this.#sessions.set(token, session);
+    this.#unsettled.add(session);
     session.attach(socket, 0);
   }
 
-  #report(error: unknown): void {
-    const { onError } = this.#settings;
-    if (onError !== undefined) onError(error);
-    else if (!(error instanceof ProtocolError && CLIENT_FAULTS.has(error.code)))
-      process.emitWarning(error instanceof Error ? error : String(error));
+  #forget(token: string, refusal: Refusal): void {
+    this.#sessions.delete(token);
+    // Such a client has left, or gets the same answer as after a restart.
+    if (refusal.reason === "Disconnected") return;
+    const [oldest = token] = this.#endings.set(token, refusal).keys();
+    if (this.#endings.size > MAX_ENDINGS) this.#endings.delete(oldest);
   }
 }
 

@@ -6,9 +6,15 @@ import { getOrMake } from "../../../runtime/get-or-make.ts";
 
 type Upgrade = (request: IncomingMessage, stream: Duplex, head: Buffer) => void;
 
+interface Route {
+  readonly upgrade: Upgrade;
+  /** A route that is closing gives way to a new one. */
+  readonly isClosing: () => boolean;
+}
+
 const routers = new WeakMap<
   Server,
-  { readonly routes: Map<string, Upgrade>; readonly listener: Upgrade }
+  { readonly routes: Map<string, Route>; readonly listener: Upgrade }
 >();
 
 /** Without a path, the route takes every path. Returns how to remove it. */
@@ -16,32 +22,33 @@ export function route(
   server: Server,
   subprotocol: string,
   path: string | undefined,
-  upgrade: Upgrade,
+  target: Route,
 ): () => void {
   const { routes, listener } = getOrMake(routers, server, () => {
-    const all = new Map<string, Upgrade>();
+    const all = new Map<string, Route>();
     return { routes: all, listener: dispatcher(server, all) };
   });
   const name = `${subprotocol} ${path ?? ""}`;
-  if (routes.has(name))
+  if (routes.get(name)?.isClosing() === false)
     throw new ProtocolError({
       code: "InvalidState",
       what: "the server already serves this protocol",
       todo: "Give each call its own path, or combine versions with withVersions",
     });
-  if (routes.set(name, upgrade).size === 1) server.on("upgrade", listener);
+  if (routes.size === 0) server.on("upgrade", listener);
+  routes.set(name, target);
   return () => {
-    if (routes.get(name) === upgrade && routes.delete(name) && routes.size === 0)
+    if (routes.get(name) === target && routes.delete(name) && routes.size === 0)
       server.off("upgrade", listener);
   };
 }
 
-function dispatcher(server: Server, routes: ReadonlyMap<string, Upgrade>): Upgrade {
+function dispatcher(server: Server, routes: ReadonlyMap<string, Route>): Upgrade {
   return (request, stream, head) => {
     const subprotocol = request.headers["sec-websocket-protocol"] ?? "";
-    const upgrade =
+    const target =
       routes.get(`${subprotocol} ${request.url?.split("?")[0]}`) ?? routes.get(`${subprotocol} `);
-    if (upgrade !== undefined) upgrade(request, stream, head);
+    if (target !== undefined) target.upgrade(request, stream, head);
     else if (subprotocol.startsWith("aura.") || server.listenerCount("upgrade") === 1)
       refuseUpgrade(stream, "404 Not Found");
   };

@@ -1,6 +1,7 @@
 /** The messages between a client and a server: one CBOR map per WebSocket message. */
 import * as v from "valibot";
 import { SEALING_KEY_BYTES } from "../../../runtime/crypto/hpke.ts";
+import { DEVICE_ID } from "../../../runtime/event/envelope.ts";
 import { encode } from "../../../runtime/value/cbor.ts";
 import { VERSION, binary, readAs } from "../encoding.ts";
 
@@ -9,13 +10,24 @@ export const MAX_FRAME_BYTES: number = 160 * 1024;
 export const RESUME_SECONDS = 150;
 /** The close code by which a client says that it has everything. */
 export const FINISHED = 4000;
+/** The close code of a server that has too many handshakes (RFC 6455 registry: Try Again Later). */
+export const TRY_LATER = 1013;
 
 /** How many of the receiver's events the sender has. */
 const have = v.pipe(v.number(), v.safeInteger(), v.minValue(0));
 const keys = { key: binary(32), sealingKey: v.optional(binary(SEALING_KEY_BYTES)) };
 const token = binary(32);
+/** Version 0.2 sends none of these, and ignores them. */
+const flag = v.optional(v.boolean());
 const frame = v.union([
-  v.object({ type: v.literal("events"), events: v.array(binary()), have, isDone: v.boolean() }),
+  v.object({
+    type: v.literal("events"),
+    events: v.array(binary()),
+    have,
+    isDone: v.boolean(),
+    /** The sender has more events than fit into this message. */
+    hasMore: flag,
+  }),
   v.object({
     type: v.literal("hello"),
     token,
@@ -25,7 +37,14 @@ const frame = v.union([
     ...keys,
   }),
   v.object({ type: v.literal("resume"), token, have }),
-  v.object({ type: v.literal("welcome"), client: v.string(), have, ...keys }),
+  v.object({
+    type: v.literal("welcome"),
+    client: v.pipe(v.string(), v.regex(DEVICE_ID)),
+    have,
+    /** The protocol has a `once` step, or the server has a `save`. */
+    hasEffects: flag,
+    ...keys,
+  }),
   v.object({
     type: v.literal("refusal"),
     code: v.picklist(["NotAdmitted", "Outdated", "InvalidInput", "Aborted"]),
@@ -33,6 +52,8 @@ const frame = v.union([
     reason: v.optional(v.string()),
     what: v.string(),
     todo: v.string(),
+    /** A `once` action or `save` has begun on the server. Absent if the server does not know. */
+    hasActed: flag,
   }),
 ]);
 

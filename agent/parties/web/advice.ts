@@ -1,0 +1,6 @@
+/** What a client is told to do after a session without a result. */
+
+export const CONNECT_AGAIN = "Call connect again to start a new session";
+
+export const CHECK_FIRST =
+  "A side effect, such as a payment, may have happened. Find out before you repeat the request";

@@ -1,0 +1,205 @@
+/** `connect` with invalid arguments, and against servers that break the rules. */
+import { describe, expect, it } from "vitest";
+import { WebSocketServer } from "ws";
+import type { WebSocket } from "ws";
+import { connect } from "../../../agent/parties/web/client.ts";
+import type { ClientRun } from "../../../agent/parties/web/client.ts";
+import { FINISHED, readFrame, writeFrame } from "../../../agent/parties/web/web-frames.ts";
+import type { Frame } from "../../../agent/parties/web/web-frames.ts";
+import { checkout } from "../../../examples/42-checkout/generated/checkout.protocol.ts";
+import { callAuthor } from "../../../runtime/interpreter/instruction.ts";
+import { TAKE_LOCK } from "../../../runtime/session/calls/session-locks.ts";
+import { encode } from "../../../runtime/value/cbor.ts";
+import { say } from "../../runtime/scripts.ts";
+import { makeDevice } from "../../runtime/stage.ts";
+import { ANN, ORDER, PAID, charges, expectFailure, openShop, plainShop } from "./shop.ts";
+import { shopProtocol, site, stalled, watched } from "./shop.ts";
+
+const UNPRINTABLE = /\p{C}/u;
+const untyped = (...given: unknown[]): ClientRun<unknown> => callAuthor(connect, ...given);
+const fail = (): never => {
+  throw new Error("a getter");
+};
+const valid = { url: "ws://shop.invalid", role: "customer", params: { item: "tea" }, inputs: {} };
+const trap = (name: string, of: object = valid): object =>
+  Object.defineProperty({ ...of }, name, { get: fail, enumerable: true });
+
+it.each<[string, RegExp, unknown, unknown?]>([
+  ["no options", /is missing/, undefined],
+  ["null options", /is missing/, null],
+  ["no protocol", /is missing/, valid, null],
+  ["no protocol's fields", /argument/, valid, { name: "x" }],
+  ["a protocol that needs an account", /account/, valid, { ...plainShop, name: TAKE_LOCK }],
+  ["a relative URL", /URL/, { ...valid, url: "/shop" }],
+  ["another scheme", /URL/, { ...valid, url: "ftp://shop.invalid" }],
+  ["a URL without a host", /URL/, { ...valid, url: "ws://" }],
+  ["a URL that is no string", /argument/, { ...valid, url: Object.create(null) }],
+  ["an unknown role", /no role 'clerk'/, { ...valid, role: ["customer", "clerk"] }],
+  ["no role", /each need a role/, { ...valid, role: [] }],
+  ["every role", /each need a role/, { ...valid, role: ["customer", "shop"] }],
+  ["invalid params", /parameters/, { ...valid, params: { item: 1 } }],
+  ["a throwing param", /argument|parameters/, { ...valid, params: trap("item", {}) }],
+  ["a number as credential", /credential/, { ...valid, credential: 7 }],
+  ["a long credential", /credential/, { ...valid, credential: "x".repeat(16_385) }],
+  ["a lone surrogate", /credential/, { ...valid, credential: "\ud800" }],
+  ["no signal", /argument/, { ...valid, signal: "stop" }],
+  ["no clock", /argument/, { ...valid, time: {} }],
+  ["a clock without timers", /argument/, { ...valid, time: { epoch: () => 0 } }],
+  ["no duration", /handshakeTimeout/, { ...valid, handshakeTimeout: "soon" }],
+  ...["url", "role", "params", "inputs", "signal"].map((name): [string, RegExp, unknown] => [
+    `a throwing ${name}`,
+    /argument/,
+    trap(name),
+  ]),
+])("%s rejects the result and the receipt", async (_, what, options, protocol = checkout) => {
+  const { network } = site();
+  const run = untyped(protocol, options);
+  run.cancel();
+  const expected = { code: "InvalidInput", what: expect.stringMatching(what) };
+  await expect(run.result).rejects.toMatchObject(expected);
+  await expect(run.receipt()).rejects.toMatchObject(expected);
+  expect(network.dials).toBe(0);
+});
+
+it("a signal that has fired opens no connection", async () => {
+  const { buy, pass, network } = openShop();
+  const order = buy({ signal: AbortSignal.abort("no") });
+  await pass();
+  expectFailure(order, { reason: "Cancelled", detail: "no" });
+  expect(network.dials).toBe(0);
+});
+
+it("a WebSocket that cannot be made rejects the result", async () => {
+  const { network, time, pass } = site();
+  // The constructor throws for a subprotocol with parentheses.
+  const options = { url: network.url, role: "customer", time } as const;
+  const order = watched(connect({ ...plainShop, name: "(test)" }, options).result);
+  await pass();
+  expectFailure(order, { code: "InvalidInput", what: "cannot open a WebSocket" });
+});
+
+it("an observer that throws fails the session, but not the call of cancel", async () => {
+  const { buy, pass } = openShop(shopProtocol([ORDER, say("Paid", stalled().run)]));
+  const throwing = buy({ observe: ({ kind }) => kind === "wrote" && fail() });
+  const cancelled = buy({ observe: ({ kind }) => kind === "aborted" && fail() });
+  await pass();
+  cancelled.run.cancel();
+  await pass();
+  expectFailure(throwing, { reason: "ActionFailed" });
+  expectFailure(cancelled, { reason: "Cancelled" });
+});
+
+it("the server stops for a client that fails without a record", async () => {
+  const [look, charge] = [stalled(), stalled()];
+  const protocol = shopProtocol([ORDER, say("Look", look.run), charges("Paid", charge.run)]);
+  const { buy, pass, errors } = openShop(protocol);
+  const order = buy();
+  await pass();
+  order.run.cancel("\ud800");
+  await pass();
+  look.resolve(PAID);
+  await pass();
+  expect([order.isOver, charge.calls, errors]).toMatchObject([true, 0, [[{}, ANN]]]);
+});
+
+it("gives up after three attempts, and quotes the cause without control characters", async () => {
+  const { buy, pass, network } = openShop();
+  network.isReachable = false;
+  const order = buy();
+  await pass(1);
+  const what = expect.stringContaining("shop.invalid (connection refused");
+  expect(expectFailure(order, { reason: "Disconnected", what })?.message).not.toMatch(UNPRINTABLE);
+  await pass(100);
+  expect(network.dials).toBe(3);
+});
+
+it("replaces a connection that does not open", async () => {
+  const { buy, pass, network } = openShop();
+  network.hold("server");
+  buy();
+  await pass(20);
+  expect(network.dials).toBe(2);
+});
+
+it("stops reconnecting ten seconds after it has cancelled", async () => {
+  const { buy, pass, network } = openShop(shopProtocol([ORDER, charges("Paid", stalled().run)]));
+  const order = buy();
+  await pass();
+  network.isReachable = false;
+  network.drop();
+  order.run.cancel();
+  await pass(10);
+  const { dials } = network;
+  await pass(100);
+  expect(network.dials).toBe(dials);
+  expect(await order.run.receipt()).toMatchObject({ outcome: { status: "aborted" } });
+});
+
+describe("a server that is not this package's", () => {
+  const key = makeDevice("shop").signing.publicKey;
+  const welcome: Frame = { type: "welcome", client: "client-1", have: 0, key };
+  const events = { type: "events", events: [], have: 0, isDone: false } satisfies Frame;
+
+  async function answering(...answers: readonly (Frame | Uint8Array)[]) {
+    const { network, time, pass } = site();
+    const [heard, codes, sockets] = [Array<unknown>(), Array<number>(), Array<WebSocket>()];
+    new WebSocketServer({ server: network.server }).on("connection", (socket) => {
+      sockets.push(socket);
+      socket.on("message", (bytes: Buffer) => heard.push(readFrame(new Uint8Array(bytes))));
+      socket.on("close", (code) => codes.push(code));
+      for (const each of answers) socket.send(each instanceof Uint8Array ? each : writeFrame(each));
+    });
+    const run = connect(plainShop, { url: network.url, role: "customer", time });
+    const order = watched(run.result);
+    await pass();
+    return { network, pass, order, run, heard, codes, sockets };
+  }
+
+  it("cannot put control characters into an error", async () => {
+    const text = "\u001b[2J\u202e\n";
+    const refusal = { type: "refusal", code: "Aborted", what: text, todo: text } as const;
+    const { order } = await answering({ ...refusal, reason: text });
+    expect(expectFailure(order, { reason: "Failed" })?.message).not.toMatch(UNPRINTABLE);
+  });
+
+  it("cannot give the client an unprintable name", async () => {
+    const { order, pass, heard } = await answering({ ...welcome, client: "\u202e" }, events);
+    await pass(60);
+    expect(expectFailure(order, {})?.message).not.toMatch(UNPRINTABLE);
+    expect(heard).not.toContainEqual(expect.objectContaining({ type: "events" }));
+  });
+
+  it("is left if it sends an invalid event", async () => {
+    const { order, codes } = await answering(welcome, { ...events, events: [Uint8Array.of(1)] });
+    expectFailure(order, { code: "NotAdmitted" });
+    expect(codes).toEqual([FINISHED]);
+  });
+
+  it("is left if its messages are of a newer version", async () => {
+    expectFailure((await answering(encode({ version: 3 }))).order, { code: "Outdated" });
+  });
+
+  it("is replaced if it sends only noise", async () => {
+    const { pass, network, sockets, order } = await answering(welcome);
+    for (let count = 0; count < 4; count += 1) {
+      sockets[0]?.send(Uint8Array.of(0xff));
+      await pass(5);
+    }
+    expect([network.dials, order.isOver]).toEqual([2, false]);
+  });
+
+  it("may have acted if it is of version 0.2, which gets no order after a cancellation", async () => {
+    const { order, sockets, pass } = await answering(welcome);
+    const what = "the server ended the session: it is shutting down";
+    sockets[0]?.send(writeFrame({ type: "refusal", code: "Aborted", what, todo: "Start again" }));
+    await pass();
+    expectFailure(order, { reason: "OutcomeUnknown" });
+    const other = await answering(welcome);
+    other.network.isReachable = false;
+    other.network.drop();
+    await other.network.settle();
+    other.run.cancel();
+    await other.pass(10);
+    expect(other.network.dials).toBe(1);
+  });
+});

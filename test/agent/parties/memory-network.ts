@@ -1,0 +1,140 @@
+/** An HTTP server and its clients' TCP connections, in memory. A test decides when bytes arrive. */
+import { createServer } from "node:http";
+import type { Server } from "node:http";
+import net from "node:net";
+import { setImmediate as nextTurn } from "node:timers/promises";
+import { vi } from "vitest";
+
+type Done = (error?: Error | null) => void;
+/** The receiver of the bytes. */
+export type Side = "server" | "client";
+
+class End extends net.Socket {
+  /** Each is one write of the peer, or `null` for its FIN. */
+  readonly inbox: (Buffer | null)[] = [];
+  peer: End | undefined;
+  readonly side: Side;
+  readonly #onWrite: () => void;
+
+  constructor(side: Side, onWrite: () => void) {
+    super({ allowHalfOpen: true });
+    [this.side, this.#onWrite] = [side, onWrite];
+  }
+
+  #post(chunk: Buffer | null): void {
+    this.peer?.inbox.push(chunk);
+    if (chunk === null) this.peer = undefined;
+    this.#onWrite();
+  }
+
+  override _read(): void {}
+
+  override _write(chunk: Buffer | string, _: string, done: Done): void {
+    this.#post(Buffer.from(chunk));
+    done();
+  }
+
+  override _writev(chunks: { chunk: Buffer | string }[], done: Done): void {
+    this.#post(Buffer.concat(chunks.map(({ chunk }) => Buffer.from(chunk))));
+    done();
+  }
+
+  override _final(done: Done): void {
+    this.#post(null);
+    done();
+  }
+
+  override _destroy(error: Error | null, done: Done): void {
+    this.#post(null);
+    done(error);
+    process.nextTick(() => this.emit("close", error !== null));
+  }
+}
+
+/** Replaces `net.connect` until it is closed, so that no real socket opens. */
+export class MemoryNetwork {
+  readonly server: Server = createServer();
+  readonly url = "ws://shop.invalid";
+  /** While false, new connections are refused. */
+  isReachable = true;
+  dials = 0;
+  readonly #ends: End[] = [];
+  readonly #held = new Set<Side>();
+  readonly #spy = vi.spyOn(net, "connect").mockImplementation(() => this.#dial());
+  #activity = 0;
+
+  constructor() {
+    // The timers of `ws` must not depend on the machine's load.
+    vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout"] });
+  }
+
+  /** The connections that the server has not closed. */
+  get connections(): number {
+    return this.#ends.filter((end) => end.side === "server" && !end.destroyed).length;
+  }
+
+  /** Delays everything that is sent to this side. */
+  hold(side: Side): void {
+    this.#held.add(side);
+  }
+
+  release(side: Side): void {
+    this.#held.delete(side);
+    this.#schedule();
+  }
+
+  /** Delivers the next delayed write, if there is one. */
+  deliverOne(side: Side): boolean {
+    const end = this.#ends.find((each) => each.side === side && isWaiting(each));
+    end?.push(end.inbox.shift());
+    return end !== undefined;
+  }
+
+  /** Breaks every connection, and loses the bytes in flight. */
+  drop(): void {
+    for (const end of this.#ends.splice(0)) end.destroy();
+  }
+
+  /** Returns once nothing has been sent for several turns of the event loop. */
+  async settle(): Promise<void> {
+    for (let idle = 0; idle < 6; idle += 1) {
+      const before = this.#activity;
+      await nextTurn();
+      if (this.#activity !== before) idle = 0;
+    }
+  }
+
+  close(): void {
+    this.drop();
+    this.#spy.mockRestore();
+    vi.useRealTimers();
+  }
+
+  #dial(): net.Socket {
+    const schedule = (): void => this.#schedule();
+    const [client, server] = [new End("client", schedule), new End("server", schedule)];
+    this.dials += 1;
+    if (!this.isReachable) {
+      setImmediate(() => client.destroy(new Error("connection refused \u001b[2J\u202e")));
+      return client;
+    }
+    [client.peer, server.peer] = [server, client];
+    this.#ends.push(client, server);
+    this.server.emit("connection", server);
+    return client;
+  }
+
+  /** Each write is read in a callback of its own, as separate TCP segments are. */
+  #schedule(): void {
+    this.#activity += 1;
+    for (const end of this.#ends)
+      for (let count = end.inbox.length; count > 0 && !this.#held.has(end.side); count -= 1)
+        setImmediate(() => {
+          if (!this.#held.has(end.side) && isWaiting(end)) end.push(end.inbox.shift());
+        });
+  }
+}
+
+function isWaiting(end: End): boolean {
+  return end.inbox.length > 0 && !end.destroyed;
+}
