@@ -9,6 +9,7 @@ import { getOrMake } from "../../runtime/get-or-make.ts";
 import { refuseNewer } from "../../runtime/format.ts";
 import type { DeviceAgent, Invitation, Joining, Ledger, SessionRun } from "../../runtime/index.ts";
 import { requireRoles } from "../../runtime/session/open/arguments.ts";
+import { Notifier } from "../../runtime/time/notifier.ts";
 import type { OpenDevice } from "./lifecycle.ts";
 import { relayAccess } from "./platform.ts";
 import { inboxChannel, inboxUrl } from "../network/log/inbox-address.ts";
@@ -22,7 +23,7 @@ import { inSeconds } from "../parties/seconds.ts";
 import type { ContactsContext } from "../parties/contacts/context.ts";
 import { SessionFiles } from "../parties/contacts/files.ts";
 import { INBOXES_RECORD, partyDevice, partySecret } from "../parties/contacts/identity.ts";
-import { readInbox } from "../parties/contacts/inbox.ts";
+import { Inbox } from "../parties/contacts/inbox.ts";
 import { signCharter, tagOf } from "../parties/contacts/messages.ts";
 import { NewerMessages } from "../parties/contacts/newer-messages.ts";
 import type { OpenSession } from "../parties/contacts/open-session.ts";
@@ -40,8 +41,9 @@ export class Contacts {
   readonly #sessions: Sessions;
   readonly #inboxId: string;
   readonly #listeners = new Set<(session: OpenSession) => void>();
-  /** How to stop reading, by relay URL. */
-  readonly #inboxes = new Map<string, Promise<() => Promise<void>>>();
+  /** By relay URL. */
+  readonly #inboxes = new Map<string, Inbox>();
+  readonly #reads = new Notifier();
   #relays: readonly string[];
   #sealingKey: Promise<Uint8Array> | undefined;
 
@@ -57,6 +59,13 @@ export class Contacts {
     this.#context = {
       device: withSealingSecret(partyDevice(device), sealingSecret),
       time: inSeconds(open.time),
+      clock: open.clock,
+      backlog: {
+        // Not `some`, so that all inboxes are asked at once.
+        isUnread: () =>
+          [...this.#inboxes.values()].map(({ backlog }) => backlog.isUnread()).includes(true),
+        watch: this.#reads.watch,
+      },
       files: new SessionFiles(
         disk.files,
         `${options.folder}/parties`,
@@ -187,17 +196,23 @@ export class Contacts {
     }
     void this.#sessions.retryNewer();
     for (const url of this.#relays)
-      void getOrMake(this.#inboxes, url, () =>
-        readInbox(url, inboxChannel(this.#inboxId), this.#context, (bytes) =>
-          this.#sessions.receive(bytes),
-        ),
-      );
+      getOrMake(this.#inboxes, url, () => this.#inboxAt(url));
+  }
+
+  #inboxAt(url: string): Inbox {
+    return new Inbox({
+      ...this.#context,
+      url,
+      channel: inboxChannel(this.#inboxId),
+      take: (bytes) => this.#sessions.receive(bytes),
+      onRead: () => this.#reads.notify(),
+    });
   }
 
   async #stopReading(): Promise<void> {
     const inboxes = [...this.#inboxes.values()];
     this.#inboxes.clear();
-    await Promise.all(inboxes.map(async (stop) => (await stop)()));
+    await Promise.all(inboxes.map((inbox) => inbox.close()));
   }
 }
 

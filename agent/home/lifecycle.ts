@@ -11,10 +11,12 @@ import { afterRestoring } from "../account/recovery-set/lost-history.ts";
 import type { DeviceNetwork } from "../network/network.ts";
 import type { RelayConnection } from "../network/relay.ts";
 import type { ChannelState } from "../network/room/account-room.ts";
+import { AccountBacklog } from "./backlog.ts";
 import { CatchUp } from "./catch-up.ts";
 import type { HomeOptions } from "./options.ts";
 import { closeAll, openNetwork, openRelay, openStorage } from "./parts.ts";
 import type { Closers, Storage } from "./parts.ts";
+import { platformOf } from "./platform.ts";
 import { isCopy, stampFolder, voidStamp } from "./stamp.ts";
 import type { ProtocolErrorReason } from "../../dsl/errors.ts";
 
@@ -30,6 +32,8 @@ export class OpenDevice {
   readonly device: Storage["device"];
   readonly ledger: Storage["ledger"];
   readonly time: TimeSource;
+  /** See `Platform.clock`. */
+  readonly clock: TimeSource;
   /** Suspended while the device catches up, and replaced afterwards. */
   account: AccountDevice;
   relay: RelayConnection | undefined;
@@ -37,6 +41,7 @@ export class OpenDevice {
   isClosed = false;
   /** Stays true after the device has caught up. */
   wasRestored = false;
+  readonly #backlog: AccountBacklog;
   readonly #closers: Closers;
   readonly #listeners = new Set<() => void>();
   readonly #openedAt: number;
@@ -54,7 +59,10 @@ export class OpenDevice {
     this.device = storage.device;
     this.ledger = storage.ledger;
     this.time = options.time;
+    this.clock = platformOf(options).clock;
     this.#closers = closers;
+    this.#backlog = new AccountBacklog(this.ledger, this.clock);
+    closers.unshift(() => this.#backlog.close());
     this.ledger.guard = {
       beforeAppend: () => this.requireWritable(),
       onReceive: (event) => this.#received(event),
@@ -89,12 +97,17 @@ export class OpenDevice {
       const storage = await openStorage(options, closers);
       const network = await openNetwork({ ...options, onChange, onRefusal }, storage, closers);
       open = new OpenDevice(options, storage, network, closers);
-      const onProgress = (): void => open?.notify();
-      open.relay = await openRelay(
-        { ...options, network, isRestoring, onProgress },
-        storage,
-        closers,
-      );
+      const backlog = open.#backlog;
+      const reports = {
+        onProgress: () => {
+          backlog.relay?.update();
+          open?.notify();
+        },
+        onPiece: () => backlog.relay?.notePiece(),
+        onConnect: () => backlog.relay?.noteConnection(),
+      };
+      open.relay = await openRelay({ ...options, ...reports, network, isRestoring }, storage, closers);
+      backlog.follow(open.relay);
       return open;
     } catch (error) {
       await (open?.close() ?? closeAll(closers));
@@ -273,6 +286,7 @@ export class OpenDevice {
       device,
       ledger,
       onError,
+      backlog: this.#backlog,
       marks: storage.marks,
       connected: () => this.network.connected,
       onRoster: (roster) => void this.adopt(roster).catch(onError),

@@ -138,12 +138,14 @@ export async function openRelay(
     readonly network: DeviceNetwork;
     readonly isRestoring: () => boolean;
     readonly onProgress: () => void;
+    readonly onPiece: () => void;
+    readonly onConnect: () => void;
   },
   storage: Storage,
   closers: Closers,
 ): Promise<RelayConnection | undefined> {
   const { device, ledger, disk, store, saved, save } = storage;
-  const { time, onError, network, isRestoring, onProgress } = options;
+  const { time, onError, network, isRestoring, onProgress, onPiece, onConnect } = options;
   const { place } = saved();
   if (place === undefined) return undefined;
   const relay = await connectRelay(place, {
@@ -155,6 +157,8 @@ export async function openRelay(
     isRestoring,
     found: (channel) => network.add(channel, "relayed"),
     onProgress,
+    onPiece,
+    onConnect,
     positions: positionStore(store, "mailbox", mailboxPosition),
     lastNotice: positionStore(store, "channel-notice", record({ encoded: bytes() })),
     recoverySet: recoveryContents(storage),

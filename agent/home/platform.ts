@@ -5,12 +5,16 @@ import { nodeModule } from "../../runtime/node-module.ts";
 import { atOnce } from "../../runtime/store/files.ts";
 import type { Disk } from "../../runtime/store/files.ts";
 import { openTab } from "../../runtime/store/tab-files.ts";
+import type { TimeSource } from "../../runtime/time/time-source.ts";
+import { wallClock } from "../../runtime/time/wall-clock.ts";
 import type { RelayAccess } from "../network/place.ts";
 import { loadNodeParts } from "./node-parts.ts";
 
 export interface Platform extends Pick<RelayAccess, "connect"> {
   readonly openDisk: typeof openDisk;
   readonly random: RandomBytes;
+  /** Bounds the waits for the network and for closing, which must end even if the application's `time` stands still. */
+  readonly clock: TimeSource;
   /** When a file's inode last changed. Empty in a browser. */
   readonly changeTime: (path: string) => string;
   /** Returns nothing for a missing file, and in a browser. */
@@ -36,7 +40,8 @@ export interface PlatformOptions extends Pick<RelayAccess, "relayAdapter"> {
 }
 
 export function platformOf(options: PlatformOptions): Platform {
-  return options[PLATFORM] ?? { openDisk, random: systemEntropy, changeTime, inode };
+  const clock = wallClock({ epochMs: 1 });
+  return options[PLATFORM] ?? { openDisk, random: systemEntropy, clock, changeTime, inode };
 }
 
 /**

@@ -1,5 +1,6 @@
 /** A device's connection to its account's relay, which follows the account when it moves. */
 import type { NegotiatedClient } from "./log/log-client.ts";
+import type { BacklogSource } from "./backlog.ts";
 import { connectClient } from "./connect.ts";
 import type { AccountPlace, RelayAccess } from "./place.ts";
 import { AccountRoom } from "./room/account-room.ts";
@@ -14,7 +15,7 @@ export interface RelayOptions
 /** Epochs before a move is followed: time for a competing move, or the removal of its author, to arrive. */
 const FOLLOW_AFTER = 3;
 
-export class RelayConnection {
+export class RelayConnection implements BacklogSource {
   /** Both are replaced by a move. */
   client: NegotiatedClient;
   room: AccountRoom;
@@ -39,6 +40,22 @@ export class RelayConnection {
     return this.room.state === "disconnected" || this.#destination() === undefined
       ? this.room.state
       : "loading";
+  }
+
+  isConnected(): boolean {
+    return this.client.isConnected();
+  }
+
+  isBehind(): boolean {
+    return this.room.isBehind() || this.#destination() !== undefined;
+  }
+
+  check(): void {
+    this.room.mailboxes.check();
+  }
+
+  revive(): void {
+    this.client.logs?.()?.revive();
   }
 
   /** Checks for a key rotation, and for changes of the recovery set, after the roster changed without an event. */

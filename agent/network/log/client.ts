@@ -2,6 +2,7 @@
 import { ProtocolError } from "../../../dsl/errors.ts";
 import { atOnce } from "../../../runtime/store/files.ts";
 import type { AfterWriting } from "../../../runtime/store/files.ts";
+import { Notifier } from "../../../runtime/time/notifier.ts";
 import type { RelayTopic, TopicListener } from "../relay-client.ts";
 import { relayCannotStore } from "../relay-errors.ts";
 import { MAX_MESSAGE_BYTES, isValidFrame } from "./log-frames.ts";
@@ -37,6 +38,8 @@ export class WebSocketLogClient implements LogClient {
   readonly #requests = new Map<number, Request>();
   readonly #readers = new Map<number, (page: LogPage) => void>();
   readonly #topics = new Map<number, TopicListener>();
+  readonly #connections = new Notifier();
+  readonly onConnect: Notifier["watch"] = this.#connections.watch;
   #lastId = 0;
   #isFailureReported = false;
   #onIdle: () => void = () => undefined;
@@ -49,6 +52,7 @@ export class WebSocketLogClient implements LogClient {
       onOpen: () => {
         for (const frame of this.#standing.values()) this.#socket.send(frame);
         for (const { onConnect } of this.#topics.values()) onConnect();
+        this.#connections.notify();
       },
       onFrame: (frame) => {
         try {
@@ -63,6 +67,10 @@ export class WebSocketLogClient implements LogClient {
 
   isConnected(): boolean {
     return this.#socket.state === "open";
+  }
+
+  revive(): void {
+    this.#socket.revive();
   }
 
   append(channel: string, message: Uint8Array, lifetime: Lifetime = "retention"): Promise<void> {
@@ -104,7 +112,7 @@ export class WebSocketLogClient implements LogClient {
     };
   }
 
-  /** Waits briefly for outstanding acknowledgements. */
+  /** Waits briefly for outstanding acknowledgements, on a new connection if this one is down or dead. */
   close(): Promise<void> {
     return (this.#closing ??= this.#close());
   }
@@ -113,11 +121,14 @@ export class WebSocketLogClient implements LogClient {
     const { clock } = this.#options;
     this.#readers.clear();
     this.#topics.clear();
+    if (this.#requests.size > 0 && this.#socket.state === "down") this.revive();
     if (this.#socket.state !== "down")
       await new Promise<void>((resolve) => {
         const cancel = clock.at(clock.epoch() + CLOSE_WAIT_MS, resolve);
+        const cancelRevival = clock.at(clock.epoch() + CLOSE_WAIT_MS / 2, () => this.revive());
         this.#onIdle = () => {
           cancel();
+          cancelRevival();
           resolve();
         };
         this.#afterWriting(() => this.#requests.size === 0 && this.#onIdle());

@@ -32,6 +32,10 @@ export interface LogClient extends Pick<RelayClient, "isConnected" | "topic" | "
   readonly read: (channel: string, cursor: string, onPage: (page: LogPage) => void) => () => void;
   /** Deletes the messages up to and including `cursor`, except permanent ones. */
   readonly truncate: (channel: string, cursor: string) => Promise<void>;
+  /** Calls back after each (re)connection. Returns how to unsubscribe. */
+  readonly onConnect: (listener: () => void) => () => void;
+  /** Connects again at once if the connection is down or silent. Call it when an answer is overdue. */
+  readonly revive: () => void;
 }
 
 /** A client that also offers the log protocol, unless the server turns out to be an Automerge sync server. */

@@ -31,13 +31,16 @@ const PING_MS = 10_000;
 const [CONNECT_PATIENCE, MIN_PATIENCE, MAX_PATIENCE] = [2, 3, 48];
 const [MIN_RETRY_MS, MAX_RETRY_MS] = [100, 4000];
 const REPORT_AFTER_MS = 15_000;
+const SILENT_AFTER_MS = 1000;
 const OPTIONS = { maxPayload: MAX_WIRE_BYTES, perMessageDeflate: false, closeTimeout: 1000 };
 
 export class LogSocket {
   state: "connecting" | "open" | "down" = "connecting";
   readonly #options: LogSocketOptions;
   readonly #listener: Listener;
-  readonly #socket: ReconnectingSocket;
+  #socket: ReconnectingSocket;
+  #heardAt = -Infinity;
+  #isClosed = false;
   #patience = MIN_PATIENCE;
   /** When the current outage is to be reported; `Infinity` once it has been. */
   #reportAt: number | undefined = 0;
@@ -45,8 +48,22 @@ export class LogSocket {
   constructor(options: LogSocketOptions, listener: Listener) {
     this.#options = options;
     this.#listener = listener;
-    const { url, clock, random } = options;
-    this.#socket = new ReconnectingSocket({
+    this.#socket = this.#dial();
+  }
+
+  /** Connects again at once, unless the connection is being opened or is in use. */
+  revive(): void {
+    const isSilent = this.#options.clock.epoch() >= this.#heardAt + SILENT_AFTER_MS;
+    const isDead = this.state === "open" && isSilent && this.bufferedBytes === 0;
+    if (this.#isClosed || (this.state !== "down" && !isDead)) return;
+    this.#socket.close();
+    this.state = "connecting";
+    this.#socket = this.#dial();
+  }
+
+  #dial(): ReconnectingSocket {
+    const { url, clock, random } = this.#options;
+    return new ReconnectingSocket({
       url,
       settings: OPTIONS,
       time: clock,
@@ -80,11 +97,13 @@ export class LogSocket {
   }
 
   close(): void {
+    this.#isClosed = true;
     this.#socket.close();
     this.#down();
   }
 
   #receive(frame: ServerFrame): void {
+    this.#heardAt = this.#options.clock.epoch();
     if (this.state === "open") {
       // A greeting alone does not reset the back-off: the relay may close the connection right after it.
       if (frame.type === "pong" || frame.type === "result") this.#socket.failures = 0;

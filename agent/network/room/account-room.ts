@@ -31,6 +31,10 @@ export interface AccountRoomOptions {
   readonly recoverySet?: RecoveryContents;
   /** Called when more has been read from the relay. */
   readonly onProgress?: () => void;
+  /** Called for each piece of a backlog that has more to come. */
+  readonly onPiece?: () => void;
+  /** Called after a reconnection, and on entering a channel. */
+  readonly onConnect?: () => void;
   /** Called after the board, the account or the announced moves have changed. */
   readonly onRefresh?: () => void;
   readonly device: Device;
@@ -80,6 +84,7 @@ export class AccountRoom {
   #kept: RoomSecret;
   #parts: Parts;
   #cancelTimer: (() => void) | undefined;
+  #pendingRefreshes = 0;
   #isClosed = false;
 
   constructor(options: AccountRoomOptions) {
@@ -118,6 +123,13 @@ export class AccountRoom {
     return this.mailboxes.state;
   }
 
+  /** Whether the relay may hold events that have not been applied, here or under a new key that is being opened. */
+  isBehind(): boolean {
+    const { state } = this;
+    if (state === "locked-out" && this.#pendingRefreshes > 0) return true;
+    return state === "disconnected" || state === "loading" || this.mailboxes.isBehind();
+  }
+
   close(): void {
     this.#isClosed = true;
     this.mailboxes.flush();
@@ -133,9 +145,14 @@ export class AccountRoom {
     const { device } = this.#options;
     const room = new Room(this.#kept.roomKey, device.random);
     let meeting: Meeting | undefined;
+    const onConnect = (): void => {
+      this.mailboxes.noteConnection();
+      this.#options.onConnect?.();
+    };
+    this.#options.onConnect?.();
     // Peers that were met earlier would send the events of the mailbox a second time.
     const onLoaded = (): void => {
-      meeting ??= new Meeting({ ...this.#options, room, random: device.random });
+      meeting ??= new Meeting({ ...this.#options, room, random: device.random, onConnect });
       this.#options.onProgress?.();
     };
     this.storedSets.enter(room);
@@ -152,7 +169,10 @@ export class AccountRoom {
   }
 
   refresh(): void {
-    this.#inTurn(() => this.#follow()).catch(this.#options.onError);
+    this.#pendingRefreshes += 1;
+    this.#inTurn(() => this.#follow().finally(() => (this.#pendingRefreshes -= 1))).catch(
+      this.#options.onError,
+    );
   }
 
   /** Goes where the notices say, and has one written where there is none. */

@@ -9,6 +9,7 @@
 import { ProtocolError } from "../../../dsl/errors.ts";
 import { equalBytes, utf8ToBytes } from "../../../runtime/crypto/hash.ts";
 import { eventHash } from "../../../runtime/event/envelope.ts";
+import { recordStep } from "../../../runtime/event/record.ts";
 import { newerReporter } from "../../../runtime/value/newer-message.ts";
 import type { MemoryLedger } from "../../../runtime/ledger/memory.ts";
 import type { TimeSource } from "../../../runtime/time/time-source.ts";
@@ -30,6 +31,8 @@ export interface LogMailboxOptions {
   readonly isRestoring?: () => boolean;
   /** Called whenever the mailbox has been read as far as it can be. */
   readonly onLoaded: () => void;
+  /** Called for each piece of a backlog that has more to come. */
+  readonly onPiece?: () => void;
   readonly onError: (error: unknown) => void;
 }
 
@@ -52,6 +55,7 @@ export class LogMailbox {
   #safeCursor: string;
   #needsRefill = false;
   #isCurrent = false;
+  #isChecking = false;
   #isDirty = false;
   #savedAt = -Infinity;
   #requestedAt = -Infinity;
@@ -75,8 +79,9 @@ export class LogMailbox {
     this.#safeCursor = this.#cursor = (unposted && position.cursor) ?? "";
     if (unposted === undefined) this.#startOver();
     for (const hash of unposted ?? []) this.#expect(hash, ledger.find(hash)?.author === device);
-    this.#unsubscribe = ledger.subscribe(({ hash, author }) => {
+    this.#unsubscribe = ledger.subscribe(({ hash, author, step }) => {
       if (!this.#waiting.delete(hash)) this.#expect(hash, author === device);
+      if (author === device && recordStep(step)?.kind === "aborted") this.#sendAbort();
       this.#changed();
     });
     this.#read();
@@ -86,6 +91,19 @@ export class LogMailbox {
   get state(): "loading" | "incomplete" | "loaded" {
     if (!this.#isCurrent) return "loading";
     return this.#needsRefill ? "incomplete" : "loaded";
+  }
+
+  /** Whether the relay may hold messages that have not been applied. */
+  get isBehind(): boolean {
+    return this.#isChecking || !this.#isCurrent;
+  }
+
+  /** Reads again from the cursor. The relay answers a new read even if it has nothing new. */
+  check(): void {
+    if (this.#isClosed) return;
+    this.#stopReading?.();
+    [this.#stopReading, this.#isChecking] = [undefined, true];
+    this.#read();
   }
 
   /** Sends this device's latest events and saves the position: it may not be online again for days. */
@@ -107,6 +125,14 @@ export class LogMailbox {
   #expect(hash: string, isOwn: boolean): void {
     if (isOwn) this.fresh.add(hash);
     this.#outbox.due.set(hash, this.#options.time.epoch() + (isOwn ? 1 : OTHERS_AFTER));
+  }
+
+  /** An abort does not wait for the next tick: a peer that opens meanwhile would act on the session. */
+  #sendAbort(): void {
+    void Promise.resolve().then(() => {
+      const isReadOnly = this.#isClosed || this.#options.isRestoring?.() === true;
+      if (!isReadOnly && this.#logs.isConnected()) this.#outbox.flush(this.fresh);
+    });
   }
 
   #startOver(): void {
@@ -166,7 +192,8 @@ export class LogMailbox {
       this.#waiting.add(hash);
     }
     for (const hash of this.#waiting) if (!waiting.has(hash)) this.#waiting.delete(hash);
-    [this.#cursor, this.#isCurrent] = [cursor, isCurrent];
+    [this.#cursor, this.#isCurrent, this.#isChecking] = [cursor, isCurrent, false];
+    if (!isCurrent && messages.length > 0) this.#options.onPiece?.();
     if (this.#waiting.size === 0 && events.length > 0) this.#safeCursor = cursor;
     this.#isDirty ||= messages.length > 0;
     this.#requestRefill();

@@ -24,6 +24,8 @@ export interface MailboxOptions {
   readonly time: TimeSource;
   /** Told of the first message in a newer format. */
   readonly onError?: (error: unknown) => void;
+  /** Called for each message with news, until the mailbox has caught up. */
+  readonly onPiece?: () => void;
 }
 
 /** A document with so many letters, beside the one that it begins with, is full. */
@@ -32,6 +34,8 @@ const FULL = 128;
 /** Its own events a device posts in the next epoch, and those of others when they have had the time to. */
 const OWN_AFTER = 1;
 const OTHERS_AFTER = 5;
+/** Automerge does not say when a document is complete. Epochs without news stand for that, more if none has come. */
+const [QUIET, QUIET_IF_EMPTY] = [2, 5];
 
 export class Mailbox {
   readonly #options: MailboxOptions;
@@ -55,6 +59,8 @@ export class Mailbox {
   #cancelTimer: () => void = () => undefined;
   /** Whether the last log has delivered a message. */
   isLoaded = false;
+  /** The epoch of the last news or of the connection, until the mailbox has caught up. */
+  #quietSince: number | undefined;
   #isAwake = false;
   #isClosed = false;
 
@@ -62,11 +68,24 @@ export class Mailbox {
   constructor(options: MailboxOptions, fresh: Iterable<string> = []) {
     this.#options = options;
     const { ledger } = options;
+    this.noteConnection();
     this.#begin();
     this.#unsubscribe = ledger.subscribe((event) => this.#expect(event));
     for (const hash of ledger.shared().below("")) this.#due.set(hash, this.#in(OTHERS_AFTER));
     for (const hash of fresh) if (!this.#posted.has(hash)) this.#fresh.add(hash);
     this.#wake();
+  }
+
+  /** Whether the messages that were stored before this connection may still be arriving. */
+  isBehind(): boolean {
+    if (this.#quietSince === undefined) return false;
+    if (this.#in(0) < this.#quietSince + (this.isLoaded ? QUIET : QUIET_IF_EMPTY)) return true;
+    this.#quietSince = undefined;
+    return false;
+  }
+
+  noteConnection(): void {
+    this.#quietSince = this.#in(0);
   }
 
   /** Sends off what this device has just written: it may not be on again for days. */
@@ -125,12 +144,18 @@ export class Mailbox {
     const opened = this.#options.room.open(sealed);
     const events = readBatch(opened);
     if (events === undefined) return this.#reportNewer(opened);
-    for (const hash of events.map(eventHash)) {
-      if (!this.#posted.has(hash)) this.#readAt = this.#in(0);
-      this.#markPosted(hash);
-    }
+    const hashes = events.map(eventHash);
+    if (hashes.some((hash) => !this.#posted.has(hash))) this.#noteNews();
+    for (const hash of hashes) this.#markPosted(hash);
     this.#unstored.push(events);
     this.#store();
+  }
+
+  #noteNews(): void {
+    this.#readAt = this.#in(0);
+    if (!this.isBehind()) return;
+    this.#quietSince = this.#readAt;
+    this.#options.onPiece?.();
   }
 
   #store(): void {

@@ -46,6 +46,18 @@ export class Mailboxes {
     return this.#automerge?.isLoaded === true ? "loaded" : "empty";
   }
 
+  isBehind(): boolean {
+    return this.#log?.isBehind === true || this.#automerge?.isBehind() === true;
+  }
+
+  check(): void {
+    this.#log?.check();
+  }
+
+  noteConnection(): void {
+    this.#automerge?.noteConnection();
+  }
+
   get usesAutomerge(): boolean {
     return this.#automerge !== undefined;
   }

@@ -23,6 +23,8 @@ export interface MeetingOptions {
   readonly random: RandomBytes;
   /** Is given a channel to each device that comes. Nobody has proved yet who that is. */
   readonly found: (channel: Channel) => void;
+  /** Called after each reconnection to the relay. */
+  readonly onConnect?: () => void;
 }
 
 /** A device says so often, in epochs, that it is there. */
@@ -90,7 +92,10 @@ export class Meeting {
   }
 
   /** What was said before there was a relay to carry it, nobody has heard. */
-  readonly #arrive = (): void => this.#say({});
+  readonly #arrive = (): void => {
+    this.#options.onConnect?.();
+    this.#say({});
+  };
 
   /** Now, and again from time to time. */
   #sayHello(): void {

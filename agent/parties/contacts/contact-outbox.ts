@@ -4,9 +4,11 @@
  */
 import { ProtocolError } from "../../../dsl/errors.ts";
 import type { SignedEvent } from "../../../runtime/index.ts";
+import { Notifier } from "../../../runtime/time/notifier.ts";
+import { waitUntil } from "../../../runtime/time/wait-until.ts";
 import { connectClient } from "../../network/connect.ts";
 import { inboxChannel } from "../../network/log/inbox-address.ts";
-import type { NegotiatedClient } from "../../network/log/log-client.ts";
+import type { LogClient, NegotiatedClient } from "../../network/log/log-client.ts";
 import { firstBatch } from "../ledger.ts";
 import type { Card } from "./card.ts";
 import { RETRY_SECONDS } from "./context.ts";
@@ -30,9 +32,11 @@ export class ContactOutbox {
   /** Settles when the current attempt is over. */
   sending: Promise<void> | undefined;
   readonly #options: OutboxOptions;
+  readonly #changes = new Notifier();
   #sent = 0;
   #client: Promise<NegotiatedClient> | undefined;
   #cancelTimer: (() => void) | undefined;
+  #isHurried = false;
   #isClosed = false;
   #hasReported = false;
 
@@ -48,8 +52,16 @@ export class ContactOutbox {
     if (!this.isEmpty && !this.#isClosed) this.sending ??= this.#sendAll();
   }
 
+  /** Tries now, whatever pause a failure has called for: the device is about to close. */
+  hurry(): void {
+    this.#isHurried = true;
+    this.#changes.notify();
+    this.flush();
+  }
+
   close(): Promise<void> {
     this.#isClosed = true;
+    this.#changes.notify();
     this.#cancelTimer?.();
     return this.#disconnect();
   }
@@ -71,13 +83,8 @@ export class ContactOutbox {
   }
 
   async #sendBatch(): Promise<void> {
-    const { to, charter, events, access, device } = this.#options;
-    this.#client ??= connectClient(to.inbox, {
-      ...access,
-      onError: (error) => this.#report(error),
-    });
-    const logs = (await this.#client).logs?.();
-    if (logs === undefined) throw new Error("the server has no inboxes");
+    const { to, charter, events, device } = this.#options;
+    const logs = await this.#connect();
     // The receiver's own events are included: they tell a restored copy that it is behind.
     const batch = firstBatch(events.slice(this.#sent));
     const hasCharter = this.#sent > 0 || events.some(({ author }) => author === to.id);
@@ -89,6 +96,25 @@ export class ContactOutbox {
     );
     await logs.append(inboxChannel(to.inbox.split("-").at(-2) ?? ""), message, "until-truncated");
     this.#sent += batch.length;
+  }
+
+  /** A message is composed only once it can leave, so that a cancellation travels with the order that it cancels. */
+  async #connect(): Promise<LogClient> {
+    const { to, access } = this.#options;
+    const onError = (error: unknown): void => this.#report(error);
+    const client = await (this.#client ??= connectClient(to.inbox, { ...access, onError }));
+    const watch = (wake: () => void): (() => void) => {
+      const stops = [this.#changes.watch, client.logs?.()?.onConnect, client.onFallback].map(
+        (subscribe) => subscribe?.(wake),
+      );
+      return () => stops.forEach((stop) => stop?.());
+    };
+    const isDown = (): boolean => client.logs?.()?.isConnected() === false;
+    await waitUntil(() => !isDown() || this.#isHurried || this.#isClosed, { watch });
+    const logs = client.logs?.();
+    if (logs === undefined || this.#isClosed) throw new Error("the server has no inboxes");
+    if (isDown()) logs.revive();
+    return logs;
   }
 
   async #disconnect(): Promise<void> {

@@ -1,5 +1,6 @@
 /** The parts of a device that its sessions with contacts use. */
 import type { Device, Observer, TimeSource } from "../../../runtime/index.ts";
+import type { Backlog } from "../../../runtime/wait/backlog.ts";
 import type { RelayAccess } from "../../network/place.ts";
 import type { SessionFiles } from "./files.ts";
 
@@ -8,6 +9,10 @@ export interface ContactsContext {
   readonly device: Device;
   /** In seconds, whatever the account's epochs are. */
   readonly time: TimeSource;
+  /** Bounds the waits for the network, even if `time` stands still. */
+  readonly clock: TimeSource;
+  /** Of all inboxes. */
+  readonly backlog: Backlog;
   readonly files: SessionFiles;
   readonly access: RelayAccess;
   readonly observe: Observer | undefined;

@@ -1,48 +1,101 @@
 /** Reads this device's inbox at one relay, and deletes the messages once they are stored. */
+import { RelayBacklog } from "../../network/backlog.ts";
 import { connectClient } from "../../network/connect.ts";
-import type { LogPage } from "../../network/log/log-client.ts";
+import type { LogClient, LogPage, NegotiatedClient } from "../../network/log/log-client.ts";
 import { RETRY_SECONDS } from "./context.ts";
 import type { ContactsContext } from "./context.ts";
 
-/**
- * @param take rejects if the message could not be stored; it is then read again later
- * @returns how to stop
- */
-export async function readInbox(
-  url: string,
-  channel: string,
-  { access, time, onError }: ContactsContext,
-  take: (message: Uint8Array) => Promise<void>,
-): Promise<() => Promise<void>> {
-  // The account's own connection reports an outage.
-  const client = await connectClient(url, { ...access, onError: () => undefined });
-  const logs = client.logs?.();
-  let queue: Promise<void> = Promise.resolve();
-  let stop: () => void;
-  const read = (): void => {
-    let isStopped = false;
-    const takePage = async ({ messages, cursor }: LogPage): Promise<void> => {
-      for (const message of messages) if (!isStopped) await take(message);
-      // A message that stays is recognised when it is read again.
-      if (!isStopped && messages.length > 0) logs?.truncate(channel, cursor).catch(() => undefined);
+interface InboxOptions extends Pick<ContactsContext, "access" | "time" | "clock" | "onError"> {
+  readonly url: string;
+  readonly channel: string;
+  /** Rejects if the message could not be stored. It is then read again later. */
+  readonly take: (message: Uint8Array) => Promise<void>;
+  /** Called when the backlog may have been read. */
+  readonly onRead: () => void;
+}
+
+type Page = LogPage & { readonly isBacklog: boolean };
+
+export class Inbox {
+  readonly backlog: RelayBacklog;
+  readonly #options: InboxOptions;
+  readonly #client: Promise<NegotiatedClient | void>;
+  #logs: LogClient | undefined;
+  #cursor = "";
+  /** Whether the latest read has reached the end of the inbox. */
+  #isCurrent = false;
+  /** Received, and not stored yet. */
+  readonly #pages: Page[] = [];
+  #unsubscribe: (() => void) | undefined;
+  #cancelRetry: (() => void) | undefined;
+  #isClosed = false;
+
+  constructor(options: InboxOptions) {
+    this.#options = options;
+    const source = {
+      isConnected: () => this.#logs?.isConnected() === true,
+      isBehind: () => !this.#isCurrent || this.#pages.length > 0 || !source.isConnected(),
+      check: () => this.#read(),
+      revive: () => this.#logs?.revive(),
     };
-    const retry = (error: unknown): void => {
-      if (isStopped) return;
-      stop();
-      stop = time.at(time.epoch() + RETRY_SECONDS, read);
-      onError(error);
-    };
-    const unsubscribe = logs?.read(channel, "", (page) => {
-      queue = queue.then(() => takePage(page)).catch(retry);
+    this.backlog = new RelayBacklog(source, options.clock, options.onRead);
+    this.#client = this.#connect().catch(options.onError);
+  }
+
+  async close(): Promise<void> {
+    this.#isClosed = true;
+    this.backlog.close();
+    this.#unsubscribe?.();
+    this.#cancelRetry?.();
+    await (await this.#client)?.close();
+  }
+
+  async #connect(): Promise<NegotiatedClient> {
+    const { url, access } = this.#options;
+    // The account's own connection reports an outage.
+    const client = await connectClient(url, { ...access, onError: () => undefined });
+    this.#logs = client.logs?.();
+    this.#logs?.onConnect(() => this.backlog.noteConnection());
+    this.#read();
+    return client;
+  }
+
+  #read(): void {
+    if (this.#isClosed) return;
+    this.#unsubscribe?.();
+    this.#cancelRetry?.();
+    this.#isCurrent = false;
+    this.#unsubscribe = this.#logs?.read(this.#options.channel, this.#cursor, (page) => {
+      // Live messages do not prolong the wait, because anyone with the card can send them.
+      const isBacklog = !this.#isCurrent || !page.isCurrent;
+      [this.#cursor, this.#isCurrent] = [page.cursor, page.isCurrent];
+      if (this.#pages.push({ ...page, isBacklog }) === 1) void this.#takePages();
     });
-    stop = () => {
-      isStopped = true;
-      unsubscribe?.();
-    };
-  };
-  read();
-  return () => {
-    stop();
-    return client.close();
-  };
+  }
+
+  async #takePages(): Promise<void> {
+    const { time, onError } = this.#options;
+    try {
+      for (; this.#pages[0] !== undefined; this.#pages.shift()) await this.#take(this.#pages[0]);
+      this.backlog.update();
+    } catch (error) {
+      if (this.#isClosed) return;
+      this.#unsubscribe?.();
+      [this.#pages.length, this.#cursor, this.#isCurrent] = [0, "", false];
+      this.#cancelRetry = time.at(time.epoch() + RETRY_SECONDS, () => this.#read());
+      onError(error);
+    }
+  }
+
+  async #take({ messages, cursor, isBacklog }: Page): Promise<void> {
+    const { take, channel } = this.#options;
+    for (const message of messages) {
+      if (this.#isClosed) return;
+      if (isBacklog) this.backlog.notePiece();
+      await take(message);
+    }
+    // A message that stays is recognised when it is read again.
+    if (!this.#isClosed && messages.length > 0)
+      this.#logs?.truncate(channel, cursor).catch(() => undefined);
+  }
 }

@@ -7,6 +7,7 @@ import { DeviceAgent } from "../../../runtime/session/open/agent.ts";
 import { eraseRole } from "../../../runtime/session/journal/erase.ts";
 import { hasEnded } from "../../../runtime/session/journal/secret.ts";
 import { drive } from "../../../runtime/task.ts";
+import { inSeconds } from "../seconds.ts";
 import type { ContactsContext } from "./context.ts";
 import { ContactOutbox } from "./contact-outbox.ts";
 import { lastDue } from "./routing.ts";
@@ -27,13 +28,14 @@ export class OpenSession {
   #isChecking = false;
 
   constructor(context: ContactsContext, stored: StoredPartyLedger, onArchived: () => void) {
-    const { device, time, observe } = context;
+    const { device, time, observe, backlog } = context;
     const { ledger, events } = stored.party;
     [this.#context, this.stored, this.#onArchived] = [context, stored, onArchived];
     this.agent = new DeviceAgent({
       device,
       ledger,
       time,
+      backlog,
       off: this.signal,
       ...present({ observe }),
     });
@@ -100,8 +102,9 @@ export class OpenSession {
 
   /** Gives unsent events a moment to leave. */
   async close(): Promise<void> {
-    const { time } = this.#context;
+    const time = inSeconds(this.#context.clock);
     this.#stop();
+    for (const outbox of this.#outboxes) outbox.hurry();
     await new Promise<void>((resolve) => {
       const cancel = time.at(time.epoch() + CLOSE_WAIT_SECONDS, resolve);
       void Promise.allSettled(this.#outboxes.flatMap(({ sending }) => sending ?? []))

@@ -17,6 +17,8 @@ export interface ClockOwner {
   /** Epochs by which the device's clock is ahead. */
   readonly skew: () => number;
   readonly isAlive: () => boolean;
+  /** The timers of a suspended process fire when it continues. */
+  readonly isSuspended?: () => boolean;
 }
 
 export class WorldClock {
@@ -69,7 +71,7 @@ export class WorldClock {
 
   #live(): readonly Timer[] {
     for (const timer of this.#timers) if (!timer.owner.isAlive()) this.#timers.delete(timer);
-    return [...this.#timers];
+    return [...this.#timers].filter(({ owner }) => owner.isSuspended?.() !== true);
   }
 }
 

@@ -37,9 +37,12 @@ export class SimulatedHome {
   /** Absent while the device is closed or crashed. */
   home: Home | undefined;
   isOnline = true;
+  isSuspended = false;
   skew = 0;
   /** The device crashes instead of making the next disk write after this many. */
   writesUntilCrash = Infinity;
+  /** Asked before each disk write. True fails it, as a full disk does. */
+  failsWrite: (operation: string) => boolean = () => false;
   readonly #environment: Environment;
   readonly #random: RandomBytes;
   #crashes = 0;
@@ -56,22 +59,26 @@ export class SimulatedHome {
     const { clock, relay } = this.#environment;
     const crashes = this.#crashes;
     const isAlive = (): boolean => this.#crashes === crashes;
-    const files = this.disk.mount(isAlive, () => {
+    const isSuspended = (): boolean => this.isSuspended;
+    const files = this.disk.mount(isAlive, (operation) => {
       clock.markBusy();
       this.writesUntilCrash -= 1;
       if (this.writesUntilCrash < 0) this.crash();
+      else if (this.failsWrite(operation)) throw new Error("ENOSPC: no space left on device");
     });
     const settle = async (): Promise<void> => undefined;
+    const time = clock.source({ skew: () => this.skew, isAlive, isSuspended });
     const platform: Platform = {
+      clock: time,
       random: this.#random,
       changeTime: () => String(this.disk.generation),
       openDisk: async () => ({ files, afterWriting: atOnce, settle, close: settle }),
-      connect: (url) => relay.connect(() => isAlive() && this.isOnline, url),
+      connect: (url) => relay.connect(() => isAlive() && this.isOnline && !isSuspended(), url, this),
     };
     return {
       [PLATFORM]: platform,
       folder: "/aura",
-      time: clock.source({ skew: () => this.skew, isAlive }),
+      time,
       policy: this.#policy(),
       onError: (error) => void (isAlive() && this.errors.push(error)),
     };

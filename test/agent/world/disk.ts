@@ -20,27 +20,27 @@ export class DeviceDisk {
     this.#draw = draw;
   }
 
-  /** The disk as one process sees it. `beforeWrite` may kill the process. */
-  mount(isAlive: () => boolean, beforeWrite: () => void): Files {
+  /** The disk as one process sees it. `beforeWrite` may kill the process, or throw. */
+  mount(isAlive: () => boolean, beforeWrite: (operation: keyof Files) => void): Files {
     const folder = (path: string): SimulatedDisk => {
       if (!isAlive()) throw new PowerLoss("the process has crashed");
       return this.#folder(posix.normalize(path));
     };
-    const writable = (path: string): SimulatedDisk => {
-      if (isAlive()) beforeWrite();
+    const writable = (path: string, operation: keyof Files): SimulatedDisk => {
+      if (isAlive()) beforeWrite(operation);
       return folder(posix.dirname(path));
     };
     return {
       makeFolder: (path) => folder(path).makeFolder(),
       list: (path) => folder(path).list(path),
       read: (path) => folder(posix.dirname(path)).read(path),
-      create: (path, bytes) => writable(path).create(path, bytes),
-      append: (path, bytes) => writable(path).append(path, bytes),
-      sync: (path) => writable(path).sync(path),
-      syncFolder: (path) => writable(`${path}/.`).syncFolder(),
-      rename: (from, to) => writable(from).rename(from, to),
-      link: (from, to) => writable(from).link(from, to),
-      remove: (path) => writable(path).remove(path),
+      create: (path, bytes) => writable(path, "create").create(path, bytes),
+      append: (path, bytes) => writable(path, "append").append(path, bytes),
+      sync: (path) => writable(path, "sync").sync(path),
+      syncFolder: (path) => writable(`${path}/.`, "syncFolder").syncFolder(),
+      rename: (from, to) => writable(from, "rename").rename(from, to),
+      link: (from, to) => writable(from, "link").link(from, to),
+      remove: (path) => writable(path, "remove").remove(path),
       lock: (path) => {
         const unlock = folder(path).lock();
         return () => isAlive() && unlock();

@@ -10,9 +10,12 @@ import type { TopicListener } from "../../../agent/network/relay-client.ts";
 import { SwitchingClient } from "../../../agent/network/switching-client.ts";
 import { getOrMake } from "../../../runtime/get-or-make.ts";
 import { virtualClock } from "../../../runtime/index.ts";
+import { Notifier } from "../../../runtime/time/notifier.ts";
 
 /** The default of `agent/relay/server.ts`, in epochs. */
 const RETENTION = 30 * 86_400;
+/** Epochs until a client notices by itself that its socket is dead. */
+const DEAD_FOR = 30;
 const DEFAULT_HOST = "relay.invalid";
 
 interface Entry {
@@ -27,6 +30,8 @@ interface Reader {
   readonly onPage: (page: LogPage) => void;
   cursor: string;
   isDue: boolean;
+  /** When the next piece of a backlog arrives. */
+  notBefore: number;
 }
 
 interface Connection {
@@ -35,12 +40,19 @@ interface Connection {
   readonly readers: Set<Reader>;
   readonly topics: Map<TopicListener, string>;
   readonly requests: (() => void)[];
+  readonly owner: object | undefined;
+  readonly connects: Notifier;
   wasOnline: boolean;
+  deadUntil: number;
 }
 
 export class MemoryRelay {
   /** Hosts that do not answer. */
   readonly down = new Set<string>();
+  /** Hosts that accept connections and messages, and answer no read. */
+  readonly stalled = new Set<string>();
+  /** The messages in one page, and the epochs between two pages of a backlog. */
+  paging = { messages: Infinity, epochs: 0 };
   /** Bytes of stored messages that devices have sent and received. */
   readonly traffic = { up: 0, down: 0 };
   /** Every message that was sent to an inbox, by host. */
@@ -56,10 +68,16 @@ export class MemoryRelay {
     this.#now = now;
   }
 
-  connect(hasNetwork: () => boolean, url = `ws://${DEFAULT_HOST}`): NegotiatedClient {
-    const logs = this.#client(hasNetwork, new URL(url).hostname);
+  connect(hasNetwork: () => boolean, url = `ws://${DEFAULT_HOST}`, owner?: object): NegotiatedClient {
+    const logs = this.#client(hasNetwork, new URL(url).hostname, owner);
     const client = new SwitchingClient(permanentLogs(logs, virtualClock(), console.error));
     return Object.assign(client, { logs: () => logs });
+  }
+
+  /** The owner's sockets look open, and carry nothing. */
+  killSockets(owner: object): void {
+    for (const connection of this.#connections)
+      if (connection.owner === owner) connection.deadUntil = this.#now() + DEAD_FOR;
   }
 
   /** Ends the retention period of all messages so far. */
@@ -104,25 +122,35 @@ export class MemoryRelay {
       connection.wasOnline = connection.isOnline();
       if (!connection.wasOnline) continue;
       this.#inFlight.push(...connection.requests.splice(0));
-      for (const reader of connection.readers)
-        if (isBack || reader.isDue) this.#inFlight.push(() => this.#page(connection, reader));
-      if (isBack) for (const { onConnect } of connection.topics.keys()) onConnect();
+      for (const reader of connection.readers) {
+        reader.isDue ||= isBack;
+        if (reader.isDue && reader.notBefore <= this.#now() && !this.stalled.has(connection.host))
+          this.#inFlight.push(() => this.#page(connection, reader));
+      }
+      if (!isBack) continue;
+      for (const { onConnect } of connection.topics.keys()) onConnect();
+      connection.connects.notify();
     }
     const deliveries = this.#inFlight.splice(0);
     for (const delivery of deliveries) delivery();
     return deliveries.length > 0;
   }
 
-  #client(hasNetwork: () => boolean, host: string): LogClient {
-    const isOnline = (): boolean =>
-      this.#connections.has(connection) && hasNetwork() && !this.down.has(host);
+  #client(hasNetwork: () => boolean, host: string, owner: object | undefined): LogClient {
+    const isDead = (): boolean => connection.deadUntil > this.#now();
+    const isConnected = (): boolean =>
+      this.#connections.has(connection) && (isDead() || (hasNetwork() && !this.down.has(host)));
+    const isOnline = (): boolean => isConnected() && !isDead();
     const connection: Connection = {
       host,
       isOnline,
       readers: new Set(),
       topics: new Map(),
       requests: [],
+      owner,
+      connects: new Notifier(),
       wasOnline: false,
+      deadUntil: -Infinity,
     };
     const request = (work: () => void): Promise<void> =>
       new Promise((resolve) =>
@@ -130,12 +158,14 @@ export class MemoryRelay {
       );
     this.#connections.add(connection);
     return {
-      isConnected: isOnline,
+      isConnected,
+      onConnect: connection.connects.watch,
+      revive: () => void (connection.deadUntil = -Infinity),
       append: (id, message, lifetime = "retention") =>
         request(() => this.#append(`${host} ${id}`, message, lifetime)),
       truncate: (id, cursor) => request(() => this.#truncate(`${host} ${id}`, cursor)),
       read: (id, cursor, onPage) => {
-        const reader = { key: `${host} ${id}`, cursor, onPage, isDue: true };
+        const reader = { key: `${host} ${id}`, cursor, onPage, isDue: true, notBefore: 0 };
         connection.readers.add(reader);
         return () => void connection.readers.delete(reader);
       },
@@ -189,13 +219,14 @@ export class MemoryRelay {
     if (!isOnline() || !readers.has(reader)) return;
     const log = this.#log(reader.key);
     const at = log.findLastIndex(({ cursor }) => cursor === reader.cursor);
-    const [isGap, messages] = [
-      at < 0 && reader.cursor !== "",
-      log.slice(at + 1).map(({ message }) => message),
-    ];
-    [reader.cursor, reader.isDue] = [log.at(-1)?.cursor ?? "", false];
+    const isGap = at < 0 && reader.cursor !== "";
+    const read = log.slice(0, at + 1 + this.paging.messages);
+    const messages = read.slice(at + 1).map(({ message }) => message);
+    const isCurrent = read.length === log.length;
+    [reader.cursor, reader.isDue] = [read.at(-1)?.cursor ?? "", !isCurrent];
+    reader.notBefore = isCurrent ? 0 : this.#now() + this.paging.epochs;
     for (const { length } of messages) this.traffic.down += length;
-    reader.onPage({ messages, cursor: reader.cursor, isGap, isCurrent: true });
+    reader.onPage({ messages, cursor: reader.cursor, isGap, isCurrent });
   }
 
   #publish(from: TopicListener, key: string, message: Uint8Array, address?: string): void {

@@ -116,6 +116,19 @@ export class World {
     this.clock.markBusy(DISCONNECT);
   }
 
+  /** Stops the process, as closing a laptop's lid does. */
+  suspend(name: string): void {
+    this.device(name).isSuspended = true;
+    this.clock.markBusy(DISCONNECT);
+  }
+
+  /** The process continues, with overdue timers and with sockets that it does not know to be dead. */
+  resume(name: string): void {
+    this.device(name).isSuspended = false;
+    this.relay.killSockets(this.device(name));
+    this.clock.markBusy(DISCONNECT);
+  }
+
   /** Sets how many epochs the device's clock is ahead; negative for behind. */
   skew(name: string, epochs: number): void {
     this.device(name).skew = epochs;
