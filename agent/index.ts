@@ -34,6 +34,7 @@ export type { Handler, HandlerAnswer } from "./home/handlers.ts";
 export type { DeviceRecovery, InviteOptions } from "./home/invitations.ts";
 export type { LostOptions } from "./home/lost.ts";
 export type { OpenHomeOptions } from "./home/options.ts";
+export type { Player, Players } from "./home/players.ts";
 export type { HomeChange, HomeStatus } from "./home/status.ts";
 export type { DeviceInvitation } from "./network/invitation.ts";
 export { DeviceNetwork } from "./network/network.ts";

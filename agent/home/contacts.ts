@@ -1,6 +1,7 @@
 /** A `Home`'s card, inboxes and sessions with contacts. Loaded on first use. */
 import * as v from "valibot";
 import { ProtocolError } from "../../dsl/errors.ts";
+import { present } from "../../dsl/present.ts";
 import type { Protocol } from "../../dsl/protocol.ts";
 import type { Participants } from "../../dsl/role.ts";
 import { toHex } from "../../runtime/crypto/hash.ts";
@@ -155,9 +156,10 @@ export class Contacts {
     const offer = async ({ agent, stored, signal: ended }: OpenSession): Promise<void> => {
       const signal = AbortSignal.any([stop, ended]);
       const all = stored.cards.map(contactOf);
-      const [contact] = all;
-      if (contact === undefined || stored.party.session?.protocol !== protocol.name) return;
+      const [starter] = all;
+      if (starter === undefined || stored.party.session?.protocol !== protocol.name) return;
       const contacts = Object.fromEntries(all.map((each) => [each.id, each]));
+      const contact = starter.id === agent.device.id ? undefined : starter;
       // The ledger is for one session, so the loop ends with the first invitation.
       const answered = new AbortController();
       await answerInvitations(agent, protocol, {
@@ -165,7 +167,8 @@ export class Contacts {
           answered.abort();
           const refusal = refusalOf(invitation, agent.time.epoch());
           if (refusal !== undefined) return agent.decline(invitation, refusal);
-          return answer(agent, { ...invitation, from: contact.id, contact, contacts }, signal);
+          const about = { from: starter.id, contacts, ...present({ contact }) };
+          return answer(agent, { ...invitation, ...about }, signal);
         },
         onError,
         signal: AbortSignal.any([signal, answered.signal]),

@@ -4,13 +4,16 @@ import { ProtocolError } from "../../dsl/errors.ts";
 import type { Protocol } from "../../dsl/protocol.ts";
 import type { Participants } from "../../dsl/role.ts";
 import type { Asking } from "../../protocols/index.ts";
-import type { DeviceAgent, Invitation, Joining, SessionRun } from "../../runtime/index.ts";
+import type { DeviceAgent, Invitation, Joining, Session, SessionRun } from "../../runtime/index.ts";
+import { peerText } from "../../runtime/event/peer-text.ts";
 import { answerInvitations } from "../../runtime/session/open/answer-invitations.ts";
 import { requireProtocol } from "../../runtime/session/open/arguments.ts";
 import { askWhileWanted } from "../account/asking.ts";
 import type { OpenDevice } from "./lifecycle.ts";
 import type { FromContact } from "../parties/contacts/card.ts";
 import type { LazyContacts } from "./lazy-contacts.ts";
+import { playersOf } from "./players.ts";
+import type { Player, Players } from "./players.ts";
 
 /** The options of `DeviceAgent.join`, or the reason for declining, which all members can read. */
 export type HandlerAnswer<Inputs, Result> =
@@ -29,7 +32,11 @@ export type HandlerAnswer<Inputs, Result> =
  * answer is no longer needed.
  */
 export type Handler<Params, Who extends Participants, Inputs, Result> = (
-  invitation: Invitation<Params, Who, Inputs, Result> & FromContact,
+  invitation: Invitation<Params, Who, Inputs, Result> &
+    FromContact & {
+      /** Who plays each role. The starter chose them, so check every role that you rely on. */
+      readonly players: Players<Who>;
+    },
   asking: Asking,
 ) => Awaitable<HandlerAnswer<Inputs, Result>>;
 
@@ -95,18 +102,15 @@ export class Handlers {
 
   async #answer<Params, Who extends Participants, Inputs, Result>(
     agent: DeviceAgent,
-    invitation: Invitation<Params, Who, Inputs, Result>,
+    invitation: Invitation<Params, Who, Inputs, Result> & FromContact,
     handler: Handler<Params, Who, Inputs, Result>,
     signal: AbortSignal,
   ): Promise<void> {
-    const { ledger } = agent;
     const { session, from, outdated, resumed } = invitation;
-    const isLate = (): boolean =>
-      ["Aborted", "TimedOut"].includes(ledger.state.session(session.id)?.status ?? "");
     let run: SessionRun<Result> | undefined;
     try {
       if (outdated === true) {
-        const what = `${from} runs version ${session.digest} of ${session.protocol}, which this device does not handle`;
+        const what = `${from} runs version ${peerText(session.digest)} of ${session.protocol}, which this device does not handle`;
         throw new ProtocolError({
           code: "Outdated",
           reason: "Declined",
@@ -115,11 +119,13 @@ export class Handlers {
           where: { device: this.#open.device.id },
         });
       }
-      const answer = await askWhileWanted({ ledger, signal, isLate }, (asking) =>
-        handler(invitation, asking),
+      const players = playersOf(session.participants, (id) => identify(id, agent, invitation));
+      const asked = await askUntilEnd(agent, session, signal, (asking) =>
+        handler({ ...invitation, players }, asking),
       );
-      if (signal.aborted || isLate()) return;
-      if (typeof answer !== "object")
+      if (asked === undefined) return;
+      const { answer } = asked;
+      if (typeof answer !== "object" || answer === null)
         throw this.#open.error(
           "InvalidInput",
           `the handler of ${session.protocol} returned no object`,
@@ -137,5 +143,35 @@ export class Handlers {
         );
       throw error;
     }
+  }
+}
+
+function identify(id: string, { device, ledger }: DeviceAgent, { contacts }: FromContact): Player {
+  if (id === device.id) return { kind: "self", id };
+  if (contacts === undefined) return { kind: ledger.state.member(id)?.kind ?? "unknown", id };
+  const contact = contacts[id];
+  return contact === undefined ? { kind: "unknown", id } : { kind: "contact", ...contact };
+}
+
+/** Returns nothing if the session ends or expires, or `closing` fires, before the answer comes. */
+async function askUntilEnd<Answer>(
+  { ledger, time }: DeviceAgent,
+  { id, expires = -Infinity }: Session,
+  closing: AbortSignal,
+  ask: (asking: Asking) => Awaitable<Answer>,
+): Promise<{ readonly answer: Answer } | undefined> {
+  const isLate = (): boolean =>
+    ["Aborted", "TimedOut"].includes(ledger.state.session(id)?.status ?? "");
+  const expiry = new AbortController();
+  // A session that has expired already is still answered, so that its role records the end.
+  const cancel = expires > time.epoch() ? time.at(expires, () => expiry.abort()) : undefined;
+  const signal = AbortSignal.any([closing, expiry.signal]);
+  try {
+    const asked = await askWhileWanted({ ledger, signal, isLate }, async (asking) => ({
+      answer: await ask(asking),
+    }));
+    return signal.aborted || isLate() ? undefined : asked;
+  } finally {
+    cancel?.();
   }
 }

@@ -24,6 +24,7 @@ import { ROOM_KEY_BYTES, roomFields } from "./place.ts";
 import type { RelayAccess, RoomSecret } from "./place.ts";
 import type { AccountPlace, RelayConnection } from "./relay.ts";
 import { Room } from "./room/room.ts";
+import { peerText } from "../../runtime/event/peer-text.ts";
 import { refuseNewerMessage } from "../../runtime/value/newer-message.ts";
 
 /** What whoever has the code is told. */
@@ -432,7 +433,7 @@ function refused(why: string): ProtocolError {
   return new ProtocolError({
     code: "NotAdmitted",
     reason: "Declined",
-    what: `the account did not admit this device: ${why}`,
+    what: `the account did not admit this device: ${peerText(why)}`,
     todo: "Try again, with a new invitation if this one has ended",
   });
 }

@@ -1,5 +1,6 @@
 /** Errors about a relay. They name only its host, because the URL contains the token. */
 import { ProtocolError } from "../../dsl/errors.ts";
+import { peerText } from "../../runtime/event/peer-text.ts";
 
 const STATUS: Readonly<Record<string, string>> = {
   401: "its token is wrong or revoked",
@@ -9,7 +10,7 @@ const STATUS: Readonly<Record<string, string>> = {
 
 /** @param cause the socket's error message; browsers give none */
 export function relayUnreachable(url: string, cause: string = ""): ProtocolError {
-  const reason = STATUS[/server response: (\d+)/.exec(cause)?.[1] ?? ""] ?? cause;
+  const reason = STATUS[/server response: (\d+)/.exec(cause)?.[1] ?? ""] ?? peerText(cause);
   return new ProtocolError({
     code: "InvalidState",
     what: `cannot connect to the relay at ${new URL(url).host}${reason && ` (${reason})`}`,

@@ -21,7 +21,12 @@ export function servePayouts(
 ): (invoice: string, approver: string) => Promise<unknown> {
   const booking = (invoice: string) => (receipt: { readonly reference: string }) =>
     book(invoice, receipt.reference);
-  home.handle(protocol, ({ session }) => ({ inputs, save: booking(session.params.invoice) }));
+  // The starter chooses who plays each role. No device may approve a payout that it has asked for.
+  home.handle(protocol, ({ from, players: { server, approver }, session }) =>
+    server.id === from && approver.id !== from && ![server.kind, approver.kind].includes("contact")
+      ? { inputs, save: booking(session.params.invoice) }
+      : { decline: "a payout needs the approval of another device of this account" },
+  );
   return (invoice, approver) => {
     const participants = { server: home.id, approver };
     return home.start(protocol, {

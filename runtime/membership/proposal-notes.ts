@@ -2,6 +2,7 @@
  * Refusal, withdrawal and expiry of proposals. Each refers to one `ProposeConstitution` event, so the same change can be
  * proposed again. They only make a device abstain, which is always safe, so devices that ignore them cause no split.
  */
+import { peerText } from "../event/peer-text.ts";
 import { formatOf } from "../ledger/format-support.ts";
 import type { Ledger } from "../ledger/ledger.ts";
 import { noteType } from "../ledger/notes.ts";
@@ -59,7 +60,7 @@ export function blockedBy(ledger: Ledger, event: string): readonly string[] {
 
 /** The reason for a refusal in parentheses, or nothing. It is quoted, since another device wrote it. */
 export function because(reason: string | undefined): string {
-  return reason === undefined ? "" : ` (${JSON.stringify(reason)})`;
+  return reason === undefined ? "" : ` (${JSON.stringify(peerText(reason))})`;
 }
 
 /** The reasons that these devices gave for refusing the event, to end a sentence. Empty if they gave none. */
@@ -68,7 +69,7 @@ export function reasonsFor(ledger: Ledger, event: string, devices: readonly stri
   return devices
     .map((id) => {
       const reason = notes.find(({ author }) => author === id)?.payload.reason;
-      return reason === undefined ? "" : ` (${id}: ${JSON.stringify(reason)})`;
+      return reason === undefined ? "" : ` (${id}: ${JSON.stringify(peerText(reason))})`;
     })
     .join("");
 }

@@ -22,7 +22,7 @@ export interface Contact {
 
 /** Absent in a session of this device's own account. */
 export interface FromContact {
-  /** The contact that started the session. Absent in a session of this device's own account. */
+  /** The contact that started the session. Absent if this device started it, and in a session of its account. */
   readonly contact?: Contact;
   /** All parties, by their names in `session.participants`. */
   readonly contacts?: Readonly<Record<string, Contact>>;

@@ -10,6 +10,7 @@ import type { AbortPayload } from "../../../dsl/event.ts";
 import { reasonNamed } from "../../../dsl/reasons.ts";
 import { openingOf, quotedRecord, translateRecord } from "../../compat/abort-reasons.ts";
 import type { SignedEvent } from "../../event/envelope.ts";
+import { peerText } from "../../event/peer-text.ts";
 import { plainBlames, readRecord, shortened } from "../../event/record.ts";
 import type { AbortCause } from "../../wait/aborts.ts";
 
@@ -46,11 +47,12 @@ export function abortCauseOf(event: SignedEvent): (AbortCause & Reading) | undef
 }
 
 /**
- * Reads the text of an abort record from any release. The returned `sentence` has no tag.
+ * Reads the text of an abort record from any release. The returned `sentence` has no tag, and it and `detail` are safe to print.
  *
  * @param outerName the name in the tag of a record that quotes this one
  */
-export function readAbort(text: string, outerName?: string): Reading {
+export function readAbort(recorded: string, outerName?: string): Reading {
+  const text = peerText(recorded);
   const opening = openingOf(text);
   const [tag = "", ownName] = /^ \[reason=(\w+)\]/.exec(text.slice(opening.length)) ?? [];
   const name = outerName ?? ownName;

@@ -5,6 +5,7 @@ import type { Participants } from "../../../dsl/role.ts";
 import { scriptsUnder } from "../../compat/scripts.ts";
 import type { Device } from "../../event/device.ts";
 import type { GroupEvent } from "../../event/group-signed.ts";
+import { peerText } from "../../event/peer-text.ts";
 import { readOrigin } from "../../event/session.ts";
 import type { Session } from "../../event/session.ts";
 import { advertiseFormat } from "../../ledger/format-support.ts";
@@ -231,7 +232,7 @@ function requireSameVersion(
   if (session.digest === protocol.digest) return;
   throw new ProtocolError({
     code: "Outdated",
-    what: `${from} has another version of ${protocol.name}: ${session.digest}, and this device has ${protocol.digest}`,
+    what: `${from} has another version of ${protocol.name}: ${peerText(session.digest)}, and this device has ${protocol.digest}`,
     todo: "Decline the invitation and update the older device, or serve that version too with aura freeze and withVersions",
     where: { protocol: protocol.name, device },
   });

@@ -5,6 +5,7 @@ import type { Protocol } from "../../../dsl/protocol.ts";
 import type { Participants } from "../../../dsl/role.ts";
 import { isOver } from "../../account/sessions.ts";
 import type { SessionState } from "../../account/sessions.ts";
+import { peerText } from "../../event/peer-text.ts";
 import { openedStep, readRecord } from "../../event/record.ts";
 import { readOrigin, rolesPlayedBy } from "../../event/session.ts";
 import type { Session } from "../../event/session.ts";
@@ -124,7 +125,7 @@ export class Invitations<Params, Who extends Participants, Device, Result> {
         }
         const fault = this.#faultOf(invitation);
         if (fault === undefined) yield invitation;
-        else this.#options.refuse(invitation, fault);
+        else this.#options.refuse(invitation, peerText(fault));
       }
     } finally {
       stop();
@@ -162,8 +163,11 @@ export class Invitations<Params, Who extends Participants, Device, Result> {
     return this.#options.isServedElsewhere(digest);
   }
 
-  /** Why the opener's params are invalid. Those of an unknown version are not checked, because `join` refuses it. */
+  /** Why the opener's names or params are invalid. Params of an unknown version are not checked: `join` refuses it. */
   #faultOf({ protocol, session }: Invitation<Params, Who, Device, Result>): string | undefined {
+    // These names appear in errors and notices.
+    const names = Object.entries(session.participants).flat(2);
+    if (names.some((name) => peerText(name) !== name)) return "invalid participants";
     return session.digest === protocol.digest
       ? paramsFault(protocol, readOrigin(session.origin)?.params)
       : undefined;
