@@ -27,6 +27,7 @@ export const REASONS = [
   "LimitExceeded",
   "Disconnected",
   "DuplicateDevice",
+  "MayHaveStarted",
   "Failed",
 ] as const;
 

@@ -1,7 +1,6 @@
 /** A `Home`'s card, inboxes and sessions with contacts. Loaded on first use. */
 import * as v from "valibot";
 import { ProtocolError } from "../../dsl/errors.ts";
-import { present } from "../../dsl/present.ts";
 import type { Protocol } from "../../dsl/protocol.ts";
 import type { Participants } from "../../dsl/role.ts";
 import { toHex } from "../../runtime/crypto/hash.ts";
@@ -9,22 +8,26 @@ import { sealingKeyOf } from "../../runtime/crypto/hpke.ts";
 import { getOrMake } from "../../runtime/get-or-make.ts";
 import { refuseNewer } from "../../runtime/format.ts";
 import type { DeviceAgent, Invitation, Joining, Ledger, SessionRun } from "../../runtime/index.ts";
+import type { Effects } from "../../runtime/session/journal/effects.ts";
+import { reportOrphan } from "../../runtime/session/journal/orphan.ts";
 import { requireRoles } from "../../runtime/session/open/arguments.ts";
 import { Notifier } from "../../runtime/time/notifier.ts";
 import type { OpenDevice } from "./lifecycle.ts";
 import { relayAccess } from "./platform.ts";
+import type { Starts } from "./starts.ts";
+import type { RelayBacklog } from "../network/backlog.ts";
 import { inboxChannel, inboxUrl } from "../network/log/inbox-address.ts";
 import { VERSION } from "../parties/encoding.ts";
 import { withSealingSecret } from "../../runtime/parties/sealing.ts";
 import { requireAccountless } from "../../runtime/parties/requirements.ts";
 import { answerInvitations } from "../../runtime/session/open/answer-invitations.ts";
-import { contactOf, signCard } from "../parties/contacts/card.ts";
+import { signCard } from "../parties/contacts/card.ts";
 import type { FromContact } from "../parties/contacts/card.ts";
 import { inSeconds } from "../parties/seconds.ts";
 import type { ContactsContext } from "../parties/contacts/context.ts";
 import { SessionFiles } from "../parties/contacts/files.ts";
 import { INBOXES_RECORD, partyDevice, partySecret } from "../parties/contacts/identity.ts";
-import { Inbox } from "../parties/contacts/inbox.ts";
+import { InboxReader } from "../parties/contacts/inbox.ts";
 import { signCharter, tagOf } from "../parties/contacts/messages.ts";
 import { NewerMessages } from "../parties/contacts/newer-messages.ts";
 import type { OpenSession } from "../parties/contacts/open-session.ts";
@@ -38,24 +41,26 @@ const inboxesShape = v.object({ relays: v.array(v.string()) });
 
 export class Contacts {
   readonly #open: OpenDevice;
+  readonly #starts: Starts;
   readonly #context: ContactsContext;
   readonly #sessions: Sessions;
   readonly #inboxId: string;
   readonly #listeners = new Set<(session: OpenSession) => void>();
   /** By relay URL. */
-  readonly #inboxes = new Map<string, Inbox>();
+  readonly #inboxes = new Map<string, InboxReader>();
+  readonly #backlogs = new Set<RelayBacklog>();
   readonly #reads = new Notifier();
   #relays: readonly string[];
   #sealingKey: Promise<Uint8Array> | undefined;
 
-  constructor(open: OpenDevice) {
+  constructor(open: OpenDevice, starts: Starts) {
     const { device, options, storage } = open;
     const { disk, store } = storage;
     const sealingSecret = partySecret(device, "sealing");
     const record = store.has(INBOXES_RECORD) ? store.load(INBOXES_RECORD) : { relays: [] };
     refuseNewer("the list of inboxes", record, VERSION);
     this.#relays = v.parse(inboxesShape, record).relays;
-    this.#open = open;
+    [this.#open, this.#starts] = [open, starts];
     this.#inboxId = toHex(partySecret(device, "inbox").subarray(0, 16));
     this.#context = {
       device: withSealingSecret(partyDevice(device), sealingSecret),
@@ -63,8 +68,7 @@ export class Contacts {
       clock: open.clock,
       backlog: {
         // Not `some`, so that all inboxes are asked at once.
-        isUnread: () =>
-          [...this.#inboxes.values()].map(({ backlog }) => backlog.isUnread()).includes(true),
+        isUnread: () => [...this.#backlogs].map((backlog) => backlog.isUnread()).includes(true),
         watch: this.#reads.watch,
       },
       files: new SessionFiles(
@@ -75,6 +79,7 @@ export class Contacts {
       ),
       access: relayAccess(options, disk),
       observe: options.observe,
+      onOrphan: (orphan) => reportOrphan(orphan, options),
       onError: options.onError,
     };
     const onInvitation = (session: OpenSession): void =>
@@ -89,6 +94,10 @@ export class Contacts {
     this.#sessions.load(open.wasRestored);
     open.watch(() => this.#follow());
     this.#follow();
+  }
+
+  get effects(): readonly Effects[] {
+    return [...this.#sessions.effects];
   }
 
   async card(): Promise<string> {
@@ -134,10 +143,14 @@ export class Contacts {
     );
     this.#open.requireOpen();
     this.#open.requireWritable();
-    const { agent } = this.#sessions.add(
+    this.#starts.requireSpace();
+    const opened = this.#sessions.add(
       new StoredPartyLedger(this.#context, "open", { charter, since: time.epoch(), events: [] }),
     );
-    return agent.join({ protocol, session, from: device.id, roles: [] }, joining);
+    const { agent, stored } = opened;
+    const run = agent.join({ protocol, session, from: device.id, roles: [] }, joining);
+    if (stored.party.session === undefined) this.#open.reporting(() => opened.discard());
+    return this.#starts.follow({ agent, scripts: protocol.scripts, run });
   }
 
   /** Calls `answer` for each session of the protocol that waits for this device, until `stop` fires. */
@@ -155,11 +168,8 @@ export class Contacts {
     };
     const offer = async ({ agent, stored, signal: ended }: OpenSession): Promise<void> => {
       const signal = AbortSignal.any([stop, ended]);
-      const all = stored.cards.map(contactOf);
-      const [starter] = all;
+      const [starter] = stored.cards;
       if (starter === undefined || stored.party.session?.protocol !== protocol.name) return;
-      const contacts = Object.fromEntries(all.map((each) => [each.id, each]));
-      const contact = starter.id === agent.device.id ? undefined : starter;
       // The ledger is for one session, so the loop ends with the first invitation.
       const answered = new AbortController();
       await answerInvitations(agent, protocol, {
@@ -167,8 +177,7 @@ export class Contacts {
           answered.abort();
           const refusal = refusalOf(invitation, agent.time.epoch());
           if (refusal !== undefined) return agent.decline(invitation, refusal);
-          const about = { from: starter.id, contacts, ...present({ contact }) };
-          return answer(agent, { ...invitation, ...about }, signal);
+          return answer(agent, { ...invitation, from: starter.id, ...stored.parties }, signal);
         },
         onError,
         signal: AbortSignal.any([signal, answered.signal]),
@@ -198,16 +207,16 @@ export class Contacts {
       return;
     }
     void this.#sessions.retryNewer();
-    for (const url of this.#relays)
-      getOrMake(this.#inboxes, url, () => this.#inboxAt(url));
+    for (const url of this.#relays) getOrMake(this.#inboxes, url, () => this.#inboxAt(url));
   }
 
-  #inboxAt(url: string): Inbox {
-    return new Inbox({
+  #inboxAt(url: string): InboxReader {
+    return new InboxReader({
       ...this.#context,
       url,
       channel: inboxChannel(this.#inboxId),
       take: (bytes) => this.#sessions.receive(bytes),
+      group: this.#backlogs,
       onRead: () => this.#reads.notify(),
     });
   }

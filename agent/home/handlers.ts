@@ -1,10 +1,18 @@
 /** Answers the invitations to an application's protocols. */
 import type { Awaitable } from "../../dsl/action.ts";
 import { ProtocolError } from "../../dsl/errors.ts";
+import { present } from "../../dsl/present.ts";
 import type { Protocol } from "../../dsl/protocol.ts";
 import type { Participants } from "../../dsl/role.ts";
 import type { Asking } from "../../protocols/index.ts";
-import type { DeviceAgent, Invitation, Joining, Session, SessionRun } from "../../runtime/index.ts";
+import type {
+  DeviceAgent,
+  Invitation,
+  Joining,
+  Orphan,
+  Session,
+  SessionRun,
+} from "../../runtime/index.ts";
 import { peerText } from "../../runtime/event/peer-text.ts";
 import { answerInvitations } from "../../runtime/session/open/answer-invitations.ts";
 import { requireProtocol } from "../../runtime/session/open/arguments.ts";
@@ -14,10 +22,11 @@ import type { FromContact } from "../parties/contacts/card.ts";
 import type { LazyContacts } from "./lazy-contacts.ts";
 import { playersOf } from "./players.ts";
 import type { Player, Players } from "./players.ts";
+import type { Starts } from "./starts.ts";
 
 /** The options of `DeviceAgent.join`, or the reason for declining, which all members can read. */
 export type HandlerAnswer<Inputs, Result> =
-  | (Joining<Inputs, Result> & {
+  | (Joining<Inputs, Result, FromContact> & {
       /** Receives the run. Without it, a failure of the session goes to `onError`. */
       readonly onRun?: (run: SessionRun<Result>) => Awaitable<void>;
       readonly decline?: undefined;
@@ -43,9 +52,11 @@ export type Handler<Params, Who extends Participants, Inputs, Result> = (
 export class Handlers {
   readonly #open: OpenDevice;
   readonly #contacts: LazyContacts;
+  readonly #starts: Starts;
   readonly #handled = new Set<string>();
 
-  constructor(open: OpenDevice, contacts: LazyContacts) {
+  constructor(open: OpenDevice, contacts: LazyContacts, starts: Starts) {
+    this.#starts = starts;
     this.#contacts = contacts;
     this.#open = open;
   }
@@ -104,9 +115,11 @@ export class Handlers {
     agent: DeviceAgent,
     invitation: Invitation<Params, Who, Inputs, Result> & FromContact,
     handler: Handler<Params, Who, Inputs, Result>,
-    signal: AbortSignal,
+    stopped: AbortSignal,
   ): Promise<void> {
+    const signal = AbortSignal.any([stopped, this.#open.closing]);
     const { session, from, outdated, resumed } = invitation;
+    if (this.#starts.hasFailed(session.id)) return;
     let run: SessionRun<Result> | undefined;
     try {
       if (outdated === true) {
@@ -132,7 +145,7 @@ export class Handlers {
           "Return { inputs } or {} to join, or { decline: reason }",
         );
       if (answer.decline !== undefined) return agent.decline(invitation, answer.decline);
-      run = agent.join(invitation, answer);
+      run = agent.join(invitation, withContact<Inputs, Result>(answer, invitation));
       await (answer.onRun === undefined ? run.result : answer.onRun(run));
     } catch (error) {
       // An interrupted session stays open, so that a corrected program can finish it.
@@ -144,6 +157,16 @@ export class Handlers {
       throw error;
     }
   }
+}
+
+function withContact<Inputs, Result>(
+  joining: Joining<Inputs, Result, FromContact>,
+  { contact, contacts }: FromContact,
+): Joining<Inputs, Result> {
+  const { onOrphan } = joining;
+  if (onOrphan === undefined) return joining;
+  const about = present({ contact, contacts });
+  return { ...joining, onOrphan: (orphan: Orphan) => onOrphan({ ...orphan, ...about }) };
 }
 
 function identify(id: string, { device, ledger }: DeviceAgent, { contacts }: FromContact): Player {

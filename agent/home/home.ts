@@ -1,4 +1,5 @@
 /** The object that an application uses: one device of an account, with its folder and its connections. */
+import { ProtocolError } from "../../dsl/errors.ts";
 import type { GivenParams, Protocol } from "../../dsl/protocol.ts";
 import type { Participants } from "../../dsl/role.ts";
 import type { CountedValues, DerivedKey, DkdRequest, Link } from "../../protocols/index.ts";
@@ -33,6 +34,8 @@ import type {
 } from "../account/options.ts";
 import type { DeviceInvitation } from "../network/invitation.ts";
 import type { DeviceNetwork } from "../network/network.ts";
+import { mayHaveStarted } from "../disk/storage.ts";
+import { closeTimeoutMs, drainEffects } from "./drain.ts";
 import { requireAdoptable, watchForks } from "./forks.ts";
 import { Handlers } from "./handlers.ts";
 import type { Handler } from "./handlers.ts";
@@ -44,6 +47,7 @@ import { loadOnDemand } from "./load.ts";
 import { defaultTime } from "./options.ts";
 import type { OpenHomeOptions } from "./options.ts";
 import { closeAll } from "./parts.ts";
+import { Starts } from "./starts.ts";
 import { statusOf, subscribe } from "./status.ts";
 import type { HomeChange, HomeStatus } from "./status.ts";
 import { hasContacts } from "../parties/contacts/opening.ts";
@@ -58,6 +62,7 @@ import { watchMembership } from "./left-behind.ts";
  */
 export class Home {
   readonly #open: OpenDevice;
+  readonly #starts: Starts;
   readonly #contacts: LazyContacts;
   readonly #handlers: Handlers;
   #invitations: DeviceInvitations | undefined;
@@ -66,8 +71,9 @@ export class Home {
 
   private constructor(open: OpenDevice) {
     this.#open = open;
-    this.#contacts = new LazyContacts(open);
-    this.#handlers = new Handlers(open, this.#contacts);
+    this.#starts = new Starts(open);
+    this.#contacts = new LazyContacts(open, this.#starts);
+    this.#handlers = new Handlers(open, this.#contacts, this.#starts);
     this.#losses = new Losses(open);
     watchForks(open);
     watchMembership(open);
@@ -134,7 +140,8 @@ export class Home {
 
   /**
    * Starts a session, as `DeviceAgent.start` does. If a participant is a `contact`, the session gets a private ledger.
-   * After a restart, the protocol's handler resumes it.
+   * After a restart, the protocol's handler resumes it. If `result` rejects with `Storage`, nothing was done, unless the
+   * reason is `MayHaveStarted`.
    */
   start<Params, Who extends Participants, Inputs, Result, Input = unknown>(
     protocol: Protocol<Params, Who, Inputs, Result, Input>,
@@ -143,7 +150,14 @@ export class Home {
     this.#open.requireOpen();
     this.#open.requireWritable();
     if (hasContacts(starting.participants)) return this.#contacts.start(protocol, starting);
-    return this.account.agent.start(protocol, starting);
+    const { agent } = this.account;
+    this.#open.beforeNextAppend = this.#starts.requireSpace;
+    try {
+      const run = agent.start(protocol, starting);
+      return this.#starts.follow({ agent, scripts: protocol.scripts, run });
+    } finally {
+      this.#open.beforeNextAppend = undefined;
+    }
   }
 
   /**
@@ -180,7 +194,8 @@ export class Home {
    */
   async lost(id: string, options: LostOptions = {}): Promise<void> {
     const { LossReporter } = await loadOnDemand();
-    return new LossReporter(this.#open, this.#losses).remove(id, options);
+    const reporter = new LossReporter(this.#open, this.#losses);
+    return this.#change(this.#open.ready(), () => reporter.remove(id, options));
   }
 
   /**
@@ -195,7 +210,7 @@ export class Home {
 
   /** On a guardian: withdraws from any recovery that is not committed. The sponsor's withdrawal ends it for all. */
   async cancelRecovery(): Promise<void> {
-    return (await this.#open.ready()).cancelRecovery();
+    return this.#change(this.#open.ready(), (account) => account.cancelRecovery());
   }
 
   /**
@@ -214,22 +229,22 @@ export class Home {
 
   /** Generates a key that `threshold` of the members use together. `derive` uses `dkd`, and `sign` uses `sig`. */
   async makeKey(keyset: string, sharing: NewKey): Promise<void> {
-    return (await this.#open.ready()).makeKey(keyset, sharing);
+    return this.#change(this.#open.ready(), (account) => account.makeKey(keyset, sharing));
   }
 
   /** Replaces a key, as after a theft. `derive` returns different keys afterwards. */
   async replaceKey(keyset: string, sharing: SlowSharing = {}): Promise<void> {
-    return (await this.#open.ready()).replaceKey(keyset, sharing);
+    return this.#change(this.#open.ready(), (account) => account.replaceKey(keyset, sharing));
   }
 
   /** Refreshes a key's shares, and changes its members or threshold. The key stays the same. */
   async reshare(keyset: string, sharing: SlowSharing = {}): Promise<void> {
-    return (await this.#open.ready()).reshare(keyset, sharing);
+    return this.#change(this.#open.ready(), (account) => account.reshare(keyset, sharing));
   }
 
   /** Removes a device or a guardian by a quorum's vote, and reshares its keys. See also `lost`. */
   async removeDevice(id: string, options?: RemovalOptions): Promise<void> {
-    return (await this.#open.ready()).removeDevice(id, options);
+    return this.#change(this.#open.ready(), (account) => account.removeDevice(id, options));
   }
 
   /** Gives guardians shares of keys, so that `threshold` of them can recover the account. */
@@ -237,17 +252,17 @@ export class Home {
     keysets: string | readonly string[],
     guardians: Sharing & KeyChangeOptions,
   ): Promise<void> {
-    return (await this.#open.ready()).entrust(keysets, guardians);
+    return this.#change(this.#open.ready(), (account) => account.entrust(keysets, guardians));
   }
 
   /** Derives an application key from the `dkd` key. Every device that helps learns it. */
   async derive(request: DkdRequest, options?: DeriveOptions): Promise<DerivedKey> {
-    return (await this.#open.readyToRead()).derive(request, options);
+    return this.#change(this.#open.readyToRead(), (account) => account.derive(request, options));
   }
 
   /** Signs a statement with the `sig` key. `verifyStatement` checks the result. */
   async sign(statement: NewStatement, options?: SignOptions): Promise<SignedStatement> {
-    return (await this.#open.readyToRead()).sign(statement, options);
+    return this.#change(this.#open.readyToRead(), (account) => account.sign(statement, options));
   }
 
   /** Encrypts for all present, future and recovered devices. Works offline. */
@@ -263,22 +278,24 @@ export class Home {
 
   /** Takes a named lock that one device holds at a time. */
   async lock(operation: string, options?: OwnLockOptions): Promise<OwnLock> {
-    return (await this.#open.readyAfterReading()).lock(operation, options);
+    return this.#change(this.#open.readyAfterReading(), (account) =>
+      account.lock(operation, options),
+    );
   }
 
   /** Takes the next value of a named counter, or a range of values. */
   async count(name: string, options?: CountOptions): Promise<CountedValues> {
-    return (await this.#open.readyAfterReading()).count(name, options);
+    return this.#change(this.#open.readyAfterReading(), (account) => account.count(name, options));
   }
 
   /** Makes a signed, single-use offer to link with another account. Needs the `link` and `sig` keys. */
   async offerLink(options?: LinkOfferOptions): Promise<OfferedLink> {
-    return (await this.#open.ready()).offerLink(options);
+    return this.#change(this.#open.ready(), (account) => account.offerLink(options));
   }
 
   /** Computes the secret shared with another account, from both accounts' offers. */
   async link(offers: LinkOffers, options?: ApprovalOptions): Promise<Link> {
-    return (await this.#open.ready()).link(offers, options);
+    return this.#change(this.#open.ready(), (account) => account.link(offers, options));
   }
 
   /** The latest link with each other account. */
@@ -288,7 +305,7 @@ export class Home {
 
   /** Issues a bearer token that shows this device's presence to any member. */
   async issueTicket(options?: TicketOptions): Promise<Uint8Array> {
-    return (await this.#open.ready()).issueTicket(options);
+    return this.#change(this.#open.ready(), (account) => account.issueTicket(options));
   }
 
   /**
@@ -303,7 +320,7 @@ export class Home {
 
   /** Invalidates all tickets. */
   async revokeTickets(options?: CallOptions): Promise<void> {
-    return (await this.#open.ready()).revokeTickets(options);
+    return this.#change(this.#open.ready(), (account) => account.revokeTickets(options));
   }
 
   /** The signed record of a session, which anyone can verify with `checkReceipt`. */
@@ -329,12 +346,39 @@ export class Home {
     return (await loadOnDemand()).moveRelay(this.#open, url, options.signal);
   }
 
-  /** Withdraws this device's invitations and disconnects. Its sessions resume when it is opened again. */
+  /**
+   * Gives running `once` actions `closeTimeout` to finish and starts no new one. Then it withdraws this device's
+   * invitations and disconnects. Its sessions resume when it is opened again.
+   */
   close(): Promise<void> {
-    return (this.#closing ??= closeAll([
+    if (this.#closing !== undefined) return this.#closing;
+    const open = this.#open;
+    const ms = closeTimeoutMs(open.options);
+    const effects = () => [this.account.agent.effects, ...(this.#contacts.loaded?.effects ?? [])];
+    // Set first, because a handler's signal can call `close` again.
+    this.#closing = closeAll([
+      () => drainEffects(effects, ms, [open.time, open.clock]),
+      () => this.#starts.retry(),
       async () => this.#invitations?.close(),
-      () => this.#open.close(),
-    ]));
+      () => open.close(),
+    ]);
+    open.beginClosing();
+    return this.#closing;
+  }
+
+  /** Runs an operation that other devices, or this one after a restart, can complete once it has begun. */
+  async #change<T>(
+    ready: Promise<AccountDevice>,
+    call: (account: AccountDevice) => Promise<T>,
+  ): Promise<T> {
+    const account = await ready;
+    try {
+      return await call(account);
+    } catch (error) {
+      const isStorage = error instanceof ProtocolError && error.code === "Storage";
+      if (!isStorage || this.#open.catchUp !== undefined) throw error;
+      throw mayHaveStarted(error, "the operation may have started, and may still complete");
+    }
   }
 
   async #loadInvitations(): Promise<DeviceInvitations> {

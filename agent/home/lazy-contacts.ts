@@ -7,14 +7,16 @@ import { INBOXES_RECORD } from "../parties/contacts/identity.ts";
 import { openWithContacts, pendingRun } from "../parties/contacts/opening.ts";
 import type { OpenDevice } from "./lifecycle.ts";
 import { loadOnDemand } from "./load.ts";
+import type { Starts } from "./starts.ts";
 
 export class LazyContacts {
   loaded: Contacts | undefined;
   readonly #open: OpenDevice;
+  readonly #starts: Starts;
   readonly #waiting: ((contacts: Contacts) => void)[] = [];
 
-  constructor(open: OpenDevice) {
-    this.#open = open;
+  constructor(open: OpenDevice, starts: Starts) {
+    [this.#open, this.#starts] = [open, starts];
   }
 
   whenLoaded(use: (contacts: Contacts) => void): void {
@@ -30,7 +32,7 @@ export class LazyContacts {
     const code = await loadOnDemand();
     this.#open.requireOpen();
     if (this.loaded !== undefined) return this.loaded;
-    const contacts = new code.Contacts(this.#open);
+    const contacts = new code.Contacts(this.#open, this.#starts);
     this.#open.onClose(() => contacts.close());
     for (const use of this.#waiting.splice(0)) use(contacts);
     return (this.loaded = contacts);

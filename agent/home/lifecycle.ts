@@ -2,6 +2,8 @@
 import { ProtocolError } from "../../dsl/errors.ts";
 import type { AccountRoster, SignedEvent, TimeSource } from "../../runtime/index.ts";
 import { VotingMemory } from "../../runtime/membership/voting-memory.ts";
+import { eraseLeftOver } from "../../runtime/session/journal/erase.ts";
+import { reportOrphan } from "../../runtime/session/journal/orphan.ts";
 import { offerNext } from "../../runtime/session/sealing/one-time-keys.ts";
 import { drive } from "../../runtime/task.ts";
 import { waitUntil } from "../../runtime/time/wait-until.ts";
@@ -41,6 +43,9 @@ export class OpenDevice {
   isClosed = false;
   /** Stays true after the device has caught up. */
   wasRestored = false;
+  /** Called once, before the next write to the ledger. It may throw to refuse it. */
+  beforeNextAppend: (() => void) | undefined;
+  readonly #closing = new AbortController();
   readonly #backlog: AccountBacklog;
   readonly #closers: Closers;
   readonly #listeners = new Set<() => void>();
@@ -64,7 +69,12 @@ export class OpenDevice {
     this.#backlog = new AccountBacklog(this.ledger, this.clock);
     closers.unshift(() => this.#backlog.close());
     this.ledger.guard = {
-      beforeAppend: () => this.requireWritable(),
+      beforeAppend: () => {
+        this.requireWritable();
+        const check = this.beforeNextAppend;
+        this.beforeNextAppend = undefined;
+        check?.();
+      },
       onReceive: (event) => this.#received(event),
     };
     const { files } = storage.disk;
@@ -106,13 +116,27 @@ export class OpenDevice {
         onPiece: () => backlog.relay?.notePiece(),
         onConnect: () => backlog.relay?.noteConnection(),
       };
-      open.relay = await openRelay({ ...options, ...reports, network, isRestoring }, storage, closers);
+      open.relay = await openRelay(
+        { ...options, ...reports, network, isRestoring },
+        storage,
+        closers,
+      );
       backlog.follow(open.relay);
+      open.#eraseEnded().catch(options.onError);
       return open;
     } catch (error) {
       await (open?.close() ?? closeAll(closers));
       throw error;
     }
+  }
+
+  /** Fires when the device accepts no new work. Running side effects get some time until `isClosed`. */
+  get closing(): AbortSignal {
+    return this.#closing.signal;
+  }
+
+  beginClosing(): void {
+    this.#closing.abort();
   }
 
   /** Calls back after account events, and when the roster, the connections or a field of this object changed. */
@@ -199,7 +223,7 @@ export class OpenDevice {
   }
 
   requireOpen(): void {
-    if (this.isClosed)
+    if (this.closing.aborted)
       throw new ProtocolError({
         code: "InvalidState",
         reason: "Closed",
@@ -253,10 +277,20 @@ export class OpenDevice {
   close(): Promise<void> {
     if (!this.isClosed && this.catchUp === undefined) this.#restamp();
     this.isClosed = true;
+    this.beginClosing();
     this.catchUp?.close();
     this.account.close();
     this.notify();
     return closeAll(this.#closers);
+  }
+
+  /** The backlog can show that a session has expired while the device was closed. Its orphans are reported then. */
+  async #eraseEnded(): Promise<void> {
+    const { device, ledger, closing } = this;
+    const backlog = this.#backlog;
+    await waitUntil(() => !backlog.isUnread(), { watch: backlog.watch, signal: closing });
+    if (closing.aborted || this.catchUp !== undefined) return;
+    await drive(eraseLeftOver({ device, ledger, effects: this.account.agent.effects }));
   }
 
   /** A backup from this run is then detected even if it is restored in place. */
@@ -286,6 +320,8 @@ export class OpenDevice {
       device,
       ledger,
       onError,
+      // Not through the `onError` above: an orphan is reported even after `close`.
+      onOrphan: (orphan) => reportOrphan(orphan, options),
       backlog: this.#backlog,
       marks: storage.marks,
       connected: () => this.network.connected,

@@ -1,9 +1,11 @@
 /** The options of `Home.open`. */
+import type { Awaitable } from "../../dsl/action.ts";
 import type { Duration } from "../../dsl/duration.ts";
 import { wallClock } from "../../runtime/index.ts";
-import type { Observer, TimeSource } from "../../runtime/index.ts";
+import type { Observer, Orphan, TimeSource } from "../../runtime/index.ts";
 import type { Policy } from "../account/options.ts";
 import type { IceServer } from "../network/data-channel.ts";
+import type { FromContact } from "../parties/contacts/card.ts";
 import type { HomeFolder } from "./folder.ts";
 
 /** Options of `Home.open`. */
@@ -16,6 +18,16 @@ export interface OpenHomeOptions extends HomeFolder {
   readonly observe?: Observer;
   /** Receives errors that belong to no call: a full disk, a policy that throws, a fork. */
   readonly onError: (error: unknown) => void;
+  /**
+   * Receives each `once` action whose answer is in no result, so that you can undo or record its side effect. That
+   * includes sessions that ended while the device was closed. Without it, `onError` gets the reason `Orphaned`.
+   */
+  readonly onOrphan?: ((orphan: Orphan & FromContact) => Awaitable<void>) | undefined;
+  /**
+   * How long `close` waits for running `once` actions, `save` and `onOrphan`: a duration, or a number of epochs, which
+   * may be 0. Defaults to `"10s"`. Actions that are still running then are reported as orphans.
+   */
+  readonly closeTimeout?: number | Duration;
   /** Receives the reason when a connection to another device fails or is refused, such as one from a stranger. */
   readonly onRefusal?: (error: unknown) => void;
   /** Accepts direct connections from the other devices. Port 0 picks a free one. */

@@ -16,6 +16,7 @@ import { DeviceNetwork } from "../network/network.ts";
 import { connectRelay } from "../network/relay.ts";
 import type { RelayConnection } from "../network/relay.ts";
 import { dialDevice } from "../network/web-socket.ts";
+import { closeTimeoutMs } from "./drain.ts";
 import { readAccount, saveAccount, storeOf, upgradeAccount } from "./folder.ts";
 import type { Belonging } from "./folder.ts";
 import type { HomeOptions } from "./options.ts";
@@ -62,6 +63,7 @@ export async function openStorage(options: HomeOptions, closers: Closers): Promi
   const { folder, onError } = options;
   checkPolicy(options);
   retentionOf(options);
+  closeTimeoutMs(options);
   const { openDisk, random } = platformOf(options);
   const url = options.relay === undefined ? undefined : readAddress(options.relay, options);
   const disk = await openDisk(folder, onError);

@@ -29,6 +29,7 @@ const LONGEST = 600_000;
 
 interface Waiting {
   readonly kind: "waiting";
+  readonly since: number;
   total: number;
   silence: number;
   hasPieces: boolean;
@@ -49,6 +50,7 @@ export class RelayBacklog {
   readonly #source: BacklogSource;
   readonly #clock: TimeSource;
   readonly #onRead: () => void;
+  readonly #group: Set<RelayBacklog>;
   #state: State = { kind: "read" };
   #checkedAt = -Infinity;
   #timer = { setAt: 0, dueAt: 0, cancel: (): void => undefined };
@@ -56,8 +58,15 @@ export class RelayBacklog {
   /**
    * @param source its first read counts as a check
    * @param onRead called when `isUnread` may have become false
+   * @param group the backlogs that the device waits for together
    */
-  constructor(source: BacklogSource, clock: TimeSource, onRead: () => void) {
+  constructor(
+    source: BacklogSource,
+    clock: TimeSource,
+    onRead: () => void,
+    group: Set<RelayBacklog> = new Set(),
+  ) {
+    this.#group = group.add(this);
     [this.#source, this.#clock, this.#onRead] = [source, clock, onRead];
     this.#wait({ isChecked: true, mayRevive: false });
   }
@@ -79,7 +88,9 @@ export class RelayBacklog {
     if (state.kind !== "waiting") return;
     this.#restartIfSuspended(state);
     if (this.#source.isBehind()) return;
-    if (state.isChecked) this.#checkedAt = this.#now();
+    // The answers of a group age together, or two slow relays would take turns at being out of date.
+    for (const each of state.isChecked ? this.#group : [])
+      if (each === this || each.#checkedAt > state.since - FRESH) each.#checkedAt = this.#now();
     this.#enter({ kind: "read" });
   }
 
@@ -98,6 +109,7 @@ export class RelayBacklog {
   }
 
   close(): void {
+    this.#group.delete(this);
     this.#enter({ kind: "closed" });
   }
 
@@ -114,7 +126,7 @@ export class RelayBacklog {
 
   #wait(how: Pick<Waiting, "isChecked" | "mayRevive">): void {
     const counts = { total: 0, silence: 0, hasPieces: false, mayRestart: true };
-    const state: Waiting = { kind: "waiting", ...counts, ...how };
+    const state: Waiting = { kind: "waiting", since: this.#now(), ...counts, ...how };
     this.#enter(state);
     this.#setTimer(TICK, () => this.#tick(state));
   }

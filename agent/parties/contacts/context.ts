@@ -1,7 +1,9 @@
 /** The parts of a device that its sessions with contacts use. */
-import type { Device, Observer, TimeSource } from "../../../runtime/index.ts";
+import type { Awaitable } from "../../../dsl/action.ts";
+import type { Device, Observer, Orphan, TimeSource } from "../../../runtime/index.ts";
 import type { Backlog } from "../../../runtime/wait/backlog.ts";
 import type { RelayAccess } from "../../network/place.ts";
+import type { FromContact } from "./card.ts";
 import type { SessionFiles } from "./files.ts";
 
 export interface ContactsContext {
@@ -16,6 +18,7 @@ export interface ContactsContext {
   readonly files: SessionFiles;
   readonly access: RelayAccess;
   readonly observe: Observer | undefined;
+  readonly onOrphan: (orphan: Orphan & FromContact) => Awaitable<void>;
   readonly onError: (error: unknown) => void;
 }
 

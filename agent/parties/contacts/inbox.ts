@@ -5,20 +5,25 @@ import type { LogClient, LogPage, NegotiatedClient } from "../../network/log/log
 import { RETRY_SECONDS } from "./context.ts";
 import type { ContactsContext } from "./context.ts";
 
-interface InboxOptions extends Pick<ContactsContext, "access" | "time" | "clock" | "onError"> {
+interface InboxReaderOptions extends Pick<
+  ContactsContext,
+  "access" | "time" | "clock" | "onError"
+> {
   readonly url: string;
   readonly channel: string;
   /** Rejects if the message could not be stored. It is then read again later. */
   readonly take: (message: Uint8Array) => Promise<void>;
   /** Called when the backlog may have been read. */
   readonly onRead: () => void;
+  /** The backlogs of all inboxes, which this one joins. */
+  readonly group: Set<RelayBacklog>;
 }
 
 type Page = LogPage & { readonly isBacklog: boolean };
 
-export class Inbox {
-  readonly backlog: RelayBacklog;
-  readonly #options: InboxOptions;
+export class InboxReader {
+  readonly #backlog: RelayBacklog;
+  readonly #options: InboxReaderOptions;
   readonly #client: Promise<NegotiatedClient | void>;
   #logs: LogClient | undefined;
   #cursor = "";
@@ -30,7 +35,7 @@ export class Inbox {
   #cancelRetry: (() => void) | undefined;
   #isClosed = false;
 
-  constructor(options: InboxOptions) {
+  constructor(options: InboxReaderOptions) {
     this.#options = options;
     const source = {
       isConnected: () => this.#logs?.isConnected() === true,
@@ -38,13 +43,13 @@ export class Inbox {
       check: () => this.#read(),
       revive: () => this.#logs?.revive(),
     };
-    this.backlog = new RelayBacklog(source, options.clock, options.onRead);
+    this.#backlog = new RelayBacklog(source, options.clock, options.onRead, options.group);
     this.#client = this.#connect().catch(options.onError);
   }
 
   async close(): Promise<void> {
     this.#isClosed = true;
-    this.backlog.close();
+    this.#backlog.close();
     this.#unsubscribe?.();
     this.#cancelRetry?.();
     await (await this.#client)?.close();
@@ -55,7 +60,7 @@ export class Inbox {
     // The account's own connection reports an outage.
     const client = await connectClient(url, { ...access, onError: () => undefined });
     this.#logs = client.logs?.();
-    this.#logs?.onConnect(() => this.backlog.noteConnection());
+    this.#logs?.onConnect(() => this.#backlog.noteConnection());
     this.#read();
     return client;
   }
@@ -77,7 +82,7 @@ export class Inbox {
     const { time, onError } = this.#options;
     try {
       for (; this.#pages[0] !== undefined; this.#pages.shift()) await this.#take(this.#pages[0]);
-      this.backlog.update();
+      this.#backlog.update();
     } catch (error) {
       if (this.#isClosed) return;
       this.#unsubscribe?.();
@@ -91,7 +96,7 @@ export class Inbox {
     const { take, channel } = this.#options;
     for (const message of messages) {
       if (this.#isClosed) return;
-      if (isBacklog) this.backlog.notePiece();
+      if (isBacklog) this.#backlog.notePiece();
       await take(message);
     }
     // A message that stays is recognised when it is read again.

@@ -28,7 +28,7 @@ export class OpenSession {
   #isChecking = false;
 
   constructor(context: ContactsContext, stored: StoredPartyLedger, onArchived: () => void) {
-    const { device, time, observe, backlog } = context;
+    const { device, time, observe, backlog, onOrphan } = context;
     const { ledger, events } = stored.party;
     [this.#context, this.stored, this.#onArchived] = [context, stored, onArchived];
     this.agent = new DeviceAgent({
@@ -36,6 +36,7 @@ export class OpenSession {
       ledger,
       time,
       backlog,
+      onOrphan: (orphan) => onOrphan({ ...orphan, ...stored.parties }),
       off: this.signal,
       ...present({ observe }),
     });
@@ -90,14 +91,18 @@ export class OpenSession {
   }
 
   archive(): void {
-    const { device, onError } = this.#context;
-    const eraser = { device, ledger: this.agent.ledger, effects: this.agent.effects };
     this.#stop();
     for (const outbox of this.#outboxes) void outbox.close();
-    for (const role of this.#roles())
-      drive(eraseRole(eraser, this.stored.charter.session, role)).catch(onError);
+    this.#eraseRoles().catch(this.#context.onError);
     this.stored.archive();
     this.#onArchived();
+  }
+
+  /** Forgets a session whose opening was not stored. The failed write may have left its file. */
+  discard(): void {
+    this.#stop();
+    this.#onArchived();
+    this.#context.files.removeOpen(this.stored.tag);
   }
 
   /** Gives unsent events a moment to leave. */
@@ -123,21 +128,41 @@ export class OpenSession {
     return rolesPlayedBy(this.stored.party.session?.participants ?? {}, this.#context.device.id);
   }
 
+  /** Reports the orphans in the roles' journals, and erases those. */
+  async #eraseRoles(): Promise<void> {
+    const { device, ledger, effects } = this.agent;
+    const { session } = this.stored.charter;
+    const erase = (role: string) => drive(eraseRole({ device, ledger, effects }, session, role));
+    await Promise.all(this.#roles().map(erase));
+  }
+
+  #isOver(): boolean {
+    const { device, ledger } = this.agent;
+    const { session } = this.stored.charter;
+    return (
+      ["Aborted", "TimedOut"].includes(ledger.state.session(session)?.status ?? "") ||
+      this.#roles().every((role) => hasEnded({ ledger, device: device.id }, session, role))
+    );
+  }
+
   async #check(): Promise<void> {
-    const { time, device } = this.#context;
-    const { charter, since, party } = this.stored;
-    const { ledger, events } = party;
+    const { time, device, onError } = this.#context;
+    const { since, party } = this.stored;
+    const { events } = party;
     this.#isChecking = true;
     // A run writes its first event before it has a `result`.
     await Promise.resolve();
     while (this.agent.playing.length > 0)
       await Promise.allSettled(this.agent.playing.map(({ result }) => result));
+    const isOver = this.#isOver();
+    if (isOver && !this.signal.aborted) {
+      // A restart looks only at open sessions, so this one stays open until its orphans are reported.
+      await this.#eraseRoles().catch(onError);
+      await this.agent.effects.drained();
+    }
     this.#isChecking = false;
     this.#cancelTimer?.();
     if (this.signal.aborted) return;
-    const isOver =
-      ["Aborted", "TimedOut"].includes(ledger.state.session(charter.session)?.status ?? "") ||
-      this.#roles().every((role) => hasEnded({ ledger, device: device.id }, charter.session, role));
     if (!isOver && !this.isUnsolicited) return;
     const deadline =
       (events.findLast(({ author }) => author === device.id)?.epoch ?? since) + PATIENCE_SECONDS;

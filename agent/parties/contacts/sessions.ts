@@ -1,6 +1,7 @@
 /** A device's sessions with contacts: loads them, and routes inbox messages to them. */
 import { ProtocolError } from "../../../dsl/errors.ts";
 import { equalBytes } from "../../../runtime/crypto/hash.ts";
+import type { Effects } from "../../../runtime/session/journal/effects.ts";
 import type { ContactsContext } from "./context.ts";
 import { charterIn, eventsIn, readMessage } from "./messages.ts";
 import type { Message } from "./messages.ts";
@@ -22,6 +23,8 @@ export const RESTORED = "this device was restored from a backup";
 export class Sessions {
   /** By tag, oldest first. */
   readonly open: Map<string, OpenSession> = new Map();
+  /** Also of archived sessions, while one of their actions is running. */
+  readonly effects: Set<Effects> = new Set();
   readonly #options: SessionsOptions;
   /** Open sessions that a newer release wrote, by tag. */
   readonly #newerFiles = new Map<string, unknown>();
@@ -55,7 +58,12 @@ export class Sessions {
   }
 
   add(stored: StoredPartyLedger): OpenSession {
-    const session = new OpenSession(this.#options, stored, () => this.open.delete(stored.tag));
+    const session = new OpenSession(this.#options, stored, () => {
+      this.open.delete(stored.tag);
+      void effects.drained().then(() => this.effects.delete(effects));
+    });
+    const { effects } = session.agent;
+    this.effects.add(effects);
     this.open.set(stored.tag, session);
     return session;
   }

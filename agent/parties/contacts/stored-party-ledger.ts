@@ -2,8 +2,8 @@
 import { isSignedBy } from "../../../runtime/event/envelope.ts";
 import type { SignedEvent } from "../../../runtime/event/envelope.ts";
 import { PartyLedger } from "../ledger.ts";
-import { parseCard } from "./card.ts";
-import type { Card } from "./card.ts";
+import { contactOf, parseCard } from "./card.ts";
+import type { Card, FromContact } from "./card.ts";
 import type { ContactsContext } from "./context.ts";
 import type { StoredSession } from "./files.ts";
 import { tagOf } from "./messages.ts";
@@ -37,6 +37,15 @@ export class StoredPartyLedger {
     this.party = new PartyLedger(this.cards, context.device.id, (added) => this.#store(added));
     for (const bytes of events) this.party.restore(bytes);
     this.#count(this.party.events);
+  }
+
+  /** The parties, as the application sees them. */
+  get parties(): FromContact {
+    const all = this.cards.map(contactOf);
+    const [starter] = all;
+    const contacts = Object.fromEntries(all.map((each) => [each.id, each]));
+    const isOwn = starter === undefined || starter.id === this.#context.device.id;
+    return isOwn ? { contacts } : { contact: starter, contacts };
   }
 
   get size(): number {

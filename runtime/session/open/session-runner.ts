@@ -17,7 +17,7 @@ import type { TimeSource } from "../../time/time-source.ts";
 import type { Backlog } from "../../wait/backlog.ts";
 import { Effects } from "../journal/effects.ts";
 import type { EffectsOptions } from "../journal/effects.ts";
-import type { OrphanHandlers } from "../journal/orphan.ts";
+import type { Orphan, OrphanHandlers } from "../journal/orphan.ts";
 import type { Notice, Observer } from "../observe/notices.ts";
 import { Cancellation } from "../run/cancel.ts";
 import { eraseRoleSecrets, roleTask } from "../run/driver.ts";
@@ -48,8 +48,8 @@ export type OutcomesByRole<Scripts extends ScriptsByRole> = {
   readonly [Role in keyof Scripts]?: Outcome<Scripts[Role]>;
 };
 
-/** This device's options for a session. */
-export type Joining<Inputs, Result> = {
+/** This device's options for a session. `About` is what `onOrphan` learns beside the orphan. */
+export type Joining<Inputs, Result, About = unknown> = {
   /** Cancels this device's roles. A string reason is written to the ledger, where every participant can read it. */
   readonly signal?: AbortSignal;
   /**
@@ -61,7 +61,7 @@ export type Joining<Inputs, Result> = {
    * Receives each action of this session whose answer is in no result: a `once` action if the session fails, and any
    * action that answers when it is no longer awaited. It replaces the device's `onOrphan` for this run.
    */
-  readonly onOrphan?: OrphanHandlers["onOrphan"];
+  readonly onOrphan?: ((orphan: Orphan & About) => Awaitable<void>) | undefined;
   /**
    * In a session with `expires`, waits for required events until then, whatever the steps' `within`. Unlike `pace`, it
    * lengthens no `wait` step. At the end, this device does not wait for devices that never took part.

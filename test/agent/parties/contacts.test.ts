@@ -76,7 +76,7 @@ it("parties who are never online together finish, archive, and prove the session
     await world.pass(DAY);
   }
   expect([...results.values()]).toEqual(["buyer", "buyer", "buyer"]);
-  expect([...askers]).toEqual([readCard(cards.buyer).fingerprint]);
+  expect([...askers]).toEqual([undefined, readCard(cards.buyer).fingerprint]);
   const text = JSON.stringify((await world.open("seller")).receipt(session.id));
   expect(filesOf(world, "seller").openTags()).toEqual([]);
   expect(checkPartyReceipt(text, cards)).toMatchObject({

@@ -69,11 +69,13 @@ export class SimulatedHome {
     const settle = async (): Promise<void> => undefined;
     const time = clock.source({ skew: () => this.skew, isAlive, isSuspended });
     const platform: Platform = {
-      clock: time,
+      // It outlives a crash, so that closing the dead `Home` ends.
+      clock: clock.source({ skew: () => 0, isAlive: () => true, isSuspended }),
       random: this.#random,
       changeTime: () => String(this.disk.generation),
       openDisk: async () => ({ files, afterWriting: atOnce, settle, close: settle }),
-      connect: (url) => relay.connect(() => isAlive() && this.isOnline && !isSuspended(), url, this),
+      connect: (url) =>
+        relay.connect(() => isAlive() && this.isOnline && !isSuspended(), url, this),
     };
     return {
       [PLATFORM]: platform,

@@ -68,7 +68,11 @@ export class MemoryRelay {
     this.#now = now;
   }
 
-  connect(hasNetwork: () => boolean, url = `ws://${DEFAULT_HOST}`, owner?: object): NegotiatedClient {
+  connect(
+    hasNetwork: () => boolean,
+    url = `ws://${DEFAULT_HOST}`,
+    owner?: object,
+  ): NegotiatedClient {
     const logs = this.#client(hasNetwork, new URL(url).hostname, owner);
     const client = new SwitchingClient(permanentLogs(logs, virtualClock(), console.error));
     return Object.assign(client, { logs: () => logs });
