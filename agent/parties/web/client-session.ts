@@ -28,7 +28,7 @@ import { FINISHED, subprotocolOf } from "./web-frames.ts";
 import type { Frame } from "./web-frames.ts";
 import { Link } from "./link.ts";
 import { LinkBacklog } from "./link-backlog.ts";
-import { SERVER, participantsOf } from "./roles.ts";
+import { SERVER, hasOnceStep, participantsOf } from "./roles.ts";
 import { completedStep } from "../../../runtime/event/record.ts";
 import { rolesPlayedBy } from "../../../runtime/event/session.ts";
 import { epochsOf } from "../../../runtime/time/durations.ts";
@@ -124,16 +124,27 @@ export class ClientSession {
   }
 
   async #play({ id, link, runner }: Joined): Promise<unknown> {
-    const { role, signal } = this.#options;
-    const participants = participantsOf(this.#protocol, [role].flat(), id);
-    const run = runner.start(this.#protocol, { ...this.#options, participants });
+    const [{ role, signal }, protocol] = [this.#options, this.#protocol];
+    const roles = [role].flat();
+    const requireCompleted = (): void => {
+      if (this.#hasServerCompleted()) return;
+      const written = link.party.ledger.events({ session: run.session.id, authors: [SERVER] });
+      throw link.isPeerDone ? unfinished(written) : cancelled(signal);
+    };
+    // The answers of this side's `once` actions are orphans unless the server completes too.
+    const save = (): Promise<void> =>
+      this.#until(() => link.isPeerDone, signal).then(requireCompleted);
+    const run = runner.start(protocol, {
+      ...this.#options,
+      participants: participantsOf(protocol, roles, id),
+      ...(hasOnceStep(protocol, roles) && { save }),
+    });
     const result = await run.result.finally(() => link.finish());
     await this.#until(() => false, signal);
-    if (this.#hasServerCompleted()) return result;
     // This side has completed, so it can write no abort. Only leaving stops the server.
     this.#close();
-    const written = link.party.ledger.events({ session: run.session.id, authors: [SERVER] });
-    throw link.isPeerDone ? unfinished(written) : cancelled(signal);
+    requireCompleted();
+    return result;
   }
 
   /** The connection stays until the server has the abort. A lost one is restored only if that can prevent a side effect. */

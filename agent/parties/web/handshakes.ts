@@ -65,10 +65,15 @@ export class Handshakes {
     for (const socket of this.#pending) if (this.#greeted.has(socket)) refuse(socket, CLOSING);
   }
 
-  /** Resolves once every connection has closed, including those of sessions. */
-  async close(): Promise<void> {
+  /** Resolves once every connection has closed, including those of sessions. A peer has so many seconds to agree. */
+  async close(seconds: number): Promise<void> {
+    const { time } = this.#options;
+    const cancelTimer = time.at(secondAfter(time, seconds), () => {
+      for (const socket of this.#sockets.clients) socket.terminate();
+    });
     for (const socket of this.#pending) socket.close();
     await new Promise((resolve) => this.#sockets.close(resolve));
+    cancelTimer();
   }
 
   /** Not a refusal, which would be final: the client may be resuming a session. */

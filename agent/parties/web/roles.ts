@@ -1,6 +1,7 @@
 /** Divides a protocol's roles between a client and a server. */
 import { ProtocolError } from "../../../dsl/errors.ts";
 import type { Participants } from "../../../dsl/role.ts";
+import { nodesWithin } from "../../../runtime/monitor/local-types.ts";
 import type { AnyProtocol } from "../../../runtime/parties/requirements.ts";
 
 export const SERVER = "server";
@@ -41,4 +42,9 @@ export function participantsOf(
       return [role, kind === "one" ? id : [id]];
     }),
   );
+}
+
+export function hasOnceStep({ scripts }: AnyProtocol, roles: readonly string[]): boolean {
+  const nodes = nodesWithin(roles.flatMap((role) => scripts[role] ?? []));
+  return nodes.some((node) => "once" in node && node.once);
 }

@@ -55,7 +55,10 @@ export interface ServerSettings<Params, Who, Result, User> {
    * Receives each action whose answer is in no result, such as a charge in a session that the client cancelled. Without
    * it, `onError` gets those of `once` steps, with the reason `Orphaned`.
    */
-  readonly onOrphan?: (orphan: Orphan, client: ServedClient<Params, NoInfer<User>>) => unknown;
+  readonly onOrphan?: (
+    orphan: Orphan & { readonly user: NoInfer<User> },
+    client: ServedClient<Params, NoInfer<User>>,
+  ) => unknown;
   /**
    * Receives failed sessions and errors thrown by these callbacks, with the client unless `authenticate` failed. By
    * default, all but a client's faults are process warnings.

@@ -141,7 +141,9 @@ export class ServerRole {
       save: (result: unknown) => this.#saveResult(result, client),
       ...present({
         onOrphan:
-          onOrphan && ((orphan: Orphan) => this.#reporter.track(() => onOrphan(orphan, client))),
+          onOrphan &&
+          ((orphan: Orphan) =>
+            this.#reporter.track(() => onOrphan({ ...orphan, user: client.user }, client))),
       }),
     };
     await this.#agent.join(invitation, joining).result;

@@ -2,7 +2,6 @@
 import { WebSocket } from "ws";
 import type { ProtocolErrorReason } from "../../../dsl/errors.ts";
 import { present } from "../../../dsl/present.ts";
-import { nodesWithin } from "../../../runtime/monitor/local-types.ts";
 import type { AnyProtocol } from "../../../runtime/parties/requirements.ts";
 import { hasEnded } from "../../../runtime/session/journal/secret.ts";
 import { secondAfter } from "../seconds.ts";
@@ -12,7 +11,7 @@ import { Link } from "./link.ts";
 import { LinkBacklog } from "./link-backlog.ts";
 import { ended, refuse } from "./refusals.ts";
 import type { Refusal } from "./refusals.ts";
-import { participantsOf } from "./roles.ts";
+import { hasOnceStep, participantsOf } from "./roles.ts";
 import { ServerRole } from "./server-role.ts";
 import type { ServerRoleOptions } from "./server-role.ts";
 
@@ -81,7 +80,7 @@ export class ServerSession {
       client: id,
       have: this.#link.received,
       key: device.signing.publicKey,
-      hasEffects: settings.save !== undefined || hasOnceStep(protocol),
+      hasEffects: settings.save !== undefined || hasOnceStep(protocol, [settings.role].flat()),
       ...present({ sealingKey }),
     });
     this.#link.attach(send, have);
@@ -167,8 +166,4 @@ export class ServerSession {
     if (unrecorded === undefined) this.#link.finish();
     else this.#end(unrecorded.reason, unrecorded.why);
   }
-}
-
-function hasOnceStep({ scripts }: AnyProtocol): boolean {
-  return nodesWithin(Object.values(scripts)).some((node) => "once" in node && node.once);
 }

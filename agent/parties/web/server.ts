@@ -38,7 +38,7 @@ import { sameValue } from "../../../runtime/value/canonical.ts";
 
 export type { ServeLimits, ServeOptions, ServedClient, Service } from "./serve-options.ts";
 
-/** How long `close` waits, after its deadline, for the callbacks that report what was cut off. */
+/** How long `close` waits, after its deadline, for the callbacks and the messages that report what was cut off. */
 const REPORT_SECONDS = 2;
 const MAX_ENDINGS = 1000;
 
@@ -134,7 +134,7 @@ class ProtocolService implements Service {
     await this.#settle(this.#closeSeconds);
     this.#detach();
     for (const session of this.#unsettled) session.abandon();
-    await Promise.all([this.#settle(REPORT_SECONDS), this.#handshakes.close()]);
+    await Promise.all([this.#settle(REPORT_SECONDS), this.#handshakes.close(REPORT_SECONDS)]);
   }
 
   /** Waits until no session, action or callback runs, for at most so many seconds. */

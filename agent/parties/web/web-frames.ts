@@ -41,7 +41,7 @@ const frame = v.union([
     type: v.literal("welcome"),
     client: v.pipe(v.string(), v.regex(DEVICE_ID)),
     have,
-    /** The protocol has a `once` step, or the server has a `save`. */
+    /** The server has a `once` step or a `save`. */
     hasEffects: flag,
     ...keys,
   }),

@@ -4,6 +4,7 @@ import type { Server } from "node:http";
 import net from "node:net";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { vi } from "vitest";
+import type { VirtualClock } from "../../../runtime/index.ts";
 
 type Done = (error?: Error | null) => void;
 /** The receiver of the bytes. */
@@ -78,6 +79,10 @@ export class MemoryNetwork {
     this.#held.add(side);
   }
 
+  isHeld(side: Side): boolean {
+    return this.#held.has(side);
+  }
+
   release(side: Side): void {
     this.#held.delete(side);
     this.#schedule();
@@ -133,6 +138,21 @@ export class MemoryNetwork {
           if (!this.#held.has(end.side) && isWaiting(end)) end.push(end.inbox.shift());
         });
   }
+}
+
+/** Returns once everything that is due in that many seconds has happened. */
+export async function pass(
+  network: MemoryNetwork,
+  time: VirtualClock,
+  seconds: number,
+): Promise<void> {
+  const end = time.epoch() + seconds;
+  await network.settle();
+  for (let next = time.next(); next !== undefined && next <= end; next = time.next()) {
+    time.advanceTo(next);
+    await network.settle();
+  }
+  time.advanceTo(end);
 }
 
 function isWaiting(end: End): boolean {

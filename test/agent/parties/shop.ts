@@ -9,7 +9,7 @@ import type { ScriptNode } from "../../../dsl/projection/script.ts";
 import { virtualClock } from "../../../runtime/index.ts";
 import type { Orphan } from "../../../runtime/index.ts";
 import { Said, protocolOf, say, scriptOf } from "../../runtime/scripts.ts";
-import { MemoryNetwork } from "./memory-network.ts";
+import { MemoryNetwork, pass as passOn } from "./memory-network.ts";
 
 type Roles = Readonly<Record<"customer" | "shop", string>>;
 export type ShopOptions = Partial<ServeOptions<object, Roles, unknown, unknown, unknown>>;
@@ -74,17 +74,7 @@ export const plainShop = shopProtocol([ORDER, say("Paid", "paid")]);
 export function site() {
   const [network, time] = [new MemoryNetwork(), virtualClock()];
   onTestFinished(() => network.close());
-  /** Returns once everything that is due in that many seconds has happened. */
-  const pass = async (seconds = 0): Promise<void> => {
-    const end = time.epoch() + seconds;
-    await network.settle();
-    for (let next = time.next(); next !== undefined && next <= end; next = time.next()) {
-      time.advanceTo(next);
-      await network.settle();
-    }
-    time.advanceTo(end);
-  };
-  return { network, time, pass };
+  return { network, time, pass: (seconds = 0) => passOn(network, time, seconds) };
 }
 
 export function openShop(protocol = plainShop, options: ShopOptions = {}) {

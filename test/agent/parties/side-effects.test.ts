@@ -98,6 +98,16 @@ describe("close", () => {
     expect(closing.isOver).toBe(true);
   });
 
+  it("waits at most two seconds for a client that does not read", async () => {
+    const { service, pass, buy, network } = openShop(plainShop, { inputs: stalled().run });
+    buy();
+    await pass();
+    network.hold("client");
+    const closing = watched(service.close());
+    await pass(2);
+    expect([closing.isOver, network.connections]).toEqual([true, 0]);
+  });
+
   it("leaves the result to a client that is slow to finish", async () => {
     const print = stalled();
     const steps = [say("Order", "tea"), awaits("Paid", "shop"), compute("Print", print.run)];
@@ -189,6 +199,21 @@ it("a client gets the orphans of its own actions", async () => {
   await pass();
   expect(orphans).toMatchObject([{ step: "Order", answer: PAID, resumes: false }]);
 });
+
+it.each([true, false])(
+  "a client's own charge is an orphan unless the server saves: %s",
+  async (saves) => {
+    const orphans: unknown[] = [];
+    const protocol = shopProtocol([ORDER], [charges("Order", () => PAID)]);
+    const save = () => (saves ? undefined : Promise.reject(new Error("full")));
+    const { buy, pass, outcomes } = openShop(protocol, { save });
+    const order = buy({ onOrphan: (orphan) => void orphans.push(orphan) });
+    await pass();
+    expect([order.value, order.error?.reason, orphans, outcomes[0] === "completed"]).toMatchObject(
+      saves ? [PAID, undefined, [], true] : [undefined, "SaveFailed", [{ answer: PAID }], false],
+    );
+  },
+);
 
 it.each([
   ["a once step", charges, {}, UNKNOWN],
