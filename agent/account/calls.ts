@@ -26,9 +26,13 @@ export interface ApprovalOptions extends CallOptions {
 export const PEER_WAIT = 30;
 const ATTEMPTS = 3;
 
-/** Statements and link offers leave the account, whose epochs may have any length, so they expire in Unix time. */
+/**
+ * Statements and link offers leave the account, whose epochs may have any length, so they expire in Unix time. The
+ * clock has whole seconds, so that a credential is never valid for longer than its duration.
+ */
 export function unixClock(): TimeSource {
-  return wallClock({ epochMs: 1000 });
+  const clock = wallClock({ epochMs: 1000 });
+  return { epoch: () => clock.epoch(), at: (...timer) => clock.at(...timer) };
 }
 
 /** One call of an operation. */

@@ -2,10 +2,9 @@
 import type { Duration } from "../../../dsl/duration.ts";
 import { concatBytes, equalBytes, labelled } from "../../../runtime/crypto/hash.ts";
 import type { PresenceTicket } from "../../../runtime/index.ts";
-import { requireAdmitted } from "../../../runtime/membership/cast-vote.ts";
 import { factEvent, factsIn } from "../../../runtime/membership/propose.ts";
+import { requireAdmitted } from "../../../runtime/membership/cast-vote.ts";
 import { epochsOf } from "../../../runtime/time/durations.ts";
-import { nowOf } from "../../../runtime/time/time-source.ts";
 import { Call, PEER_WAIT, voterIds } from "../calls.ts";
 import type { CallOptions } from "../calls.ts";
 import type { AccountContext } from "../context.ts";
@@ -49,7 +48,7 @@ export class Tickets {
     const { lifetime = 3600 } = options;
     const call = new Call(this.#context, "issuing a ticket", options);
     call.requireVoter();
-    const expires = Math.ceil(nowOf(time)) + epochsOf("lifetime", lifetime, time);
+    const expires = time.epoch() + epochsOf("lifetime", lifetime, time);
     const ticket = concatBytes(Uint8Array.of(VERSION), device.random(32));
     const issued = factsIn(ledger, "CachePresenceTicket", device.id);
     const payload = {
