@@ -138,7 +138,7 @@ export class Handlers {
       );
       if (asked === undefined) return;
       const { answer } = asked;
-      if (typeof answer !== "object" || answer === null)
+      if (typeof answer !== "object")
         throw this.#open.error(
           "InvalidInput",
           `the handler of ${session.protocol} returned no object`,

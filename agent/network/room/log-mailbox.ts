@@ -81,7 +81,8 @@ export class LogMailbox {
     for (const hash of unposted ?? []) this.#expect(hash, ledger.find(hash)?.author === device);
     this.#unsubscribe = ledger.subscribe(({ hash, author, step }) => {
       if (!this.#waiting.delete(hash)) this.#expect(hash, author === device);
-      if (author === device && recordStep(step)?.kind === "aborted") this.#sendAbort();
+      if (author === device && recordStep(step)?.kind === "aborted")
+        void Promise.resolve().then(() => this.#sendAbort());
       this.#changed();
     });
     this.#read();
@@ -129,10 +130,8 @@ export class LogMailbox {
 
   /** An abort does not wait for the next tick: a peer that opens meanwhile would act on the session. */
   #sendAbort(): void {
-    void Promise.resolve().then(() => {
-      const isReadOnly = this.#isClosed || this.#options.isRestoring?.() === true;
-      if (!isReadOnly && this.#logs.isConnected()) this.#outbox.flush(this.fresh);
-    });
+    const isReadOnly = this.#isClosed || this.#options.isRestoring?.() === true;
+    if (!isReadOnly && this.#logs.isConnected()) this.#outbox.flush(this.fresh);
   }
 
   #startOver(): void {

@@ -126,7 +126,7 @@ describe.each(KINDS)("a peer's text (%s)", (kind) => {
     expect(roles).toEqual([]);
     expectPrintable([
       ...world.device("shop").errors,
-      ...notices.flatMap((one) => Object.values(one)),
+      ...notices.flatMap((one) => Object.values<unknown>({ ...one })),
     ]);
   });
 });
