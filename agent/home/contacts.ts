@@ -24,6 +24,7 @@ import { answerInvitations } from "../../runtime/session/open/answer-invitations
 import { signCard } from "../parties/contacts/card.ts";
 import type { FromContact } from "../parties/contacts/card.ts";
 import { inSeconds } from "../parties/seconds.ts";
+import { LIMITS } from "../parties/contacts/context.ts";
 import type { ContactsContext } from "../parties/contacts/context.ts";
 import { SessionFiles } from "../parties/contacts/files.ts";
 import { INBOXES_RECORD, partyDevice, partySecret } from "../parties/contacts/identity.ts";
@@ -77,6 +78,7 @@ export class Contacts {
         partySecret(device, "storage"),
         device.random,
       ),
+      limits: LIMITS,
       access: relayAccess(options, disk),
       observe: options.observe,
       onOrphan: (orphan) => reportOrphan(orphan, options),

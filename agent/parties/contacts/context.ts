@@ -16,10 +16,21 @@ export interface ContactsContext {
   /** Of all inboxes. */
   readonly backlog: Backlog;
   readonly files: SessionFiles;
+  readonly limits: typeof LIMITS;
   readonly access: RelayAccess;
   readonly observe: Observer | undefined;
   readonly onOrphan: (orphan: Orphan & FromContact) => Awaitable<void>;
   readonly onError: (error: unknown) => void;
 }
+
+const MIB = 1024 * 1024;
+/** What others can make this device store. Beyond the first two, the oldest sessions that it has not joined are archived. */
+export const LIMITS: Readonly<
+  Record<"unsolicited" | "unsolicitedBytes" | "bytesPerParty", number>
+> = {
+  unsolicited: 1000,
+  unsolicitedBytes: 64 * MIB,
+  bytesPerParty: 64 * MIB,
+};
 
 export const RETRY_SECONDS = 10;

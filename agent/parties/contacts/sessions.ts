@@ -16,8 +16,6 @@ interface SessionsOptions extends ContactsContext {
   readonly onInvitation: (session: OpenSession) => void;
 }
 
-/** Beyond either limit, the oldest sessions that this device has not joined are archived. */
-const [MAX_UNSOLICITED, MAX_UNSOLICITED_BYTES] = [1000, 64 * 1024 * 1024];
 export const RESTORED = "this device was restored from a backup";
 
 export class Sessions {
@@ -163,12 +161,13 @@ export class Sessions {
   }
 
   #evict(): void {
+    const { limits } = this.#options;
     let bytes = 0;
     const newestFirst = [...this.open.values()]
       .filter(({ isUnsolicited }) => isUnsolicited)
       .toReversed();
     for (const [at, session] of newestFirst.entries())
-      if ((bytes += session.stored.size) > MAX_UNSOLICITED_BYTES || at >= MAX_UNSOLICITED)
+      if ((bytes += session.stored.size) > limits.unsolicitedBytes || at >= limits.unsolicited)
         session.archive();
   }
 }

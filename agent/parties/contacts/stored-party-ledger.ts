@@ -9,8 +9,6 @@ import type { StoredSession } from "./files.ts";
 import { tagOf } from "./messages.ts";
 import type { Charter } from "./messages.ts";
 
-const MAX_BYTES_PER_PARTY = 64 * 1024 * 1024;
-
 export class StoredPartyLedger {
   readonly party: PartyLedger;
   readonly charter: Charter;
@@ -53,8 +51,9 @@ export class StoredPartyLedger {
   }
 
   receive(events: readonly SignedEvent[]): void {
+    const { bytesPerParty } = this.#context.limits;
     this.party.receive(
-      events.filter(({ author }) => (this.#bytes.get(author) ?? 0) < MAX_BYTES_PER_PARTY),
+      events.filter(({ author }) => (this.#bytes.get(author) ?? 0) < bytesPerParty),
     );
   }
 

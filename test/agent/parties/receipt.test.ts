@@ -76,3 +76,15 @@ it.each([[seller.id], [[seller.id]]])("has no doubts once %j has completed", (se
     doubts: [],
   });
 });
+
+it("refuses cards that leave out a role, add one, or have only the name of the signer", () => {
+  const text = receipt(seller.id, completedStep("seller"));
+  const cards = { buyer: buyer.card, seller: seller.card };
+  for (const wrong of [{ buyer: buyer.card }, { ...cards, witness: rival.card }])
+    expect(() => checkPartyReceipt(text, wrong)).toThrow(/does not match the cards/);
+  const roster = rosterOf([buyer, { id: seller.id, key: rival.key }]);
+  const session = sessionOf(roster, { buyer: buyer.id, seller: seller.id });
+  const events = [forge(buyer, session, openedStep, SessionOpened, session.origin)];
+  const forged = JSON.stringify(receiptOf({ roster, votes: [], events }));
+  expect(() => checkPartyReceipt(forged, cards)).toThrow(/does not match the cards/);
+});
