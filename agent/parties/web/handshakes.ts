@@ -91,8 +91,8 @@ export class Handshakes {
     socket.on("ping", (data) => socket.bufferedAmount === 0 && socket.pong(data));
     const greeting = new Promise<Buffer>((resolve) => socket.once("message", resolve));
     await Promise.race([closed, greeting.then((bytes) => this.#read(socket, request, bytes))]);
-    cancelTimer();
     if (socket.readyState !== socket.OPEN) await closed;
+    cancelTimer();
     this.#pending.delete(socket);
   }
 

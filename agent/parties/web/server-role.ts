@@ -155,8 +155,7 @@ export class ServerRole {
     // No role runs yet that would notice the client's abort.
     const onEvent = (event: SignedEvent): void => {
       const cause = abortCauseOf(event);
-      if (cause !== undefined && ledger.state.session(session)?.status === "Aborted")
-        this.#cancelling.abort(new Cancellation(cause.reason, cause.detail));
+      if (cause !== undefined) this.#cancelling.abort(new Cancellation(cause.reason, cause.detail));
     };
     const stop = ledger.subscribe(onEvent, { session });
     const call = (): unknown => Reflect.apply(inputs, undefined, [client]);
@@ -191,17 +190,14 @@ export class ServerRole {
   }
 
   #fail(error: unknown, client: Client): Unrecorded | undefined {
-    const { signal } = this.#cancelling;
-    const isRecorded = this.#hasEnded(client);
+    const isKnown = this.#hasEnded(client) || this.#cancelling.signal.aborted;
     const isRoutine =
-      (isRecorded || signal.aborted) &&
+      isKnown &&
       error instanceof ProtocolError &&
       CLIENT_FAULTS.has(error.code) &&
       !OWN_FAULTS.has(error.reason);
     if (!(error instanceof Reported)) this.#reporter.error(error, client, isRoutine);
-    if (isRecorded) return undefined;
-    if (signal.reason instanceof Cancellation)
-      return { reason: signal.reason.reason, why: "it was aborted" };
+    if (isKnown) return undefined;
     return this.#save === "unused"
       ? { reason: "ActionFailed", why: "it could not start its role" }
       : { reason: "SaveFailed", why: "it could not save the result" };

@@ -219,7 +219,8 @@ class ProtocolService implements Service {
     // Such a client has left, or gets the same answer as after a restart.
     if (refusal.reason === "Disconnected") return;
     const [oldest = token] = this.#endings.set(token, refusal).keys();
-    if (this.#endings.size > MAX_ENDINGS) this.#endings.delete(oldest);
+    if (this.#endings.size > Math.min(this.#limits.sessions, MAX_ENDINGS))
+      this.#endings.delete(oldest);
   }
 }
 

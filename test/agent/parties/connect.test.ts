@@ -10,9 +10,9 @@ import { checkout } from "../../../examples/42-checkout/generated/checkout.proto
 import { callAuthor } from "../../../runtime/interpreter/instruction.ts";
 import { TAKE_LOCK } from "../../../runtime/session/calls/session-locks.ts";
 import { encode } from "../../../runtime/value/cbor.ts";
-import { say } from "../../runtime/scripts.ts";
+import { compute, say } from "../../runtime/scripts.ts";
 import { makeDevice } from "../../runtime/stage.ts";
-import { ANN, ORDER, PAID, charges, expectFailure, openShop, plainShop } from "./shop.ts";
+import { ANN, ORDER, PAID, awaits, charges, expectFailure, openShop, plainShop } from "./shop.ts";
 import { shopProtocol, site, stalled, watched } from "./shop.ts";
 
 const UNPRINTABLE = /\p{C}/u;
@@ -79,7 +79,8 @@ it("a WebSocket that cannot be made rejects the result", async () => {
 });
 
 it("an observer that throws fails the session, but not the call of cancel", async () => {
-  const { buy, pass } = openShop(shopProtocol([ORDER, say("Paid", stalled().run)]));
+  const { buy, pass, service } = openShop(shopProtocol([ORDER, say("Paid", stalled().run)]));
+  const refused = buy({ observe: ({ kind }) => kind === "aborted" && fail() });
   const throwing = buy({ observe: ({ kind }) => kind === "wrote" && fail() });
   const cancelled = buy({ observe: ({ kind }) => kind === "aborted" && fail() });
   await pass();
@@ -87,6 +88,9 @@ it("an observer that throws fails the session, but not the call of cancel", asyn
   await pass();
   expectFailure(throwing, { reason: "ActionFailed" });
   expectFailure(cancelled, { reason: "Cancelled" });
+  void service.close();
+  await pass();
+  expectFailure(refused, { reason: "ServerClosing" });
 });
 
 it("the server stops for a client that fails without a record", async () => {
@@ -100,6 +104,57 @@ it("the server stops for a client that fails without a record", async () => {
   look.resolve(PAID);
   await pass();
   expect([order.isOver, charge.calls, errors]).toMatchObject([true, 0, [[{}, ANN]]]);
+});
+
+it("learns of a server that fails after the client's role has completed", async () => {
+  const pack = stalled();
+  const { buy, pass } = openShop(
+    shopProtocol([ORDER, compute("Pack", pack.run)], [say("Order", "tea")]),
+  );
+  const order = buy();
+  await pass(30);
+  pack.reject(new Error("no box"));
+  await pass();
+  expectFailure(order, { reason: "ActionFailed", what: "the server did not complete its role" });
+});
+
+it("stays after a cancellation until the server's role has ended, for the receipt", async () => {
+  const check = Object.assign(awaits("Order", "customer"), { accept: stalled().run });
+  const { buy, pass } = openShop(shopProtocol([check, say("Paid", "paid")]));
+  const order = buy();
+  await pass();
+  order.run.cancel();
+  await pass(3);
+  expect((await order.run.receipt()).outcome.by).toContain("server");
+});
+
+it("delivers its completion, even if the server's arrives first", async () => {
+  const save = stalled();
+  const { buy, pass, network, outcomes } = openShop(plainShop, { save: save.run });
+  const order = buy({ observe: ({ kind }) => kind === "returned" && network.hold("server") });
+  await pass(20);
+  save.resolve(undefined);
+  await pass();
+  network.drop();
+  network.release("server");
+  await pass(2);
+  expect([order.value, outcomes]).toEqual([PAID, ["completed"]]);
+});
+
+it("does not take a lost server for a full one, because it was full at first", async () => {
+  const slow = stalled();
+  const { buy, pass, network } = openShop(shopProtocol([ORDER, charges("Paid", stalled().run)]), {
+    limits: { handshakes: 1 },
+    authenticate: slow.run,
+  });
+  const [, second] = [buy(), buy()];
+  await pass();
+  slow.resolve("ann");
+  await pass(2);
+  network.isReachable = false;
+  network.drop();
+  await pass(160);
+  expectFailure(second, { reason: "OutcomeUnknown" });
 });
 
 it("gives up after three attempts, and quotes the cause without control characters", async () => {
@@ -151,6 +206,11 @@ describe("a server that is not this package's", () => {
     });
     const run = connect(plainShop, { url: network.url, role: "customer", time });
     const order = watched(run.result);
+    network.hold("client");
+    await pass();
+    // The answers arrive in one piece.
+    while (network.deliverOne("client"));
+    network.release("client");
     await pass();
     return { network, pass, order, run, heard, codes, sockets };
   }
@@ -169,9 +229,17 @@ describe("a server that is not this package's", () => {
     expect(heard).not.toContainEqual(expect.objectContaining({ type: "events" }));
   });
 
+  it("gets no session if it refuses right after its welcome", async () => {
+    const refusal = { type: "refusal", code: "Aborted", what: "", todo: "" } as const;
+    const { order } = await answering(events, welcome, { ...refusal, reason: "ServerClosing" });
+    expectFailure(order, { reason: "ServerClosing" });
+  });
+
   it("is left if it sends an invalid event", async () => {
-    const { order, codes } = await answering(welcome, { ...events, events: [Uint8Array.of(1)] });
-    expectFailure(order, { code: "NotAdmitted" });
+    const { order, codes, sockets, pass } = await answering(welcome);
+    sockets[0]?.send(writeFrame({ ...events, events: [Uint8Array.of(1)] }));
+    await pass();
+    expectFailure(order, { code: "NotAdmitted", todo: expect.stringContaining("TLS") });
     expect(codes).toEqual([FINISHED]);
   });
 

@@ -1,5 +1,6 @@
 /** The server's checks, against a client that signs and sends what it likes. */
 import { once } from "node:events";
+import type { Socket } from "node:net";
 import { describe, expect, it } from "vitest";
 import { WebSocket } from "ws";
 import { serve } from "../../../agent/parties/web/server.ts";
@@ -15,7 +16,16 @@ import { TAKE_LOCK } from "../../../runtime/session/calls/session-locks.ts";
 import { encode } from "../../../runtime/value/cbor.ts";
 import { forge } from "../../runtime/forge.ts";
 import { makeDevice } from "../../runtime/stage.ts";
-import { PAID, openShop, plainShop, stalled, watched } from "./shop.ts";
+import {
+  ORDER,
+  PAID,
+  charges,
+  openShop,
+  plainShop,
+  shopProtocol,
+  stalled,
+  watched,
+} from "./shop.ts";
 import type { ShopOptions } from "./shop.ts";
 
 const device = makeDevice("mallory");
@@ -121,6 +131,33 @@ describe("a session", () => {
     expect([service.sessions, inputs.calls]).toEqual([0, 0]);
   });
 
+  it("ends if the client is done without a record of its end", async () => {
+    const { send, opening, heard, inputs } = await welcomed();
+    await send({ ...opening(), isDone: true });
+    expect([heard.at(-1), inputs.calls]).toMatchObject([{ reason: "Failed" }, 0]);
+  });
+
+  it("resumes after the events that the client has, and warns any client of a side effect", async () => {
+    const protocol = shopProtocol([charges("Paid", () => PAID), ORDER]);
+    const { send, opening, shop } = await welcomed({ inputs: undefined }, protocol);
+    await send(opening());
+    const resumed = await dial(shop, { type: "resume", token, have: 1 });
+    await resumed.send(Uint8Array.of(0xff));
+    const warning = { hasActed: true, todo: expect.stringContaining("may have happened") };
+    expect(resumed.heard).toMatchObject([{ hasEffects: true }, { events: [] }, warning]);
+  });
+
+  it("is remembered after its end, within a bound", async () => {
+    const shop = openShop(plainShop, { limits: { sessions: 1 } });
+    const tokens = [token, new Uint8Array(32).fill(1)];
+    for (const each of tokens)
+      await dial(shop, { ...hello, token: each }).then(({ send }) => send(hello));
+    const answers = [];
+    for (const each of tokens)
+      answers.push(...(await dial(shop, { type: "resume", token: each, have: 0 })).heard);
+    expect(answers).toMatchObject([{ reason: "ServerRestarted" }, { reason: "Rejected" }]);
+  });
+
   it("has one connection at a time, and pays for each", async () => {
     const { shop, closed, service } = await welcomed({ limits: { sessionBytes: 3 * 4096 } });
     const again = await dial(shop, hello);
@@ -164,7 +201,7 @@ describe("a session", () => {
 
   it("is delayed for at most five seconds by a client that keeps announcing events", async () => {
     const { send, opening, pass, inputs } = await welcomed();
-    await send({ ...opening(), hasMore: true });
+    await send(opening(), { ...NO_EVENTS, hasMore: true });
     await pass(4);
     await send({ ...NO_EVENTS, hasMore: true });
     expect(inputs.calls).toBe(0);
@@ -226,6 +263,8 @@ describe("a handshake", () => {
     stranger.socket.pause();
     await stranger.send(hello);
     expect((await dial(shop)).closed.value).toMatchObject([1013, {}]);
+    await shop.pass(10);
+    expect([(await dial(shop)).closed.isOver, shop.errors]).toEqual([false, []]);
   });
 
   it("gets the status 503 if too many are being turned away", async () => {
@@ -240,13 +279,19 @@ describe("a handshake", () => {
     expect((await dial(shop)).closed.value).toMatchObject([1013, {}]);
   });
 
-  it("answers pings", async () => {
+  it("answers pings, but queues no pongs for a peer that does not read", async () => {
     const shop = openShop();
+    const streams: Socket[] = [];
+    let pongs = 0;
+    shop.network.server.on("connection", (stream) => streams.push(stream));
     const { socket } = await dial(shop);
-    const pong = watched(once(socket, "pong"));
-    socket.ping();
+    socket.on("pong", () => (pongs += 1));
+    streams[0]?.cork();
+    for (let count = 0; count < 5; count += 1) socket.ping();
     await shop.pass();
-    expect(pong.isOver).toBe(true);
+    streams[0]?.uncork();
+    await shop.pass();
+    expect(pongs).toBe(1);
   });
 });
 

@@ -3,11 +3,12 @@ import { describe, expect, it } from "vitest";
 import { PartyLedger, firstBatch, readEvents } from "../../../agent/parties/ledger.ts";
 import { inSeconds, secondAfter } from "../../../agent/parties/seconds.ts";
 import { SessionOpened, openedStep } from "../../../runtime/event/record.ts";
-import { virtualClock } from "../../../runtime/index.ts";
+import { DeviceAgent, MemoryLedger, virtualClock } from "../../../runtime/index.ts";
 import type { Device, Participants, Session } from "../../../runtime/index.ts";
+import { childSession } from "../../../runtime/origin/child-session.ts";
 import { rosterOf } from "../../../runtime/parties/roster.ts";
 import { forge } from "../../runtime/forge.ts";
-import { Said, sessionOf } from "../../runtime/scripts.ts";
+import { Said, scriptOf, sessionOf } from "../../runtime/scripts.ts";
 import { makeDevice } from "../../runtime/stage.ts";
 
 const [alice, bob, carol] = [makeDevice("alice"), makeDevice("bob"), makeDevice("carol")];
@@ -15,6 +16,13 @@ const parties = [alice, bob, carol].map(({ id, signing }) => ({ id, key: signing
 const roster = rosterOf(parties);
 const everyone = { buyer: "alice", seller: "bob", arbiter: "carol" };
 const session = sessionOf(roster, everyone);
+const call = childSession(session, {
+  label: "Call",
+  script: scriptOf("buyer"),
+  roles: { buyer: "buyer", seller: "seller", arbiter: "arbiter" },
+  params: {},
+  iteration: 0,
+});
 const opening = (opened: Session, author = alice) =>
   forge(author, opened, openedStep, SessionOpened, opened.origin);
 const said = (author: Device, within: Session = session, text = "hello") =>
@@ -29,7 +37,27 @@ it("takes an opening in which every party has a role, with the events that follo
   expect([party.session?.id, party.events.length]).toEqual([session.id, 2]);
 });
 
+it("takes another party's opening of the same session, and the events of calls", () => {
+  const events = [opening(session), opening(session, carol), opening(call), said(alice, call)];
+  expect(empty().receive(events)).toBe(true);
+});
+
 describe("refuses", () => {
+  it("the opening of a call as the first event", () => {
+    expect(empty().receive([opening(call)])).toBe(false);
+  });
+
+  it("an account's valid event", async () => {
+    const ledger = new MemoryLedger(roster);
+    await new DeviceAgent({ device: alice, ledger, time: virtualClock() }).offerSealingKey();
+    const party = empty();
+    party.receive([opening(session), ...ledger.events({ session: roster.account })]);
+    expect([ledger.events({ session: roster.account }).length > 0, party.events.length]).toEqual([
+      true,
+      1,
+    ]);
+  });
+
   it.each<[string, Participants]>([
     ["a reader without a role", { buyer: "alice", seller: "bob" }],
     ["a stranger in a reader's place", { ...everyone, arbiter: "dave" }],
@@ -49,7 +77,6 @@ describe("refuses", () => {
     ["a second session", opening(sessionOf(roster, everyone, { again: true }), carol)],
     ["an event in this party's own name", said(bob)],
     ["a stranger's event", said(makeDevice("dave"))],
-    ["an event of the account", said(alice, { ...session, id: roster.account })],
     [
       "a guardian's event",
       forge(alice, session, "Say", Said, {}, { nonce: 1, authorization: { kind: "guardian" } }),

@@ -120,7 +120,7 @@ it("callbacks that throw are reported, and stop nothing", async () => {
   await pass();
   expect(order.value).toEqual(PAID);
   expect(told).toMatchObject([ANN, ANN]);
-  expect(seen).toHaveLength(2);
+  expect(seen).toEqual([new Error(SECRET), new Error(SECRET)]);
 });
 
 it("without onError, all but a client's faults are warnings", async () => {

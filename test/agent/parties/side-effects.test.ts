@@ -121,6 +121,16 @@ describe("close", () => {
     expect(order.value).toEqual(PAID);
   });
 
+  it("does not wait for a slow client of a session without side effects", async () => {
+    const steps = [say("Order", "tea"), awaits("Paid", "shop"), compute("Print", stalled().run)];
+    const { service, pass, buy } = openShop(shopProtocol([ORDER, say("Paid", "paid")], steps));
+    buy();
+    await pass(30);
+    const closing = watched(service.close());
+    await pass();
+    expect(closing.isOver).toBe(true);
+  });
+
   it("lets a new service take over the route at once", async () => {
     const { service, pass, settings, buy, network } = await charging();
     void service.close();
@@ -178,7 +188,11 @@ describe("the application gets the answer, the user and the session", () => {
     await pass();
     charge.resolve(PAID);
     await pass();
-    const orphaned = { reason: "Orphaned", orphan: ANSWERED[0] };
+    const orphaned = {
+      reason: "Orphaned",
+      orphan: ANSWERED[0],
+      todo: expect.stringMatching(/^Pass onOrphan/),
+    };
     expect(errors).toMatchObject([
       [{ reason: "Cancelled" }, ANN],
       [orphaned, ANN],
