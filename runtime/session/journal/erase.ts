@@ -63,20 +63,28 @@ export function* eraseLeftOver(
   }
 }
 
-/** Erases a role's leftovers as soon as an abort arrives for a session that the device is not running. */
+/**
+ * Erases a role's leftovers as soon as its session is aborted and the device is not running it.
+ *
+ * @param running the result of the device's run of a session, if it has one
+ */
 export function eraseAborted(
   eraser: Eraser & { readonly off?: AbortSignal },
-  isPlaying: (session: string) => boolean,
+  running: (session: string) => Promise<unknown> | undefined,
 ): void {
   const { ledger, off } = eraser;
   const erase = function* (id: string): Task<void> {
     const session = ledger.state.session(id);
     if (session !== undefined && off?.aborted !== true) yield* eraseLeftOver(eraser, [session]);
   };
+  const eraseAfterRun = async (session: string): Promise<void> => {
+    // A run usually erases its own secrets, but not if its `save` fails.
+    await Promise.allSettled([running(session)]);
+    await drive(erase(session), off);
+  };
   const stop = ledger.subscribe(({ session, step }) => {
     // If erasing fails, the next start tries again.
-    if (recordStep(step)?.kind === "aborted" && !isPlaying(session))
-      drive(erase(session), off).catch(() => undefined);
+    if (recordStep(step)?.kind === "aborted") eraseAfterRun(session).catch(() => undefined);
   });
   off?.addEventListener("abort", stop);
 }

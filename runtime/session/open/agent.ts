@@ -52,7 +52,7 @@ export class DeviceAgent {
     this.#runner = new SessionRunner(options);
     advertiseFormat(options.device, options.ledger, options.off);
     this.#runner.group = options.group?.(this);
-    eraseAborted(this.#holder, (session) => this.#runner.playing.has(session));
+    eraseAborted(this.#holder, (session) => this.#runner.playing.get(session)?.result);
   }
 
   /** @internal */

@@ -3,7 +3,7 @@ import { inspect } from "node:util";
 import { describe, expect, it, vi } from "vitest";
 import type { ProtocolError } from "../../../dsl/errors.ts";
 import type { Orphan } from "../../../runtime/index.ts";
-import { compute } from "../scripts.ts";
+import { compute, hear, protocolOf, say, scriptOf, sleep } from "../scripts.ts";
 import { checkout, deferred, once, settle, shopWorld, stateOf } from "./shop.ts";
 import type { Context } from "./shop.ts";
 
@@ -200,4 +200,23 @@ describe("a save that outlasts a cancellation", () => {
     await settle();
     expect(world.orphans).toHaveLength(reports);
   });
+});
+
+it("reports the charge if save fails after the peer has aborted", async () => {
+  const saved = deferred<void>();
+  const charge = once("Charge", () => "ch_1");
+  const world = shopWorld(
+    protocolOf({
+      customer: scriptOf("customer", say("Order", "tea"), sleep("Wait", 50)),
+      shop: scriptOf("shop", hear("Order", "customer"), charge),
+    }),
+  );
+  const order = world.order();
+  const run = await world.join({ save: () => saved.promise });
+  order.cancel();
+  await settle();
+  saved.reject("no database");
+  expect(await stateOf(run)).toBe("no database");
+  await settle();
+  expect(world.orphans).toMatchObject([{ answer: "ch_1", resumes: false }]);
 });
