@@ -28,7 +28,7 @@ export interface Calling {
  */
 export function childSession(parent: Session, calling: Calling): Session {
   const { label, iteration, script, families } = calling;
-  const wire = paramsToWire(script, calling.params);
+  const wire = paramsToWire(script, calling.params, true);
   const params = parsedParams(script, fromWire(wire));
   const { protocol, digest } = script;
   const participants = Object.fromEntries(

@@ -14,9 +14,17 @@ import { mutableCopy } from "../value/plain.ts";
 /** The fields of a script that decide how a session's params are read. */
 export type ScriptHead = Pick<Script, "protocol" | "digest" | "legacyDigest" | "format" | "params">;
 
-/** @throws ProtocolError `InvalidInput` for params that the schema refuses or that cannot be sent */
-export function paramsToWire(script: ScriptHead, params: unknown): CborValue {
-  const sending = { schema: script.params, maxBytes: EVENT_LIMITS.maxBytes, maxDepth: 31 };
+/**
+ * @param isShared whether every device computes the params, as those of a call
+ * @throws ProtocolError `InvalidInput` for params that the schema refuses or that cannot be sent
+ */
+export function paramsToWire(script: ScriptHead, params: unknown, isShared = false): CborValue {
+  const sending = {
+    schema: script.params,
+    maxBytes: EVENT_LIMITS.maxBytes,
+    maxDepth: 31,
+    isShared,
+  };
   const result = rulesFor(script).encodeParams(params, sending, script.protocol);
   if ("issue" in result) throw invalidParams(script, result);
   return result.wire;

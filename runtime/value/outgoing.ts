@@ -5,12 +5,14 @@
 import type { PayloadSchema } from "../../dsl/event.ts";
 import { decode, encode } from "./cbor.ts";
 import type { CborLimits, CborValue } from "./cbor.ts";
+import { settled } from "../task.ts";
 import type { Task } from "../task.ts";
-import { sameValue } from "./canonical.ts";
+import { hasHiddenState, sameValue } from "./canonical.ts";
 import { addDefaults } from "./defaults.ts";
+import { fixDefaults } from "./fix-defaults.ts";
 import { NOT_SYNCHRONOUS, parseTask } from "./parse.ts";
 import type { Unparsed } from "./parse.ts";
-import { Unencodable, fieldName, mutableCopy } from "./plain.ts";
+import { Unencodable, fieldName, isCopyOf, mutableCopy } from "./plain.ts";
 import { removeStripped } from "./stripped.ts";
 import { byWireOrder, fromWire, toWire } from "./wire.ts";
 import type { WireOptions } from "./wire.ts";
@@ -19,11 +21,13 @@ export type Outgoing = { readonly wire: CborValue } | Unparsed;
 
 export interface Sending extends CborLimits, Pick<WireOptions, "format1"> {
   readonly schema: PayloadSchema<unknown> | undefined;
+  /** Every device computes the value and must reach the same bytes, also a device of an earlier release. */
+  readonly isShared?: boolean;
 }
 
 const unstable: Unparsed = {
   issue: "its schema gives another value each time it parses it",
-  todo: "Move clocks and randomness out of the schema's transforms, into the action",
+  todo: "Move clocks and randomness into the action, or into a default that comes before the transform, such as Zod's prefault",
 };
 
 /** {@link outgoingTask} for params, which determine the session id that `start` returns synchronously. */
@@ -38,20 +42,35 @@ export function* outgoingTask(value: unknown, sending: Sending): Task<Outgoing> 
   const parsed = yield* parseTask(schema, mutableCopy(value));
   if ("issue" in parsed) return parsed;
   const asOutput = yield* candidate(parsed.value, parsed.value, sending);
-  if ("wire" in asOutput || schema === undefined) return asOutput;
+  if (schema === undefined) return asOutput;
+  const canSend = (part: unknown): boolean => "wire" in encoded(part, sending);
+  const fix = function* (part: unknown): Task<unknown> {
+    return sending.isShared === true ? part : yield* fixDefaults(schema, part, canSend);
+  };
+  const isFixed = function* (input: unknown): Task<boolean> {
+    return input === (yield* fix(input));
+  };
+  // A clock default gives the same value twice within a millisecond, so parsing again has not ruled one out.
+  if ("wire" in asOutput && (isCopyOf(parsed.value, value) || (yield* isFixed(parsed.value))))
+    return asOutput;
   // A transform may depend on the order of keys.
-  const input = mutableCopy(value, byWireOrder);
-  const ordered = yield* parseTask(schema, mutableCopy(input));
+  const full = mutableCopy(yield* fix(value), byWireOrder);
+  const ordered = yield* parseTask(schema, mutableCopy(full));
   if ("issue" in ordered) return ordered;
   const output = ordered.value;
-  const canSend = (part: unknown): boolean => "wire" in encoded(part, sending);
-  yield* addDefaults(schema, { input, output }, canSend);
-  const undecided = yield* removeStripped(schema, input, output);
-  if (undecided === undefined) return yield* candidate(input, output, sending);
-  return {
-    issue: `its schema returns a class instance or function, which hides whether ${fieldName(undecided)} is used or stripped`,
-    todo: "Omit that field, give it a specific type in the schema, or create the instance in an action",
+  yield* addDefaults(schema, { input: full, output }, canSend);
+  const stripped = function* (mayOmit: (input: unknown) => Task<boolean>): Task<Outgoing> {
+    const input = mutableCopy(full);
+    const undecided = yield* removeStripped(schema, input, output, mayOmit);
+    if (undecided === undefined) return yield* candidate(yield* fix(input), output, sending);
+    return {
+      issue: `its schema returns a class instance or function, which hides whether ${fieldName(undecided)} is used or stripped`,
+      todo: "Omit that field, give it a specific type in the schema, or create the instance in an action",
+    };
   };
+  // A field that looks stripped may only equal its default of that moment. It stays if a new default changes the output.
+  const result = hasHiddenState(output) ? unstable : yield* stripped(() => settled(true));
+  return result === unstable ? yield* stripped(isFixed) : result;
 }
 
 /** The wire form of `value`, if receivers read it as `output`. */

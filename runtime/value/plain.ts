@@ -45,6 +45,25 @@ export function partOf(value: unknown, key: string): unknown {
   return isContainer(value) && Object.hasOwn(value, key) ? Reflect.get(value, key) : undefined;
 }
 
+/** Whether `value` is `source`, apart from fields that it omits. */
+export function isCopyOf(value: unknown, source: unknown): boolean {
+  if (Object.is(value, source)) return true;
+  if (value instanceof Date) return source instanceof Date && +value === +source;
+  if (value instanceof Uint8Array)
+    return (
+      source instanceof Uint8Array &&
+      value.length === source.length &&
+      value.every((byte, at) => byte === source[at])
+    );
+  const isAlike = Array.isArray(value)
+    ? Array.isArray(source) && value.length <= source.length
+    : isPlainObject(value) && isPlainObject(source);
+  return (
+    isAlike &&
+    Object.entries(Object(value)).every(([key, part]) => isCopyOf(part, partOf(source, key)))
+  );
+}
+
 /** Declared here, so that users need no types for Node. */
 interface BufferClass {
   isBuffer(value: unknown): boolean;

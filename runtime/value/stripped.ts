@@ -21,6 +21,8 @@ export const MAX_SINGLE_TRIES = 32;
 /** Passes no type check or coercion. */
 const INVALID: unknown = Object.setPrototypeOf(() => undefined, null);
 
+type MayOmit = (input: unknown) => Task<boolean>;
+
 interface Field {
   readonly owner: Record<string, unknown>;
   readonly key: string;
@@ -33,14 +35,16 @@ interface Field {
 /**
  * Changes `input` in place.
  *
+ * @param mayOmit whether fields that the validator read may be missing, as they are in this input
  * @returns the path of a field that may or may not be stripped. Sending it could leak it, and removing it could lose it
  */
 export function* removeStripped(
   schema: PayloadSchema<unknown>,
   input: unknown,
   output: unknown,
+  mayOmit: MayOmit,
 ): Task<Path | undefined> {
-  const trials = new Trials(schema, input, output);
+  const trials = new Trials(schema, input, output, mayOmit);
   if (!(yield* trials.isSame())) return undefined;
   const { groups, arrays } = candidatesIn(input, output, yield* fieldReads(schema, input));
   for (const items of arrays) yield* trials.truncate(items);
@@ -97,8 +101,10 @@ class Trials {
   readonly #input: unknown;
   readonly #expected: string;
   readonly #isOpaque: boolean;
+  readonly #mayOmit: MayOmit;
 
-  constructor(schema: PayloadSchema<unknown>, input: unknown, output: unknown) {
+  constructor(schema: PayloadSchema<unknown>, input: unknown, output: unknown, mayOmit: MayOmit) {
+    this.#mayOmit = mayOmit;
     this.#schema = schema;
     this.#input = input;
     this.#expected = canonicalText(output);
@@ -118,8 +124,9 @@ class Trials {
       getOrMake(before, owner, () => Object.entries(owner));
       Reflect.deleteProperty(owner, key);
     }
-    if (yield* this.isSame()) {
-      if (!this.#isOpaque || fields.every(({ isUnread }) => isUnread)) return true;
+    const isUnused = fields.every(({ isUnread }) => isUnread);
+    if ((yield* this.isSame()) && (isUnused || (yield* this.#mayOmit(this.#input)))) {
+      if (!this.#isOpaque || isUnused) return true;
       for (const { owner, key } of fields) setField(owner, key, INVALID);
       if (yield* this.isSame()) this.undecided ??= fields[0]?.path;
     }

@@ -1,0 +1,192 @@
+/**
+ * Describes a value as completely as JavaScript allows, for comparison with another device's. Unlike `canonicalText`, it
+ * sees the order of Maps and Sets, the sign of zero, getters and all own properties, and it says if something stays hidden.
+ *
+ * Records on the ledger hash these texts. They must not depend on class names or source code, which bundlers change.
+ */
+import { toHex } from "../crypto/hash.ts";
+import { isPlainObject } from "./plain.ts";
+
+export interface Description {
+  readonly text: string;
+  /** The state behind `toJSON` methods, which may hold a device's settings or caches. */
+  readonly detail: string;
+  /** `canonicalText` sees all of the value, and nothing can change it. */
+  readonly isPlain: boolean;
+  /** The value holds no function, private field or other state that the texts omit. */
+  readonly isComplete: boolean;
+}
+
+type Notes = { -readonly [Key in Exclude<keyof Description, "text">]: Description[Key] };
+
+/**
+ * How to treat an instance that was described earlier, and that a role may have changed since.
+ *
+ * - `recall`: it keeps its description.
+ * - `before`: the same, and its present state is noted, before a shared computation gets it.
+ * - `after`: it gets a new description if that computation changed it.
+ */
+type Moment = "recall" | "before" | "after";
+
+/** An instance may be a handle that reaches most of the heap, and a getter may make new instances without end. */
+const MAX_INSTANCES = 10_000;
+const MAX_DEPTH = 200;
+
+/** Where an error was thrown, as engines record it. */
+const TRACE = /^(?:stack|fileName|sourceURL|(?:line|column)(?:Number)?)$/;
+
+/** Describes one role's values. Instances cannot be copied or frozen, so it remembers how each was first seen. */
+export class Describer {
+  readonly #instances = new WeakMap<object, { readonly first: Description; latest: string }>();
+  readonly #ancestors: object[] = [];
+  #moment: Moment = "recall";
+  #left = 0;
+
+  describe(value: unknown, moment: Moment = "recall"): Description {
+    [this.#moment, this.#left, this.#ancestors.length] = [moment, MAX_INSTANCES, 0];
+    return described((notes) => this.#text(value, notes));
+  }
+
+  #text(value: unknown, notes: Notes): string {
+    if (typeof value === "string") return JSON.stringify(value);
+    if (typeof value === "bigint") return `${value}n`;
+    if (typeof value === "function") return hidden(notes);
+    if (typeof value === "symbol" || Object.is(value, -0)) notes.isPlain = false;
+    if (typeof value !== "object" || value === null)
+      return Object.is(value, -0) ? "-0" : String(value);
+    if (value instanceof Uint8Array) return `h'${toHex(value)}'`;
+    if (value instanceof Date) return `Date(${value.getTime()})`;
+    const above = this.#ancestors.indexOf(value);
+    if (above >= 0) return `^${this.#ancestors.length - above}`;
+    if (this.#ancestors.length > MAX_DEPTH || this.#left < 0) return hidden(notes);
+    this.#ancestors.push(value);
+    const text = this.#container(value, notes);
+    this.#ancestors.pop();
+    return text;
+  }
+
+  #container(value: object, notes: Notes): string {
+    const list = (items: Iterable<unknown>): string =>
+      Array.from(items, (item) => this.#text(item, notes)).join();
+    // Deep objects count like instances, since shared parts can have exponentially many paths.
+    if (this.#ancestors.length > 16) this.#left -= 1;
+    if (Array.isArray(value)) return `[${list(value)}]`;
+    if (isPlainObject(value)) return this.#fields(value, Reflect.ownKeys(value), notes);
+    notes.isPlain = false;
+    if (value instanceof Map) return `Map(${list(value)})`;
+    if (value instanceof Set) return `Set(${list(value)})`;
+    const { text, detail, isComplete } = this.#remembered(value);
+    notes.detail += detail;
+    notes.isComplete &&= isComplete;
+    return `<${text}>`;
+  }
+
+  #fields(owner: object, keys: readonly (string | symbol)[], notes: Notes): string {
+    const sorted = keys.toSorted((a, b) => (String(a) < String(b) ? -1 : 1));
+    const fields = sorted.flatMap((key) => {
+      const field = attempt(() => Reflect.get(owner, key));
+      return field === undefined ? [] : `${this.#text(key, notes)}:${this.#text(field, notes)}`;
+    });
+    return `{${fields.join()}}`;
+  }
+
+  #remembered(instance: object): Description {
+    const known = this.#instances.get(instance);
+    if (known !== undefined && this.#moment === "recall") return known.first;
+    this.#left -= 1;
+    const now = described((notes) => this.#instance(instance, notes));
+    const latest = now.text + now.detail;
+    const isKept = known !== undefined && (this.#moment === "before" || known.latest === latest);
+    const first = isKept ? known.first : now;
+    this.#instances.set(instance, { first, latest });
+    return first;
+  }
+
+  #instance(instance: object, notes: Notes): string {
+    const content = builtInContent(instance);
+    if (content !== undefined) return this.#text(content, notes);
+    const own = Object.getOwnPropertyDescriptors(instance);
+    const keys = Reflect.ownKeys(own).filter(
+      (key) => !(instance instanceof Error && TRACE.test(String(key))),
+    );
+    const { getters, hasHiddenState } = classOf(instance);
+    const json = attempt(() => invoke(instance, "toJSON"));
+    const state = described((inner) => {
+      const label = attempt(() => invoke(instance, "toString"));
+      if (hasHiddenState || keys.length + getters.length === 0) hidden(inner);
+      const fields = this.#fields(instance, [...new Set([...keys, ...getters])], inner);
+      return this.#text(label, inner) + fields;
+    });
+    const text = json === undefined ? state.text : this.#text(json, notes);
+    // Undoes caching by getters, which a released device does not run before it commits.
+    for (const key of Reflect.ownKeys(instance))
+      if (!Object.hasOwn(own, key)) Reflect.deleteProperty(instance, key);
+    attempt(() => Object.defineProperties(instance, own));
+    notes.detail += json === undefined ? state.detail : state.text + state.detail;
+    notes.isComplete &&= json !== undefined || state.isComplete;
+    return text;
+  }
+}
+
+function described(write: (notes: Notes) => string): Description {
+  const notes: Notes = { detail: "", isPlain: true, isComplete: true };
+  const text = write(notes);
+  return { ...notes, text };
+}
+
+function hidden(notes: Notes): string {
+  notes.isPlain = notes.isComplete = false;
+  return "?";
+}
+
+/** The whole state of a built-in object whose properties differ between platforms. */
+function builtInContent(instance: object): unknown {
+  if (instance instanceof ArrayBuffer) return new Uint8Array(instance);
+  if (instance instanceof RegExp) return [String(instance), instance.lastIndex];
+  if (instance instanceof URL || instance instanceof URLSearchParams) return String(instance);
+  if ([Number, String, Boolean, BigInt, Symbol].some((box) => instance instanceof box))
+    return instance.valueOf();
+  if (!ArrayBuffer.isView(instance)) return undefined;
+  const { buffer, byteOffset, byteLength } = instance;
+  const bytes = new Uint8Array(buffer, byteOffset, byteLength);
+  return [Reflect.get(instance, Symbol.toStringTag), bytes];
+}
+
+/** Native state, WeakMaps, and the helpers that compilers emit for private fields. */
+const OPAQUE = /\[native code\]|[pP]rivate(?:Add|Get|Field)|\.[gs]et\(this\b/;
+
+/** The getters of an instance's classes, and whether their source shows state that no getter is named after. */
+function classOf(instance: object): { getters: readonly string[]; hasHiddenState: boolean } {
+  const getters: string[] = [];
+  let source = "";
+  for (let at = Reflect.getPrototypeOf(instance); at !== null; at = Reflect.getPrototypeOf(at)) {
+    if (at === Object.prototype) break;
+    const members = Object.entries(Object.getOwnPropertyDescriptors(at));
+    getters.push(...members.flatMap(([name, member]) => ("get" in member ? name : [])));
+    const isError = instance instanceof Error && Object.hasOwn(at, "message");
+    if (!isError) source += Object.hasOwn(at, "constructor") ? String(at.constructor) : "";
+  }
+  const privates = Array.from(source.matchAll(/\.#([\w$]+)\b(?!\()/g), ([, name = ""]) => name);
+  return {
+    getters: getters.filter((name) => !(instance instanceof Error && TRACE.test(name))),
+    hasHiddenState: OPAQUE.test(source) || privates.some((name) => !getters.includes(name)),
+  };
+}
+
+/** Leaves out `Object`'s own `toString`, whose text is a class name. */
+function invoke(instance: object, name: string): unknown {
+  const method: unknown = Reflect.get(instance, name);
+  const isOwn = typeof method === "function" && method !== Reflect.get(Object.prototype, name);
+  return isOwn ? Reflect.apply(method, instance, []) : undefined;
+}
+
+/** Runs a user's getter or method, which may throw or reject. */
+function attempt(read: () => unknown): unknown {
+  try {
+    const value = read();
+    if (value instanceof Promise) value.catch(() => undefined);
+    return value;
+  } catch {
+    return undefined;
+  }
+}

@@ -1,0 +1,130 @@
+/**
+ * Writes a schema's defaults into its input, wherever a transform moves them later. A receiver then runs no default of
+ * its own, which could give another time or id.
+ *
+ * Receivers validate all that they read, so a default that stands for an output needs an input that parses to it.
+ */
+import { settled } from "../task.ts";
+import type { Task } from "../task.ts";
+import { Describer } from "./exact.ts";
+import { parseTask } from "./parse.ts";
+import type { Parsed } from "./parse.ts";
+import { MAX_DEPTH, isContainer, isPlainObject, mutableCopy, partOf } from "./plain.ts";
+import { nodeOf } from "./schema-node.ts";
+import type { Schema, SchemaNode } from "./schema-node.ts";
+
+type CanSend = (value: unknown) => boolean;
+
+/** A copy of `input` with its defaults, or `input` itself if none is missing or can be sent. */
+export function* fixDefaults(schema: Schema, input: unknown, canSend: CanSend): Task<unknown> {
+  try {
+    return yield* fixed(schema, input, canSend, 0);
+  } catch {
+    // A default or a lazy schema may need arguments that only its library has.
+    return input;
+  }
+}
+
+function* fixed(schema: Schema, input: unknown, canSend: CanSend, depth: number): Task<unknown> {
+  if (depth > 8 * MAX_DEPTH) return input;
+  const node = nodeOf(schema);
+  const below = (part: Schema, value: unknown): Task<unknown> =>
+    fixed(part, value, canSend, depth + 1);
+  let value = input;
+  if (value === undefined || value === null) {
+    const parsed = yield* parseCopy(schema, value);
+    if ("value" in parsed && parsed.value === value) return value;
+    const isMissing = value === undefined || isNullable(schema);
+    const standIn = isMissing ? yield* settled(node.defaultInput?.()) : undefined;
+    if (standIn !== undefined && canSend(standIn)) value = standIn;
+  }
+  const { withoutDefault } = node;
+  const own = withoutDefault && (yield* parseCopy(withoutDefault, value));
+  if (withoutDefault && own && ("issue" in own || value === undefined || own.value === undefined)) {
+    const parsed = yield* parseCopy(schema, value);
+    if ("issue" in parsed) return input;
+    const found = yield* inputFor(withoutDefault, parsed.value, formsOf(parsed.value), canSend);
+    return found === undefined ? input : found.value;
+  }
+  return yield* parts(node, value, below, canSend);
+}
+
+function* parts(
+  { inner, options, fields, rest, stages }: SchemaNode,
+  input: unknown,
+  below: (schema: Schema, value: unknown) => Task<unknown>,
+  canSend: CanSend,
+): Task<unknown> {
+  let value = input;
+  for (const schema of inner) value = yield* below(schema, value);
+  for (const schema of options) {
+    if ("issue" in (yield* parseCopy(schema, value))) continue;
+    value = yield* below(schema, value);
+    break;
+  }
+  if (isContainer(value)) {
+    const changes: (readonly [string, unknown])[] = [];
+    for (const key of new Set([...fields.keys(), ...Object.keys(value)])) {
+      const [schema, part] = [fields.get(key) ?? rest, partOf(value, key)];
+      const next = schema === undefined ? part : yield* below(schema, part);
+      if (!Object.is(next, part)) changes.push([key, next]);
+    }
+    const changed = Object.fromEntries(changes);
+    if (changes.length > 0)
+      value = Array.isArray(value) ? Object.assign([...value], changed) : { ...value, ...changed };
+  }
+  for (const [before, stage] of stages) {
+    const parsed = yield* parseCopy(before, value);
+    if ("issue" in parsed) break;
+    const wanted = yield* below(stage, parsed.value);
+    if (Object.is(wanted, parsed.value)) continue;
+    const merged = isPlainObject(value) && isPlainObject(wanted) ? [{ ...wanted, ...value }] : [];
+    const found = yield* inputFor(before, wanted, [...merged, ...formsOf(wanted)], canSend);
+    if (found !== undefined) ({ value } = found);
+  }
+  return value;
+}
+
+/** Valibot's `nullable` and `nullish` also replace `null`. */
+function isNullable(schema: Schema): boolean {
+  return "type" in schema && String(schema.type).startsWith("null");
+}
+
+/** The first candidate that parses to `output`. */
+function* inputFor(
+  schema: Schema,
+  output: unknown,
+  candidates: readonly unknown[],
+  canSend: CanSend,
+): Task<{ readonly value: unknown } | undefined> {
+  const describer = new Describer();
+  const { text, isComplete } = describer.describe(output);
+  for (const value of isComplete ? candidates : []) {
+    if (value === undefined || !canSend(value)) continue;
+    const parsed = yield* parseCopy(schema, value);
+    if ("value" in parsed && describer.describe(parsed.value).text === text) return { value };
+  }
+  return undefined;
+}
+
+/** The inputs from which the usual transforms make this output. The last two are a Date's seconds and its day. */
+function formsOf(output: unknown): readonly unknown[] {
+  const items = output instanceof Set ? [...output] : output;
+  const json = JSON.stringify(items, (_, part: unknown) =>
+    typeof part === "bigint" ? `${part}` : part,
+  );
+  const number = Number(output);
+  return [
+    items,
+    json && JSON.parse(json),
+    json,
+    String(items),
+    number,
+    number / 1000,
+    json?.slice(1, 11),
+  ];
+}
+
+function parseCopy(schema: Schema, value: unknown): Task<Parsed> {
+  return parseTask(schema, mutableCopy(value));
+}

@@ -1,0 +1,113 @@
+/** Reads the structure of a Zod 3, Zod 4 or Valibot schema, as far as defaults need it. Standard Schema exposes none. */
+import * as v from "valibot";
+import type { PayloadSchema, SchemaResult } from "../../dsl/event.ts";
+import { getOrMake } from "../get-or-make.ts";
+import { andThen } from "../task.ts";
+
+export type Schema = PayloadSchema<unknown>;
+
+export interface SchemaNode {
+  /** Gives the input that stands in for a missing one. */
+  readonly defaultInput: (() => unknown) | undefined;
+  /** If the schema replaces some results with an output of its own (Zod 4's `default`, `catch`), the schema without that. */
+  readonly withoutDefault: Schema | undefined;
+  /** The schemas that parse the same input: a wrapped one, or the sides of an intersection. */
+  readonly inner: readonly Schema[];
+  /** The variants of a union. */
+  readonly options: readonly Schema[];
+  /** The declared fields of an object, or items of a tuple. */
+  readonly fields: ReadonlyMap<string, Schema>;
+  /** The schema of all other fields or items. */
+  readonly rest: Schema | undefined;
+  /** The later stages of a pipe, each with the part of the pipe before it. */
+  readonly stages: readonly (readonly [Schema, Schema])[];
+}
+
+const nodes = new WeakMap<Schema, SchemaNode>();
+
+/** A schema of another library has no parts. */
+export function nodeOf(schema: Schema): SchemaNode {
+  return getOrMake(nodes, schema, () => read(schema));
+}
+
+function read(schema: Schema): SchemaNode {
+  const zod4 = fieldOf(fieldOf(schema, "_zod"), "def");
+  const pipe: unknown = fieldOf(schema, "pipe");
+  // A Valibot pipe has the fields of its first item, which is read in its place.
+  const [first]: readonly unknown[] = Array.isArray(pipe) ? pipe : [];
+  const own = first === undefined ? schema : { schema: first };
+  const definition = fieldOf(schema, "kind") === "schema" ? own : (zod4 ?? fieldOf(schema, "_def"));
+  const get = (name: string): unknown => fieldOf(definition, name);
+  const all = (...names: string[]): readonly Schema[] => names.flatMap(get).filter(isSchema);
+  const has = (name: string): boolean => name in Object(definition);
+  const isOutput = zod4 !== undefined && get("type") === "default";
+  const hasInput = !isOutput && (has("defaultValue") || has("wrapped"));
+  const hasFallback = fieldOf(schema, "fallback") !== fieldOf(first, "fallback");
+  const isIntersection = get("type") === "intersect";
+  // In Zod 3, `type` is the item of an array, or the schema under a brand.
+  const isBrand = get("typeName") === "ZodBranded";
+  const fields = Object(called(get("shape") ?? get("entries") ?? get("items")));
+  const inner = [
+    ...all("innerType", "wrapped", "schema", "in", "left", "right"),
+    ...all(isBrand ? "type" : isIntersection ? "options" : ""),
+    ...[called(get("getter"))].filter(isSchema),
+  ];
+  const wrapped = isOutput || has("catchValue") ? inner[0] : undefined;
+  return {
+    defaultInput: hasInput ? () => called(get("defaultValue") ?? get("default")) : undefined,
+    withoutDefault: hasFallback ? withoutFallback(schema) : wrapped,
+    inner,
+    options: isIntersection ? [] : all("options"),
+    fields: new Map(
+      Object.entries(fields).flatMap(([key, each]) => (isSchema(each) ? [[key, each]] : [])),
+    ),
+    rest: all(
+      "element",
+      "item",
+      "valueType",
+      "value",
+      "rest",
+      "catchall",
+      isBrand ? "" : "type",
+    )[0],
+    stages: [all("in", "out"), ...valibotStages(pipe)].flatMap(([before, stage]) =>
+      before && stage ? [[before, stage]] : [],
+    ),
+  };
+}
+
+/** Valibot keeps no reference to the inner schema, but reads the fallback from `this`. */
+function withoutFallback(schema: Schema): Schema {
+  const fallback = {};
+  const run = Object(fieldOf(schema, "~run"));
+  const validate: Schema["~standard"]["validate"] = (input) =>
+    andThen<unknown, SchemaResult<unknown>>(
+      Reflect.apply(run, { fallback }, [{ value: input }, {}]),
+      (result) => {
+        const value = fieldOf(result, "value");
+        return value === fallback ? { issues: [] } : { value };
+      },
+    );
+  return { "~standard": { version: 1, vendor: "valibot", validate } };
+}
+
+function valibotStages(pipe: unknown): readonly (readonly Schema[])[] {
+  const items: readonly unknown[] = Array.isArray(pipe) ? pipe : [];
+  return items.flatMap((item, at) => {
+    const before = items.slice(0, at);
+    if (at === 0 || !isSchema(item) || before.some((each) => fieldOf(each, "async"))) return [];
+    return [[Reflect.apply(v.pipe, undefined, before), item].filter(isSchema)];
+  });
+}
+
+function isSchema(value: unknown): value is Schema {
+  return "~standard" in Object(value);
+}
+
+function fieldOf(owner: unknown, name: string): unknown {
+  return Reflect.get(Object(owner), name);
+}
+
+function called(value: unknown): unknown {
+  return typeof value === "function" ? Reflect.apply(value, undefined, []) : value;
+}
