@@ -63,11 +63,16 @@ export async function sealPayload(
   return { to: place.to, sealed: await seal({ recipient, info, aad, plaintext, entropy }) };
 }
 
-/** What was sealed to this device, or why it cannot be read. */
+/**
+ * What was sealed to this device, or why it cannot be read.
+ *
+ * @param onWire gets the decrypted payload before its schema does
+ */
 export async function openPayload(
   payload: unknown,
   place: SealedPlace,
   device: Device,
+  onWire?: (payload: unknown) => void,
 ): Promise<Validation> {
   const parsed = v.safeParse(wire, payload);
   if (!parsed.success || parsed.output.to !== device.id) {
@@ -88,6 +93,7 @@ export async function openPayload(
     const { sealed } = parsed.output;
     const plaintext = await open(secret, { info, aad: aadOf(place), sealed });
     const reading = readCbor(plaintext, SEALED_LIMITS);
+    if (reading.ok) onWire?.(reading.value);
     return reading.ok ? validatePayload(place.event, reading.value) : { issue: reading.detail };
   } catch (error) {
     if (!(error instanceof ProtocolError) || error.code !== "Rejected") throw error;

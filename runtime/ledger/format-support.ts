@@ -18,6 +18,9 @@ export { FORMAT_SESSION };
 
 const TYPE = "SupportFormat";
 
+/** The step of this release's advertisement. Earlier ones use {@link TYPE}, and read only the type and the iteration. */
+const WITH_COMPUTED = "SupportFormat.computed";
+
 const uniform = new WeakSet<Ledger>();
 
 /** Declares that every device of the ledger's account runs in this process, so that none needs to advertise. */
@@ -32,6 +35,17 @@ export function formatOf(ledger: Ledger, device: string): number {
   return ledger
     .events({ session: FORMAT_SESSION, type: TYPE, authors: [device] })
     .reduce((newest, { iteration }) => Math.max(newest, iteration), 1);
+}
+
+/** False if the device has advertised only releases that do not know `SessionComputed` records. */
+export function mayReadComputed(ledger: Ledger, device: string): boolean {
+  const steps = advertisedSteps(ledger, device);
+  return steps.length === 0 || steps.includes(WITH_COMPUTED);
+}
+
+function advertisedSteps(ledger: Ledger, device: string): readonly string[] {
+  const events = ledger.events({ session: FORMAT_SESSION, type: TYPE, authors: [device] });
+  return events.map(({ step }) => step);
 }
 
 /** Whether all these devices have advertised `format` or a later one. */
@@ -84,13 +98,13 @@ export function advertiseFormat(device: Device, ledger: Ledger, off?: AbortSigna
 function tryToAdvertise({ id, signing }: Device, ledger: Ledger): boolean {
   const member = ledger.state.member(id);
   if (member === undefined) return false;
-  if (formatOf(ledger, id) >= FORMAT) return true;
+  if (formatOf(ledger, id) >= FORMAT && mayReadComputed(ledger, id)) return true;
   const [previous] = ledger.ends(id);
   const body: EventBody = {
     version: 1,
     account: ledger.account,
     session: FORMAT_SESSION,
-    step: TYPE,
+    step: WITH_COMPUTED,
     iteration: FORMAT,
     author: id,
     nonce: ledger.nextNonce(id, FORMAT_SESSION),

@@ -11,6 +11,7 @@
  */
 import type { Script } from "../../dsl/projection/script.ts";
 import { addressedStep, labelOf } from "../event/addressed.ts";
+import { SessionComputed, isComputedPayload, isComputedStep } from "../event/computed.ts";
 import type { SignedEvent } from "../event/envelope.ts";
 import { readSigned } from "../event/group-signed.ts";
 import {
@@ -193,6 +194,7 @@ export class SessionMonitor {
     own: Mark,
   ): ProgressByRole | Breach {
     if (event.step === openedStep) return openingFault(event) ?? before;
+    if (isComputedStep(event.step)) return this.#computedFault(event) ?? before;
     const record = this.#recordOf(event);
     if (record !== undefined) {
       return "code" in record ? record : this.#end(event, record.role, before, seen);
@@ -231,6 +233,14 @@ export class SessionMonitor {
     const after =
       taken.length === 1 ? taken : taken.map(([role]) => [role, { states: undefined }] as const);
     return new Map([...before, ...after]);
+  }
+
+  /** Any participant may commit to its values, which only the receivers can compare. */
+  #computedFault({ author, type, payload }: SignedEvent): Breach | undefined {
+    if (this.#types.rolesOf(author).length === 0)
+      return { code: "NotItsStep", what: `${author} plays no role in the session` };
+    if (type === SessionComputed.name && isComputedPayload(payload)) return undefined;
+    return { code: "MalformedPayload", what: "it is no commitment to computed values" };
   }
 
   #step(event: SignedEvent, progress: Progress, seen: Seen): Progress | Breach {

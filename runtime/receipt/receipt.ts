@@ -10,6 +10,7 @@ import { sessionOutcome } from "../account/outcome.ts";
 import type { SessionOutcome } from "../account/outcome.ts";
 import { toHex } from "../crypto/hash.ts";
 import { isSignedBy } from "../event/envelope.ts";
+import { TEXT_DIGITS, computedStep, isComputedPayload } from "../event/computed.ts";
 import type { SignedEvent } from "../event/envelope.ts";
 import { isConfirmation, openedStep, readRecord, recordStep } from "../event/record.ts";
 import { getOrMake } from "../get-or-make.ts";
@@ -224,13 +225,21 @@ function doubtsOnResults(
   events: readonly SignedEvent[],
   participants: Participants,
 ): readonly string[] {
-  const groups = new Map<string, Set<string>>();
-  for (const { author, step, payload } of events) {
+  const commitments = events.flatMap(({ author, step, payload }) => {
     const { kind, role = "" } = recordStep(step) ?? {};
-    if (kind !== "confirmed" || !membersOf(participants, role).includes(author)) continue;
-    if (isConfirmation(payload) && payload.result !== undefined)
-      getOrMake(groups, toHex(payload.result), () => new Set()).add(author);
-  }
+    if (kind !== "confirmed" || !membersOf(participants, role).includes(author)) return [];
+    if (!isConfirmation(payload) || payload.result === undefined) return [];
+    const record = events.find(
+      (each) => each.author === author && each.step === computedStep(step),
+    );
+    const exact = isComputedPayload(record?.payload) ? record.payload.hashes["result"] : undefined;
+    return [{ author, hash: toHex(payload.result), exact: exact?.slice(0, TEXT_DIGITS) }];
+  });
+  // As on the devices, exact hashes win.
+  const isExact = commitments.every(({ exact }) => exact !== undefined);
+  const groups = new Map<string | undefined, Set<string>>();
+  for (const { author, hash, exact } of commitments)
+    getOrMake(groups, isExact ? exact : hash, () => new Set()).add(author);
   const sides = [...groups.values()].map((devices) => [...devices].toSorted().join(", "));
   return sides.length < 2 ? [] : [`${DIFFERENT_RESULTS}: ${sides.toSorted().join(" against ")}`];
 }

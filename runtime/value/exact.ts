@@ -37,6 +37,8 @@ const TRACE = /^(?:stack|fileName|sourceURL|(?:line|column)(?:Number)?)$/;
 
 /** Describes one role's values. Instances cannot be copied or frozen, so it remembers how each was first seen. */
 export class Describer {
+  /** Whether it has met an instance yet. */
+  hasInstances = false;
   readonly #instances = new WeakMap<object, { readonly first: Description; latest: string }>();
   readonly #ancestors: object[] = [];
   #moment: Moment = "recall";
@@ -93,6 +95,7 @@ export class Describer {
   #remembered(instance: object): Description {
     const known = this.#instances.get(instance);
     if (known !== undefined && this.#moment === "recall") return known.first;
+    this.hasInstances = true;
     this.#left -= 1;
     const now = described((notes) => this.#instance(instance, notes));
     const latest = now.text + now.detail;

@@ -37,6 +37,10 @@ export const startAgain = "Start a new session if its result is still wanted";
 /** Advice after a failure with blame. */
 export const startWithoutBlamed = "Start a new session, without the devices that are blamed";
 
+/** Advice after a `Disagreement`. */
+export const computeAlike =
+  "Check that schemas and steps at everyone do not depend on a library version, locale, clock or mutable state; or let one role compute the value and broadcast it";
+
 /** A watch without a deadline that ends when the session is aborted. Other waits extend it. */
 export function abortWatch(wait: SessionWait): Watch<ProtocolError, never> {
   // Runs for every action, and spreading `wait` is several times slower.

@@ -8,7 +8,12 @@ import { ProtocolError } from "../../../dsl/errors.ts";
 import { labelled, toHex } from "../../crypto/hash.ts";
 import { addressedStep } from "../../event/addressed.ts";
 import { callAuthor } from "../../interpreter/instruction.ts";
-import type { Instruction, InstructionResult, OpenStep } from "../../interpreter/instruction.ts";
+import type {
+  Facts,
+  Instruction,
+  InstructionResult,
+  OpenStep,
+} from "../../interpreter/instruction.ts";
 import type { Task } from "../../task.ts";
 import { canonicalText } from "../../value/canonical.ts";
 import { restore, snapshotOf } from "../../value/snapshot.ts";
@@ -22,6 +27,7 @@ import { branchWritten, contributionState } from "../role/written.ts";
 import { EncodedPayload, encodePayload } from "../send/payload.ts";
 import { actionContext, commonContext, idempotencyKeyOf } from "./action-context.ts";
 import { rethrowOwn } from "./own-error.ts";
+import { watchReads } from "./reads.ts";
 
 type Compute = Extract<Instruction, { readonly kind: "Compute" }>;
 
@@ -40,7 +46,7 @@ interface ActionsHooks {
   /** Waits until an action may start. Throws if the session has ended. */
   readonly mayAct: (label: string, once: boolean) => Task<void>;
   /** The action computed a value that all devices must agree on. */
-  readonly onAgreed: (call: string, value: unknown) => void;
+  readonly onAgreed: (call: string, label: string, value: unknown) => void;
 }
 
 interface Answer {
@@ -66,6 +72,9 @@ export class Actions {
     const { notices, onAgreed } = this.#hooks;
     const { label, firsts, isAgreed } = step;
     const call = this.#nameCall(step);
+    const { computed, rules } = this.#env;
+    if (step.writes !== undefined) computed.writing.set(label, step);
+    if (isAgreed === true && rules.comparesResults) computed.beforeSharedStep(step);
     // In a choice by everyone, this role's first write may also follow another branch.
     const decided =
       firsts === undefined || isAgreed === true ? undefined : branchWritten(this.#env, firsts);
@@ -73,7 +82,7 @@ export class Actions {
     if (answer === undefined) return { kind: "Overtaken" };
     if (step.once === true) this.#env.effects.used(this.#keyOf(call), this.#hooks.sessions);
     const { value, diverged }: Answer = answer;
-    if (isAgreed === true) onAgreed(call, value);
+    if (isAgreed === true) onAgreed(call, label, value);
     if (decided === undefined)
       notices.tell(label, { kind: "computed", ...(diverged !== undefined && { diverged }) });
     return { kind: "Computed", value };
@@ -107,6 +116,8 @@ export class Actions {
     const key = this.#keyOf(call);
     const entry = secret.journal.recovered(key);
     const earlier = this.#earlier(step, entry);
+    // An action that is not called again may have read anything.
+    if (earlier !== undefined && once === true) this.#env.computed.derived.add(label);
     if (earlier !== undefined && (once === true || purpose === "branch")) return earlier;
     if (once === true) {
       secret.requireJournal();
@@ -152,7 +163,7 @@ export class Actions {
         action,
         isCommon === true
           ? commonContext(this.#env, known)
-          : actionContext(this.#env, known, signal, receiver),
+          : this.#watched(step, actionContext(this.#env, known, signal, receiver)),
       );
     const { effects } = this.#env;
     const watch = this.#hooks.waits.answerWatch(label, open, isWritten);
@@ -167,6 +178,13 @@ export class Actions {
     if (end.status === "threw") return rethrowOwn(end.error);
     if (end.over instanceof ProtocolError) throw end.over;
     return undefined;
+  }
+
+  /** A role's own value that follows from a computed one differs whenever that one does. */
+  #watched({ label, isAgreed }: Compute, context: Facts): Facts {
+    const { labels, derived } = this.#env.computed;
+    if (labels.size === 0 || isAgreed === true || !this.#env.rules.comparesResults) return context;
+    return watchReads(context, new Set([...labels, ...derived]), () => derived.add(label));
   }
 
   *#record({ label, once }: Compute, key: string, value: unknown): Task<Answer> {

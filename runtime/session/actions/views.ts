@@ -14,6 +14,8 @@ import { watchReads } from "./reads.ts";
 /** A verdict that blames nobody, with an explanation for the error. */
 export interface Explained extends Uncounted {
   readonly explanation: string;
+  /** The author is known to hold another value. */
+  readonly differs?: boolean;
 }
 
 export class Views {

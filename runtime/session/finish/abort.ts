@@ -4,9 +4,10 @@ import { abortedStep } from "../../event/record.ts";
 import type { Aborts, SessionWait } from "../../wait/aborts.ts";
 import { concealed } from "../actions/own-error.ts";
 import type { Notices } from "../observe/notices.ts";
+import { nodesOf } from "../role/computed.ts";
 import { placeOf } from "../role/role-env.ts";
 import type { RoleEnv } from "../role/role-env.ts";
-import { isBetweenParties } from "../sealing/offers.ts";
+import { isBetweenParties, isSealed } from "../sealing/offers.ts";
 import type { EventWriter } from "../send/write.ts";
 import { abortRecord } from "./abort-record.ts";
 import type { EndRecords } from "./end-records.ts";
@@ -58,7 +59,10 @@ export class RoleAbort {
     const { role, abort: event } = this.env.script;
     const step = error.where.step ?? abortedStep(role);
     notices.tellBlame(step);
-    const shown = isBetweenParties(this.env.ledger) ? concealed(error) : error;
+    const shown =
+      isBetweenParties(this.env.ledger) || mayQuoteSealed(error, this.env)
+        ? concealed(error)
+        : error;
     try {
       writer.writeRecord(abortedStep(role), event, abortRecord(shown, notices.blamed()));
     } catch (failure) {
@@ -125,4 +129,14 @@ export class RoleAbort {
       place: placeOf(env, label),
     };
   }
+}
+
+/** Whether the error arose in a sealed step, or in a call or a session whose params may derive from one. */
+function mayQuoteSealed({ where }: ProtocolError, { script, call }: RoleEnv): boolean {
+  if (call?.hasSealedParams === true) return true;
+  const nodes = where.protocol === script.protocol ? nodesOf(script, where.step ?? "") : [];
+  const isPrivate = nodes.some(
+    (node) => "sealed" in node || "sealedTo" in node || "script" in node,
+  );
+  return (isPrivate || nodes.length === 0) && isSealed([script]);
 }

@@ -11,46 +11,39 @@ import type { Script, ScriptNode } from "../../../dsl/projection/script.ts";
 import type { SignedEvent } from "../../event/envelope.ts";
 import { SessionConfirmed, confirmedStep, isConfirmation } from "../../event/record.ts";
 import type { Commitment } from "../../event/record.ts";
-import { openPayload, sealPayload } from "../../event/sealed.ts";
 import { settled } from "../../task.ts";
 import type { Task } from "../../task.ts";
 import type { RoleEnv } from "../role/role-env.ts";
-import { offeredBy } from "../sealing/offers.ts";
-
-/** A sealed hash takes 1.2 kB of the event's 64. */
-const MAX_RECEIVERS = 40;
+import { openOwn, sealToEach } from "../sealing/hashes.ts";
 
 const SealedHash = event(SessionConfirmed.name, v.instance(Uint8Array), "device");
 
 /** If the hash must be sealed and the session has no keys for that, it is sealed to nobody. */
 export function* commitmentTo(hash: Uint8Array, env: RoleEnv): Task<Commitment> {
-  const { script, session, ledger, device, secret } = env;
+  const { script } = env;
   if (env.call?.hasSealedParams !== true && !agreesOnSecrets(script)) return { result: hash };
-  const others = new Set(Object.values(session.participants).flat());
-  others.delete(device.id);
-  if (session.sealingKeys === undefined || others.size > MAX_RECEIVERS) return { sealed: {} };
-  const step = confirmedStep(script.role);
-  const sealed: Record<string, unknown> = {};
-  for (const to of others) {
-    const offer = offeredBy(ledger, to).find(({ name }) => name === session.sealingKeys?.[to]);
-    if (offer === undefined) continue;
-    const place = { session, step, iteration: 0, event: SealedHash, from: device.id, to };
-    sealed[to] = yield* settled(sealPayload(hash, place, secret.derive, offer.key));
-  }
-  return { sealed };
+  const slot = { step: confirmedStep(script.role), iteration: 0, event: SealedHash };
+  return { sealed: yield* sealToEach(toAllOthers(hash, env), slot, env) };
+}
+
+/** The same content for each other participant. */
+export function toAllOthers<T>(content: T, { session, device }: RoleEnv): ReadonlyMap<string, T> {
+  const others = Object.values(session.participants)
+    .flat()
+    .filter((each) => each !== device.id);
+  return new Map(others.map((each) => [each, content]));
 }
 
 /** The hash that a peer committed to; `"none"` if it made no commitment, `"unreadable"` if none for this device. */
 export function* committedHash(
   { payload, step, author: from }: SignedEvent,
-  { session, device }: RoleEnv,
+  env: RoleEnv,
 ): Task<Uint8Array | "none" | "unreadable"> {
   if (!isConfirmation(payload)) return "unreadable";
   if (payload.sealed === undefined) return payload.result ?? "none";
-  if (session.sealingKeys === undefined) return "unreadable";
-  const place = { session, step, iteration: 0, event: SealedHash, from, to: device.id };
-  const opened = yield* settled(openPayload(payload.sealed[device.id], place, device));
-  return "value" in opened && opened.value instanceof Uint8Array ? opened.value : "unreadable";
+  const slot = { step, iteration: 0, event: SealedHash, from };
+  const hash = yield* settled(openOwn(payload.sealed, slot, env));
+  return hash instanceof Uint8Array ? hash : "unreadable";
 }
 
 /** Whether a secret can reach the result, or a value that everyone computes. */

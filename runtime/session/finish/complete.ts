@@ -85,7 +85,8 @@ export function* complete(
     role: name,
     blamed: notices.blamed(),
   });
-  notices.tell(step, { kind: "returned" });
+  const checks = caller === undefined ? withCallees(role) : [];
+  notices.tellReturned(step, [...new Set(checks.flatMap(({ results }) => results.uncompared()))]);
 }
 
 /** The error, if a required peer has aborted. That ends the session even for a role that has all the events it needs. */
@@ -99,12 +100,15 @@ export function finalAbort(
 
 /** Makes the journal durable before the role's last records, and commits to its agreed values. */
 function* commit(
-  { env, results, abort }: Finishing,
+  { env, results, abort, records, writer }: Finishing,
   { result, label, lastStep }: Returned,
 ): Task<Commitment | undefined> {
   try {
     yield* env.secret.journal.flush();
-    return yield* results.commit(result, label);
+    const commitment = yield* results.commit(result, label);
+    if (commitment !== undefined && !records.hasConfirmedOrEnded())
+      yield* results.writeExact(commitment, writer);
+    return commitment;
   } catch (error) {
     throw abort.abort(abort.errorAt(label ?? lastStep, error));
   }

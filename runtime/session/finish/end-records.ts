@@ -2,7 +2,13 @@
 import { ProtocolError } from "../../../dsl/errors.ts";
 import type { ErrorPlace } from "../../../dsl/errors.ts";
 import type { SignedEvent } from "../../event/envelope.ts";
-import { SessionCompleted, abortedStep, completedStep, recordStep } from "../../event/record.ts";
+import {
+  SessionCompleted,
+  abortedStep,
+  completedStep,
+  confirmedStep,
+  recordStep,
+} from "../../event/record.ts";
 import { isUnknownVersionRecord } from "../../event/unknown-version.ts";
 import { startAgain } from "../../wait/aborts.ts";
 import type { Aborts } from "../../wait/aborts.ts";
@@ -123,6 +129,12 @@ export class EndRecords {
   /** Whether this device has written the completion of this role. */
   isCompleted(): boolean {
     return this.#hasWritten(completedStep(this.#env.script.role));
+  }
+
+  /** Whether an earlier run of this role has written its confirmation, completion or abort. */
+  hasConfirmedOrEnded(): boolean {
+    const { role } = this.#env.script;
+    return [confirmedStep, completedStep, abortedStep].some((step) => this.#hasWritten(step(role)));
   }
 
   /**

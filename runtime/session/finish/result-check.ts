@@ -2,25 +2,34 @@
  * Compares the devices' agreed values before any of them returns. No static analysis sees every source of difference: a
  * library's version, a locale, a time zone.
  *
+ * The confirmation holds a hash that every release computes alike. It omits the order of Sets and the state of instances,
+ * and includes what a role changed in its own copy. So for such values an exact hash precedes it, and wins if both have one.
+ *
  * A false commitment cannot be proved false, so it gets no more power than an abort. Only devices that the session
  * cannot do without can fail the others; any other device that differs fails alone.
  */
 import { ProtocolError } from "../../../dsl/errors.ts";
 import type { ErrorPlace } from "../../../dsl/errors.ts";
 import { allNodes, isEventWait } from "../../../dsl/projection/script.ts";
+import { detached } from "../../event/detached.ts";
 import { equalBytes, labelled, toHex } from "../../crypto/hash.ts";
 import type { SignedEvent } from "../../event/envelope.ts";
 import { saidIn } from "../../event/group-signed.ts";
 import { abortedStep, completedStep, confirmedStep, openedStep } from "../../event/record.ts";
 import type { Commitment } from "../../event/record.ts";
 import { membersOf } from "../../event/session.ts";
+import { settled } from "../../task.ts";
 import type { Task } from "../../task.ts";
 import { canonicalText, sameValue } from "../../value/canonical.ts";
+import type { Description } from "../../value/exact.ts";
 import { isPlainObject } from "../../value/plain.ts";
 import { fromWire } from "../../value/wire.ts";
+import { computeAlike } from "../../wait/aborts.ts";
 import type { Notices } from "../observe/notices.ts";
 import type { RoleEnv } from "../role/role-env.ts";
-import { commitmentTo, committedHash } from "./commitment.ts";
+import { committedHashes, writeComputed } from "../send/computed-record.ts";
+import type { EventWriter } from "../send/write.ts";
+import { commitmentTo, committedHash, toAllOthers } from "./commitment.ts";
 import type { Confirmation } from "./confirmation.ts";
 
 /** Epochs that a role waits for commitments. A peer that finishes later makes the comparison itself. */
@@ -47,6 +56,12 @@ export class ResultCheck {
   readonly #hooks: ResultCheckHooks;
   /** A line for each value that everyone computed. */
   readonly #computed: string[] = [];
+  /** The same lines with exact descriptions, and one for the result. */
+  readonly #exact: Pick<Description, "text" | "detail">[] = [];
+  /** The steps whose values need an exact hash, and whether that covers them completely. */
+  readonly #special = new Map<string, boolean>();
+  /** Whether an exact hash was missing at a peer, or differed only in its detail. */
+  #isInexact = false;
   #hash: Uint8Array = new Uint8Array();
   #peers: readonly Peer[] = [];
 
@@ -56,12 +71,50 @@ export class ResultCheck {
   }
 
   /** Everyone computes this value, or takes this branch. */
-  note(call: string, value: unknown): void {
+  note(call: string, label: string, value: unknown): void {
     if (!this.#env.rules.comparesResults) return;
     const line = `${call} = ${canonicalText(value)}`;
     this.#computed.push(
       line.length <= MAX_LINE ? line : toHex(labelled("aura/session/agreed/v1", line)),
     );
+    this.#noteExact(call, label, this.#env.computed.describer.describe(detached(value), "after"));
+  }
+
+  #noteExact(call: string, label: string, description: Description): void {
+    const { computed } = this.#env;
+    const hashOf = (text: string): string =>
+      text === "" ? "" : computed.hashOf({ text: `${call} = ${text}`, detail: "" });
+    this.#exact.push({ text: hashOf(description.text), detail: hashOf(description.detail) });
+    if (!description.isPlain)
+      this.#special.set(label, description.isComplete && this.#special.get(label) !== false);
+  }
+
+  /** Writes the exact hash, if any value needs it. Call before the confirmation. */
+  *writeExact({ sealed }: Commitment, writer: EventWriter): Task<void> {
+    const env = this.#env;
+    if (this.#special.size === 0) return;
+    const step = confirmedStep(env.script.role);
+    const hashes = { result: env.computed.hashOf(this.#description()) };
+    const slot = { label: step, step, iteration: 0 };
+    if (sealed === undefined) yield* writeComputed(slot, hashes, new Map(), env, writer);
+    else yield* writeComputed(slot, {}, toAllOthers(hashes, env), env, writer);
+  }
+
+  /** The steps whose values may differ between devices although the comparison has passed. */
+  uncompared(): readonly string[] {
+    const special = [...this.#special].flatMap(([label, isComplete]) =>
+      this.#peers.length === 0 || (isComplete && !this.#isInexact) ? [] : label,
+    );
+    return [...special, ...this.#env.computed.uncompared];
+  }
+
+  #description(): Pick<Description, "text" | "detail"> {
+    const join = (part: "text" | "detail"): string =>
+      this.#exact
+        .map((each) => each[part])
+        .toSorted()
+        .join("");
+    return { text: join("text"), detail: join("detail") };
   }
 
   /** Starts the comparison. `undefined` if nothing was computed, so that the signed events already settle the result. */
@@ -72,6 +125,8 @@ export class ResultCheck {
     // Sorted, because parallel blocks finish in any order.
     const computed = this.#computed.toSorted().join("\n");
     this.#hash = labelled("aura/session/result/v1", session.id, computed, canonicalText(result));
+    this.#env.computed.uncompared.delete(label ?? "");
+    this.#noteExact("result", label ?? "", this.#env.computed.describer.describe(result));
     const commitment = yield* commitmentTo(this.#hash, this.#env);
     if (commitment.sealed !== undefined && Object.keys(commitment.sealed).length === 0)
       return commitment;
@@ -125,6 +180,12 @@ export class ResultCheck {
     if (end === undefined) return record(abortedStep(role)) === undefined ? "pending" : "unknown";
     // A record that breaks the protocol is evidence against its author, not against this result.
     if ("violation" in monitor.judge(end)) return "unknown";
+    const slot = { step: confirmedStep(role), iteration: 0 };
+    const { result } = yield* settled(committedHashes(slot, device, this.#env));
+    const own = { ...this.#description(), isComplete: true };
+    const exact = this.#env.computed.compare(own, result);
+    this.#isInexact ||= exact === "unknown";
+    if (typeof result === "string") return exact === "differs" ? exact : "same";
     const hash = confirmed === undefined ? "none" : yield* committedHash(confirmed, this.#env);
     if (typeof hash !== "string") return equalBytes(hash, this.#hash) ? "same" : "differs";
     // The peer's schema left the payload as it was, and this device's did not.
@@ -183,7 +244,7 @@ export function disagreement(
   return new ProtocolError({
     code: "Disagreement",
     what: `${device} computed other agreed values than ${others.join(", ")}`,
-    todo: "Check that schemas and steps at everyone do not depend on a library version, locale, clock or mutable state; or let one role compute the value and broadcast it",
+    todo: computeAlike,
     where,
   });
 }

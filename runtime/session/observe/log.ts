@@ -23,5 +23,8 @@ const levels: Readonly<Record<Notice["kind"], keyof Logger>> = {
 
 /** An `observe` that writes each notice to the log. */
 export function loggingTo(logger: Logger): Observer {
-  return (notice) => logger[levels[notice.kind]](notice, `${notice.step} ${notice.kind}`);
+  return (notice) => {
+    const level = "uncompared" in notice ? "warn" : levels[notice.kind];
+    logger[level](notice, `${notice.step} ${notice.kind}`);
+  };
 }

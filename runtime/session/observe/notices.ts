@@ -21,7 +21,8 @@ export type Notice = NoticePlace &
     | { readonly kind: "received"; readonly from: readonly string[] }
     | { readonly kind: "slept"; readonly epochs: number }
     | { readonly kind: "blamed"; readonly blame: Blame }
-    | { readonly kind: "returned" }
+    /** `uncompared` lists the steps whose values could not be compared completely with those of the other devices. */
+    | { readonly kind: "returned"; readonly uncompared?: readonly string[] }
     | { readonly kind: "aborted"; readonly reason: string }
   );
 
@@ -47,6 +48,8 @@ interface NoticesHooks {
   readonly onWaiting: () => void;
 }
 
+const warnings = new Set<string>();
+
 export class Notices {
   readonly #env: RoleEnv;
   readonly #hooks: NoticesHooks;
@@ -66,6 +69,17 @@ export class Notices {
     const { protocol, role } = script;
     const place = { session: session.id, protocol, device: device.id, role, step };
     observe({ ...place, epoch: time.epoch(), ...what });
+  }
+
+  /** Uncompared values also go to the console, once in a process, since most applications observe nothing. */
+  tellReturned(step: string, uncompared: readonly string[]): void {
+    const { script } = this.#env;
+    const isComplete = uncompared.length === 0;
+    this.tell(step, { kind: "returned", ...(!isComplete && { uncompared }) });
+    const warning = `${script.protocol}: the values of ${uncompared.join(", ")} were not compared completely between devices. Use plain data or classes with toJSON, and the same release on all devices.`;
+    if (isComplete || warnings.has(warning)) return;
+    warnings.add(warning);
+    console.warn(warning);
   }
 
   /** Reports the missing devices before a wait pauses. */

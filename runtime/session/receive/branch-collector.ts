@@ -9,7 +9,7 @@ import type { Alternative } from "../../interpreter/instruction.ts";
 import type { Ledger } from "../../ledger/ledger.ts";
 import type { Task } from "../../task.ts";
 import type { CausalPast } from "../role/causal-past.ts";
-import type { StepCollector } from "./step-collector.ts";
+import type { Explanation, StepCollector } from "./step-collector.ts";
 
 interface Branch extends Alternative {
   readonly collector: Pick<
@@ -100,7 +100,7 @@ export class BranchCollector {
     return new Set(all.filter((author) => !faulty.has(author) && !this.has(author)));
   }
 
-  get explanation(): string | undefined {
+  get explanation(): Explanation | undefined {
     return this.#options.branches.flatMap(({ collector }) => collector.explanation ?? [])[0];
   }
 

@@ -6,9 +6,8 @@ import type { Blame } from "../../../dsl/errors.ts";
 import { addressedStep, labelOf } from "../../event/addressed.ts";
 import { detached } from "../../event/detached.ts";
 import type { SignedEvent } from "../../event/envelope.ts";
-import { draftOf, readSigned } from "../../event/group-signed.ts";
+import { draftOf, readSigned, saidIn } from "../../event/group-signed.ts";
 import type { GroupEvent } from "../../event/group-signed.ts";
-import type { Validation } from "../../event/record.ts";
 import { openPayload, sealedEvent } from "../../event/sealed.ts";
 import { membersOf } from "../../event/session.ts";
 import { getOrMake } from "../../get-or-make.ts";
@@ -19,14 +18,19 @@ import type { Task } from "../../task.ts";
 import { awaited } from "../../value/parse.ts";
 import { startWithoutBlamed } from "../../wait/aborts.ts";
 import { actionContext } from "../actions/action-context.ts";
+import { watchReads } from "../actions/reads.ts";
 import type { Views } from "../actions/views.ts";
 import { lastingVerdict } from "../journal/verdicts.ts";
 import { placeOf } from "../role/role-env.ts";
 import type { RoleEnv } from "../role/role-env.ts";
+import { committedHashes } from "../send/computed-record.ts";
+import type { Hashes } from "../send/computed-record.ts";
+import { differentReading, fairVerdict, forPayload } from "./basis.ts";
 import { BranchCollector } from "./branch-collector.ts";
 import { asPin } from "./pins.ts";
+import { withPublicReason } from "./sealed-verdict.ts";
 import { StepCollector } from "./step-collector.ts";
-import type { CollectorOptions } from "./step-collector.ts";
+import type { CollectorOptions, Reading } from "./step-collector.ts";
 
 export class Collectors {
   readonly #env: RoleEnv;
@@ -45,6 +49,11 @@ export class Collectors {
   readonly #agreed = new Set<StepCollector>();
   /** Collectors with blame. Empty in an honest session. */
   readonly #faulty = new Set<StepCollector>();
+  /** The payloads that were read, by slot and author. */
+  readonly #payloads = new Map<
+    string,
+    { readonly wire: unknown; readonly isTransformed: boolean }
+  >();
   #changes = 0;
 
   /** @param signal given to `accept` functions; fires when the role stops */
@@ -73,6 +82,7 @@ export class Collectors {
       step,
       iteration,
       event: wanted.event,
+      isSealed: wanted.sealed === true,
       authors: membersOf(session.participants, wanted.from),
       read: (payload, author) => this.#read(wanted, payload, author),
       judge: (payload, author, hash) =>
@@ -200,24 +210,44 @@ export class Collectors {
     return addressed === undefined ? label : addressedStep(label, this.#env.device.id);
   }
 
-  #read(wanted: Wanted, payload: unknown, from: string): Awaitable<Validation> {
-    const { session, device } = this.#env;
+  #read(wanted: Wanted, payload: unknown, from: string): Awaitable<Reading> {
+    const { session, device, rules, computed } = this.#env;
     const { event, sealed, iteration } = wanted;
     const step = this.#stepOf(wanted);
     const { account, id, groupKey } = session;
     const place = { account, session: id, step, iteration, author: from, type: event.name };
     const type = sealed === undefined ? event : sealedEvent(event);
     const reading = readSigned(type, { ...place, payload }, groupKey);
-    if (sealed === undefined || "issue" in reading) return awaited(reading);
-    const to = device.id;
-    return openPayload(reading.value, { session, step, iteration, event, from, to }, device).then(
-      awaited,
+    let wire = event.authorization === "device" ? payload : saidIn(payload);
+    const sealedPlace = { session, step, iteration, event, from, to: device.id };
+    const parsed =
+      sealed === undefined || "issue" in reading
+        ? awaited(reading)
+        : openPayload(reading.value, sealedPlace, device, (each) => (wire = each)).then(awaited);
+    if (!rules.comparesResults) return parsed;
+    return andThen(parsed, (valid) => {
+      if ("issue" in valid) return valid;
+      const isTransformed = computed.noteParsed(wanted.label, valid.value, wire);
+      this.#payloads.set(`${slotKey(wanted)} ${from}`, { wire, isTransformed });
+      return andThen(this.#hashesOf(wanted, from), (hashes) => {
+        if (isTransformed && !("payload" in hashes)) computed.uncompared.add(wanted.label);
+        return { ...valid, uncounted: differentReading(valid.value, hashes, this.#env) };
+      });
+    });
+  }
+
+  #hashesOf(wanted: Wanted, author: string): Awaitable<Hashes> {
+    const slot = { step: this.#stepOf(wanted), iteration: wanted.iteration };
+    const { wire } = this.#payloads.get(`${slotKey(wanted)} ${author}`) ?? {};
+    return andThen(committedHashes(slot, author, this.#env), (hashes) =>
+      forPayload(hashes, wire, this.#env),
     );
   }
 
   /** @param hash absent for a draft */
   #judge(wanted: Wanted, payload: unknown, author: string, hash?: string): Awaitable<Verdict> {
     const { accept, performed, only } = wanted;
+    const { rules, computed } = this.#env;
     const equivocation = this.equivocation(wanted.label);
     if (equivocation !== undefined) throw equivocation;
     if (only !== undefined && only !== author) {
@@ -239,11 +269,31 @@ export class Collectors {
     const collects = Object.keys(wanted.facts).filter((label) =>
       Array.isArray(wanted.facts[label]),
     );
-    const verdict = andThen(allOf(collects.map(written)), (values) => {
-      const earlier = (label: string): unknown =>
-        detached(collects.includes(label) ? values[collects.indexOf(label)] : written(label));
+    const reads = new Set<string>();
+    const answer = andThen(allOf(collects.map(written)), (values) => {
+      const earlier = (label: string): unknown => {
+        reads.add(label);
+        return detached(
+          collects.includes(label) ? values[collects.indexOf(label)] : written(label),
+        );
+      };
       const context = actionContext(this.#env, known, () => this.#signal, { author, earlier });
-      return this.#views.judge(accept, detached(payload), context);
+      const labels = rules.comparesResults ? computed.valuesIn(wanted) : [];
+      const watched = watchReads(context, new Set(labels.map(({ label }) => label)), (label) =>
+        reads.add(label),
+      );
+      return this.#views.judge(accept, detached(payload), watched);
+    });
+    const verdict = andThen(answer, (given) => {
+      if (given.accepted || given.reason === undefined) return given;
+      const { isTransformed = false } = this.#payloads.get(`${slotKey(wanted)} ${author}`) ?? {};
+      return andThen(this.#hashesOf(wanted, author), (hashes) => {
+        const check = { wanted, payload, isTransformed, reads };
+        const isCompared = rules.comparesResults && hash !== undefined;
+        const fair = isCompared ? fairVerdict(given, check, hashes, this.#env) : given;
+        const text = (): string => computed.describer.describe(payload).text;
+        return wanted.sealed === true ? withPublicReason(fair, text) : fair;
+      });
     });
     return hash === undefined ? verdict : lastingVerdict(this.#env.secret.journal, hash, verdict);
   }

@@ -4,7 +4,7 @@ import { ProtocolError } from "../../../dsl/errors.ts";
 import { waitStatus } from "../../interpreter/wait-rule.ts";
 import type { Quorum } from "../../interpreter/wait-rule.ts";
 import type { Task } from "../../task.ts";
-import { abortedError, startAgain, startWithoutBlamed } from "../../wait/aborts.ts";
+import { abortedError, computeAlike, startAgain, startWithoutBlamed } from "../../wait/aborts.ts";
 import type { SessionWait } from "../../wait/aborts.ts";
 import { isDue } from "../../wait/watch.ts";
 import type { Watch } from "../../wait/watch.ts";
@@ -82,17 +82,21 @@ function tooFew(wait: QuorumWait): ProtocolError {
   const { faulty, uncounted } = notCounted(wait);
   const able = authors.length - faulty.size - uncounted.size;
   const few = `only ${able} of ${authors.length} devices can still contribute, and ${need} are needed`;
-  const why = collector.explanation === undefined ? "" : ` (${collector.explanation})`;
+  const { explanation, differs = false, isSealed = false } = collector.explanation ?? {};
+  const note = explanation === undefined ? "" : ` (${explanation})`;
+  // The abort record quotes `what`, but not the advice.
+  const [why, local] = isSealed ? ["", note] : [note, ""];
   const declined = `what ${[...uncounted].sort().join(", ")} wrote does not count${why}`;
   const refused = authors.length === 1 ? `the event of ${authors.join("")} was refused` : few;
   const what =
     uncounted.size === 0 ? refused : authors.length === 1 ? declined : `${few}: ${declined}`;
   const blamed = collector.blamed();
+  const withoutBlame = differs
+    ? (["Disagreement", "Disagreement", computeAlike] as const)
+    : (["Aborted", "NoQuorum", startAgain] as const);
   const [code, reason, todo] =
-    blamed.length === 0
-      ? (["Aborted", "NoQuorum", startAgain] as const)
-      : (["Rejected", "Rejected", startWithoutBlamed] as const);
-  return new ProtocolError({ code, reason, what, todo, where: place, blamed });
+    blamed.length === 0 ? withoutBlame : (["Rejected", "Rejected", startWithoutBlamed] as const);
+  return new ProtocolError({ code, reason, what, todo: todo + local, where: place, blamed });
 }
 
 function timedOut(wait: QuorumWait): ProtocolError {

@@ -18,8 +18,14 @@ import { awaited } from "../../value/parse.ts";
 import type { Explained } from "../actions/views.ts";
 import type { CausalPast } from "../role/causal-past.ts";
 
+/** A parsed payload. `uncounted` is set if its author reads it differently. */
+export type Reading = Validation & { readonly uncounted?: Explained | undefined };
+
+/** Why an event does not count. A sealed step's explanation may quote its payload. */
+export type Explanation = Omit<Explained, "accepted"> & { readonly isSealed: boolean };
+
 /** Validates a payload with its schema, after decrypting it if it is sealed. */
-type Read = (payload: unknown, author: string) => Awaitable<Validation>;
+type Read = (payload: unknown, author: string) => Awaitable<Reading>;
 
 /** Runs the step's `accept`. */
 export type Judge = (payload: unknown, author: string, hash: string) => Awaitable<Verdict>;
@@ -32,6 +38,7 @@ export interface CollectorOptions {
   readonly step: string;
   readonly iteration: number;
   readonly event: AnyEvent;
+  readonly isSealed?: boolean;
   /** The devices that may write the step. */
   readonly authors: readonly string[];
   readonly read: Read;
@@ -100,10 +107,11 @@ export class StepCollector {
     return this.#uncounted;
   }
 
-  /** Why the runtime left an event uncounted, if it did. */
-  get explanation(): string | undefined {
+  /** Why the runtime left an event uncounted, or refused a sealed one. */
+  get explanation(): Explanation | undefined {
+    const { isSealed = false } = this.#options;
     return [...this.#firsts.values()].flatMap(({ verdict }) =>
-      "explanation" in verdict ? [verdict.explanation] : [],
+      "explanation" in verdict ? [{ ...verdict, isSealed }] : [],
     )[0];
   }
 
@@ -278,8 +286,14 @@ export class StepCollector {
     const reading = yield* settled(read(payload, author));
     if ("issue" in reading && reading.wasAsync === true)
       return { event: signed, verdict: { accepted: false, explanation: reading.issue } };
-    if ("issue" in reading) return refused(reading.code ?? "MalformedPayload", reading.issue);
-    const { value } = reading;
+    if ("issue" in reading) {
+      const verdict = rejected(reading.code ?? "MalformedPayload", reading.issue);
+      const local = this.#options.isSealed === true && { explanation: reading.issue };
+      return { event: signed, verdict: { ...verdict, ...local } };
+    }
+    const { value, uncounted } = reading;
+    // Before the monitor, whose deadlines and quorums follow from this device's reading of the params.
+    if (uncounted !== undefined) return { event: signed, verdict: uncounted, value };
     const conformance = monitor.judge(signed);
     if (conformance.status === "violates") {
       const { code, what, evidence } = conformance.violation;

@@ -15,6 +15,7 @@ import type { Backlog } from "../../wait/backlog.ts";
 import type { RoleEffects } from "../journal/role-effects.ts";
 import type { RoleSecret } from "../journal/secret.ts";
 import type { CausalPast } from "./causal-past.ts";
+import type { ComputedValues } from "./computed.ts";
 
 /** One role of one session, on one device. A call runs as a role of its own, with the caller's secret and effects. */
 export interface RoleEnv {
@@ -32,6 +33,7 @@ export interface RoleEnv {
   readonly backlog: Backlog | undefined;
   readonly past: CausalPast;
   readonly monitor: SessionMonitor;
+  readonly computed: ComputedValues;
   readonly time: TimeSource;
   /** Set by `untilExpiry`. No required wait times out before this epoch, and completion skips devices that never wrote. */
   readonly minDeadline: number | undefined;

@@ -2,6 +2,7 @@
 import { rulesFor } from "../../compat/rules.ts";
 import { openedStep } from "../../event/record.ts";
 import { SessionMonitor } from "../../monitor/monitor.ts";
+import { Describer } from "../../value/exact.ts";
 import { Actions } from "../actions/actions.ts";
 import { Views } from "../actions/views.ts";
 import { Calls } from "../calls/calls.ts";
@@ -21,6 +22,7 @@ import { Receiver } from "../receive/receive.ts";
 import { StepWaits } from "../receive/step-waits.ts";
 import { CausalPast } from "../role/causal-past.ts";
 import type { RoleEnv } from "../role/role-env.ts";
+import { ComputedValues } from "../role/computed.ts";
 import { clockFrom, lastEpoch } from "../role/written.ts";
 import { EventWriter } from "../send/write.ts";
 import { obeySignals } from "./cancel.ts";
@@ -74,7 +76,7 @@ export function openStages(options: RoleOptions, secret: RoleSecret, caller?: St
       waits,
       sessions: abort.sessions,
       mayAct: (label, once) => mayAct(stages, label, once, options.off),
-      onAgreed: (call, value) => results.note(call, value),
+      onAgreed: (call, label, value) => results.note(call, label, value),
     }),
     views,
     writer,
@@ -138,6 +140,7 @@ function roleEnv(options: RoleOptions, secret: RoleSecret, caller: RoleEnv | und
       get: (hash) => ledger.get(hash),
       self: device.id,
     }),
+    computed: new ComputedValues(script, session, caller?.computed.describer ?? new Describer()),
     // The clock may have gone back during a restart.
     time: clockFrom(options.time, lastEpoch(ledger, device.id, session.id)),
     minDeadline: options.waitUntil,

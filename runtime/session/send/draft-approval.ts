@@ -128,10 +128,11 @@ export function judgeOf(event: GroupEvent, known: SessionScripts): string | unde
   return others.length === 0 ? judge : undefined;
 }
 
-function receiversOf(
-  { step }: GroupEvent,
+/** The devices that wait for a step, each with its role and its wait. */
+export function receiversOf(
+  { step }: Pick<GroupEvent, "step">,
   { session, scripts }: SessionScripts,
-): readonly { readonly device: string; readonly node: ScriptNode }[] {
+): readonly { readonly device: string; readonly role: string; readonly node: ScriptNode }[] {
   return Object.values<Script>(scripts).flatMap(({ role, steps }) =>
     allNodes(steps).flatMap((node) => {
       // With `only`, the other members of the author's family wait at the write node.
@@ -140,7 +141,7 @@ function receiversOf(
       const { label } = node;
       return membersOf(session.participants, role)
         .filter((device) => step === ("addressed" in node ? addressedStep(label, device) : label))
-        .map((device) => ({ device, node }));
+        .map((device) => ({ device, role, node }));
     }),
   );
 }

@@ -7,6 +7,8 @@ import { SEALED_LIMITS } from "../../event/sealed.ts";
 import type { Task } from "../../task.ts";
 import { outgoing } from "../../value/outgoing.ts";
 import type { Outgoing, Sending } from "../../value/outgoing.ts";
+import { isCopyOf } from "../../value/plain.ts";
+import { fromWire } from "../../value/wire.ts";
 import { placeOf } from "../role/role-env.ts";
 import type { RoleEnv } from "../role/role-env.ts";
 
@@ -38,11 +40,12 @@ export function* encodePayload(
   const { rules, ledger, session } = env;
   const place = placeOf(env, label);
   const sending = sendingOf(event, isSealed);
-  return wireOf(
-    yield* rules.encodePayload(payload, sending, { ledger, session, place }),
-    event,
-    place,
-  );
+  const result = yield* rules.encodePayload(payload, sending, { ledger, session, place });
+  const wire = wireOf(result, event, place);
+  const sent = fromWire(wire);
+  // Stripped fields and defaults are settled in the bytes.
+  if (!isCopyOf(sent, payload) && !isCopyOf(payload, sent)) env.computed.normalized.add(label);
+  return wire;
 }
 
 /** The wire form of a session record, such as an abort. Records are written synchronously. */

@@ -16,6 +16,7 @@ import type { SessionWait } from "../../wait/aborts.ts";
 import { pinnedContributions } from "../role/pin-value.ts";
 import type { RoleEnv } from "../role/role-env.ts";
 import { requireSameCiphertext, seal } from "../sealing/seal.ts";
+import { commitBeforeStep } from "./computed-record.ts";
 import { signedByGroup } from "./group.ts";
 import type { Group } from "./group.ts";
 import { encodePayload } from "./payload.ts";
@@ -43,12 +44,25 @@ export function* send(instruction: Write, env: RoleEnv, outlet: Outlet): Task<un
     payload,
     env,
   );
+  const { ledger, session, device, rules, computed } = env;
+  const own = { session: session.id, step, iteration, authors: [device.id] };
+  const [earlier] = ledger.events(own);
+  // An earlier run may have written another payload.
+  const isOpen = earlier === undefined || sealedTo !== undefined;
+  const sent = isOpen
+    ? wire
+    : event.authorization === "device"
+      ? earlier.payload
+      : saidIn(earlier.payload);
+  const value = yield* readBack(event, sent, wait.place);
+  const isTransformed =
+    rules.comparesResults &&
+    (computed.noteParsed(label, value, sent) || computed.normalized.has(label));
+  if (rules.comparesResults && earlier === undefined)
+    yield* commitBeforeStep(slot, isTransformed ? { value, wire } : undefined, env, outlet.writer);
   if (sealedTo === undefined) {
-    const written = yield* signAndWrite({ ...slot, event, wire }, env, outlet);
-    const value = yield* readBack(event, written, wait.place);
-    return pins === undefined
-      ? value
-      : yield* settled(pinnedContributions(value, pins, env.ledger));
+    yield* signAndWrite({ ...slot, event, wire }, env, outlet);
+    return pins === undefined ? value : yield* settled(pinnedContributions(value, pins, ledger));
   }
   const receiver = to ?? membersOf(env.session.participants, sealedTo)[0] ?? "";
   const sealed = yield* seal(wire, { step, iteration, event, to: receiver }, env, wait);
@@ -58,7 +72,7 @@ export function* send(instruction: Write, env: RoleEnv, outlet: Outlet): Task<un
     outlet,
   );
   requireSameCiphertext(written, sealed, wait.place);
-  return yield* readBack(event, wire, wait.place);
+  return value;
 }
 
 /** @returns the payload on the ledger, which an earlier run may have written, without a group's signature */

@@ -1,10 +1,14 @@
 /** Mutations of what a device says: lies, copies, replays, two things at once, and seals for the wrong device. */
+import type { Awaitable } from "../../../dsl/action.ts";
 import { allNodes, isEventWrite } from "../../../dsl/projection/script.ts";
 import type { EventWrite, Script } from "../../../dsl/projection/script.ts";
 import { addressedStep } from "../../event/addressed.ts";
 import type { SignedEvent } from "../../event/envelope.ts";
 import { SEALED_LIMITS, sealPayload } from "../../event/sealed.ts";
 import { offeredBy } from "../../session/sealing/offers.ts";
+import { EncodedPayload, encodeRecord } from "../../session/send/payload.ts";
+import { andThen } from "../../task.ts";
+import { awaited, parse } from "../../value/parse.ts";
 import { aside, pause, replaced, saying, unchecked } from "../edit.ts";
 import { secondHalf } from "./liar.ts";
 import type { Liar } from "./liar.ts";
@@ -27,7 +31,7 @@ const lie = each((node, script, { payloads, devices }) =>
   liesAbout(node.event, payloads.get(node.label), devices).map(({ name, does, tell }) => ({
     name: `lie:${node.label}.${name}`,
     does: `${does} of ${node.label}`,
-    change: () => replaced(script, node, [{ ...saying(node, tell), event: unchecked(node.event) }]),
+    change: () => replaced(script, node, [unvalidated(saying(node, tell))]),
   })),
 );
 
@@ -142,6 +146,20 @@ function raw(node: EventWrite, payload: (step: string) => unknown): EventWrite {
   const says = ({ to }: { readonly to?: string }) =>
     payload(to === undefined ? label : addressedStep(label, to));
   const receivers = toEach === undefined ? {} : { toEach };
-  const asItIs = { ...unchecked(event), authorization: "device" } as const;
-  return { instruction, label, event: asItIs, payload: says, ...receivers };
+  const asItIs = { ...event, authorization: "device" } as const;
+  return unvalidated({ instruction, label, event: asItIs, payload: says, ...receivers });
+}
+
+/** Sends the payload as it is. If the schema passes it, its author reads it as the receivers do, and commits to that value. */
+function unvalidated(node: EventWrite): EventWrite {
+  const { event } = node;
+  const validate = (value: unknown): Awaitable<{ readonly value: unknown }> =>
+    andThen(awaited(parse(event.schema, value)), (read) => ("value" in read ? read : { value }));
+  const encoded = (value: unknown): EncodedPayload =>
+    new EncodedPayload(encodeRecord(unchecked(event), value, { step: node.label }));
+  return {
+    ...node,
+    event: { ...event, schema: { "~standard": { version: 1, vendor: "liar", validate } } },
+    payload: (context: never) => andThen(node.payload(context), encoded),
+  };
 }

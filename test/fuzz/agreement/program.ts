@@ -1,18 +1,20 @@
 /** A random choreography with random schemas, and with actions that answer differently each call and check their inputs. */
 import { createHash } from "node:crypto";
 import { isDeepStrictEqual } from "node:util";
-import { event } from "../../../dsl/index.ts";
-import { changedBody } from "../../../dsl/projection/script.ts";
+import { accepted, event, rejected } from "../../../dsl/index.ts";
+import { allNodes, changedBody } from "../../../dsl/projection/script.ts";
 import type { Script, ScriptNode } from "../../../dsl/projection/script.ts";
 import type { Protocol } from "../../../dsl/protocol.ts";
 import type { Participants } from "../../../dsl/role.ts";
 import { getOrMake } from "../../../runtime/get-or-make.ts";
 import type { Notice } from "../../../runtime/index.ts";
 import { Chance } from "../../../runtime/simulator/world/chance.ts";
+import { isPlainObject } from "../../../runtime/value/plain.ts";
 import { Said } from "../../runtime/scripts.ts";
 import { players, scriptsOf } from "../play.ts";
+import { Amount, sharedValue, stateOf } from "./shared-values.ts";
 import type { Facts, Global } from "../steps.ts";
-import { pick, randomSchema } from "./schemas.ts";
+import { STAMP, pick, randomSchema } from "./schemas.ts";
 import type { RandomSchema, Sample } from "./schemas.ts";
 
 export type AnyProtocol = Protocol<unknown, Participants, unknown, unknown>;
@@ -30,6 +32,8 @@ interface Call {
   readonly key: string;
   /** The facts that it was given. */
   readonly basis: string;
+  /** The values of steps at everyone among them. */
+  readonly shared?: Readonly<Record<string, string>>;
   readonly output: unknown;
 }
 
@@ -39,7 +43,7 @@ export const MOST_TURNS = 6;
 /** Shows key order, and tells numbers, bigints and strings apart. */
 export function textOf(value: unknown): string {
   return JSON.stringify([value], (_, each: unknown) =>
-    typeof each === "bigint" ? { bigint: `${each}` } : each,
+    typeof each === "bigint" ? { bigint: `${each}` } : stateOf(each),
   );
 }
 
@@ -48,6 +52,7 @@ export class Program {
   readonly params: unknown;
   readonly #global: Global;
   readonly #scripts: Readonly<Record<string, Script>>;
+  readonly #sharedLabels: ReadonlySet<string>;
   readonly #chance: Chance;
   readonly #schemas: readonly RandomSchema[];
   readonly #steps = new Map<string, RandomSchema & { readonly once: boolean }>();
@@ -55,6 +60,8 @@ export class Program {
   readonly #calls: Call[] = [];
   /** The key of the latest call, by device and step. */
   readonly #latest = new Map<string, string>();
+  /** The defaults that the first device read in each answer. */
+  readonly #readings = new Map<Call, string>();
   readonly #finished = new Set<string | undefined>();
   /** The calls whose answers are on a ledger, by key. */
   readonly #sent = new Map<string, Call>();
@@ -65,6 +72,10 @@ export class Program {
       scriptsOf(global),
       new Chance(seed, "program"),
     ];
+    const nodes = Object.values(this.#scripts).flatMap(({ steps }) => allNodes(steps));
+    this.#sharedLabels = new Set(
+      nodes.flatMap((node) => (node.instruction === "Compute" && node.given ? node.label : [])),
+    );
     this.#schemas = Array.from({ length: 3 }, () => randomSchema(this.#chance));
     this.params = this.#draw("params", { key: "", basis: "" }).input;
   }
@@ -103,8 +114,10 @@ export class Program {
     if (typeof value !== "object" || value === null) return;
     const call = this.#callOf(value);
     if (call === undefined) for (const each of Object.values(value)) this.checkValues(each);
-    else if (!isDeepStrictEqual(value, call.output))
+    else if (!isDeepStrictEqual(unstamped(value), call.output))
       this.faults.push(`value: ${textOf(value)} instead of ${textOf(call.output)}`);
+    else if (getOrMake(this.#readings, call, () => stampsOf(value)) !== stampsOf(value))
+      this.faults.push(`default: devices read different defaults in ${textOf(value)}`);
   }
 
   #callOf(value: unknown): Call | undefined {
@@ -149,10 +162,19 @@ export class Program {
         .digest()
         .readUInt32BE();
     };
+    const accept = (payload: Facts, context: Facts) => {
+      const basis = this.#callOf(payload)?.shared ?? {};
+      // The author's values are known by this side channel, as if its payload quoted them.
+      const isSame = Object.entries(basis).every(
+        ([name, text]) => !(name in context) || textOf(context[name]) === text,
+      );
+      return isSame ? accepted : rejected("OtherValue", "the author holds another value");
+    };
     const isSaid = "event" in original && original.event === Said;
     const node = {
       ...original,
       ...(isSaid && { event: event("Said", schema, "device") }),
+      ...(isSaid && "within" in original && !("pins" in original) && { accept }),
       ...("only" in original && { only: (context: Facts) => players.f[shared(context) % 2] }),
     } as ScriptNode;
     switch (node.instruction) {
@@ -162,7 +184,10 @@ export class Program {
           : node;
       case "Compute":
         if (node.given !== undefined)
-          return { ...node, action: (context: Facts) => shared(context) + Number(process.drifts) };
+          return {
+            ...node,
+            action: (context: Facts) => sharedValue(shared(context), process.drifts),
+          };
         return {
           ...node,
           ...(once && { once }),
@@ -195,11 +220,32 @@ export class Program {
         this.faults.push(`once: ${id} ran ${label} again`);
       this.#latest.set(`${id} ${label}`, key);
     }
-    return this.#draw(label, { key, basis });
+    const shared = Object.entries(facts).filter(([name]) => this.#sharedLabels.has(name));
+    // A role may cache in its own copy.
+    for (const [, value] of shared) if (value instanceof Amount) value.cache = id;
+    const texts = Object.fromEntries(shared.map(([name, value]) => [name, textOf(value)]));
+    return this.#draw(label, { key, basis, shared: texts });
   }
 }
 
 function factsIn(context: Facts, names: RegExp): Facts {
   const known = Object.keys(context).filter((name) => names.test(name));
   return Object.fromEntries(known.sort().map((name) => [name, context[name]]));
+}
+
+/** The value with each drawn default set to 0, as in the model. */
+function unstamped(value: unknown): unknown {
+  if (Array.isArray(value)) return value.map(unstamped);
+  if (!isPlainObject(value)) return value;
+  return Object.fromEntries(
+    Object.entries(value).map(([key, each]) => [key, key === STAMP ? 0 : unstamped(each)]),
+  );
+}
+
+function stampsOf(value: unknown): string {
+  return String(
+    textOf(value)
+      .match(new RegExp(`"${STAMP}":\\d+`, "g"))
+      ?.toSorted(),
+  );
 }

@@ -74,6 +74,32 @@ const leaves: readonly Shape[] = [
   fromNumber((n) => ({ zebra: n, ant: [n] })),
 ];
 
+let draws = 0;
+
+/** Stands for a clock or a random id: each call gives a number that no model predicts. */
+const draw = (): number => (draws += 1);
+
+/** The field of {@link stamped} outputs. */
+export const STAMP = "stamp";
+
+/** Defaults that a transform renames, follows or precedes. */
+const stamped: readonly Shape[] = [
+  z.object({ at: z.number().default(draw) }),
+  z.object({ at: z.number().catch(draw) }),
+  z.object({ at: z.string().transform(Number).default(draw) }),
+  z.object({ at: z.number().transform(Math.abs).prefault(draw) }),
+].map((zod, index) => {
+  const rename = ({ at }: { readonly at: number }) => ({ [STAMP]: at });
+  const at = index % 2 === 0 ? v.optional(v.number(), draw) : v.fallback(v.number(), draw);
+  return leaf(
+    zod.transform(rename),
+    v.pipe(v.object({ at }), v.transform(rename)),
+    ark({ at: "number = 0" }).pipe(rename),
+    [{}],
+    () => ({ [STAMP]: 0 }),
+  );
+});
+
 function list(item: Shape): Shape {
   return {
     zod: () => z.array(item.zod()),
@@ -137,7 +163,8 @@ function struct(required: Shape, optional: Shape): Shape {
 }
 
 function randomShape(chance: Chance, depth: number): Shape {
-  if (depth === 0 || chance.happens(0.5)) return pick(chance, leaves);
+  if (depth === 0 || chance.happens(0.5))
+    return pick(chance, chance.happens(0.2) ? stamped : leaves);
   return pick(chance, [struct, list, table])(randomShape(chance, depth - 1), pick(chance, leaves));
 }
 

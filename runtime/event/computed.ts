@@ -1,0 +1,36 @@
+/**
+ * The record in which a device commits to the values that it computed, just before an event that rests on them. It is
+ * no step of the protocol, so the monitor allows it at any point of a role.
+ */
+import * as v from "valibot";
+import { event } from "../../dsl/event.ts";
+import { byName } from "./by-name.ts";
+
+/** Hex digits of a hash that cover a value's text. The others cover its detail. */
+export const TEXT_DIGITS = 32;
+
+/** The hashes of values, by their names. */
+export const hashesShape = byName(v.string());
+
+/** `sealed` has the hashes of values that may depend on a secret, sealed to each receiver. */
+const computedShape = v.strictObject({
+  hashes: hashesShape,
+  sealed: v.optional(byName(v.unknown())),
+});
+
+export type ComputedPayload = v.InferOutput<typeof computedShape>;
+
+export const SessionComputed = event("SessionComputed", computedShape, "device");
+
+/** The step of the record that precedes the event of `step`, in the same iteration. */
+export function computedStep(step: string): string {
+  return `computed.${step}`;
+}
+
+export function isComputedStep(step: string): boolean {
+  return step.startsWith("computed.");
+}
+
+export function isComputedPayload(payload: unknown): payload is ComputedPayload {
+  return v.is(computedShape, payload);
+}

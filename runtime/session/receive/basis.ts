@@ -1,0 +1,80 @@
+/**
+ * Compares the computed values that an event rests on with its author's. An event that this device reads differently does
+ * not count. A rejection blames the author only if every computed value that the check read is known to be the same.
+ *
+ * A false commitment cannot be proved false. It spares a cheater the blame, but never makes an event count.
+ */
+import type { Verdict } from "../../../dsl/action.ts";
+import type { Wanted } from "../../interpreter/instruction.ts";
+import type { Explained } from "../actions/views.ts";
+import { nodesOf } from "../role/computed.ts";
+import type { Comparison, NamedValue } from "../role/computed.ts";
+import type { RoleEnv } from "../role/role-env.ts";
+import type { Hashes } from "../send/computed-record.ts";
+
+/** The hashes without that of the payload, if the author committed to another one and then restarted. */
+export function forPayload(hashes: Hashes, wire: unknown, env: RoleEnv): Hashes {
+  const { payload, ...others } = hashes;
+  return payload === undefined || compare(wire, hashes["wire"], env) === "same" ? hashes : others;
+}
+
+/** The verdict, if the author reads its payload or the params differently. */
+export function differentReading(
+  payload: unknown,
+  hashes: Hashes,
+  env: RoleEnv,
+): Explained | undefined {
+  const { params } = env.session;
+  const [name] =
+    Object.entries({ payload, params }).find(
+      ([each, value]) => each in hashes && compare(value, hashes[each], env) === "differs",
+    ) ?? [];
+  if (name === undefined) return undefined;
+  const explanation = `its author's schema gives another value for the ${name}`;
+  return { accepted: false, explanation, differs: true };
+}
+
+interface Check {
+  readonly wanted: Wanted;
+  readonly payload: unknown;
+  /** Whether this device's schema transformed the payload. */
+  readonly isTransformed: boolean;
+  /** The labels that `accept` read. */
+  readonly reads: ReadonlySet<string>;
+}
+
+/** The verdict of `accept`, without its blame if the author may hold other values. */
+export function fairVerdict(
+  verdict: Verdict,
+  { wanted, payload, isTransformed, reads }: Check,
+  hashes: Hashes,
+  env: RoleEnv,
+): Verdict | Explained {
+  const { computed, scripts } = env;
+  if (verdict.accepted || verdict.reason === undefined) return verdict;
+  const readsAll = [...reads].some((label) => computed.derived.has(label));
+  const author = scripts[wanted.from];
+  const isShared = (label: string): boolean =>
+    author === undefined || label === "params" || nodesOf(author, label).length > 0;
+  const values: readonly NamedValue[] = [
+    ...computed.valuesIn(wanted).filter(({ label }) => readsAll || reads.has(label)),
+    { name: "payload", label: "", value: payload },
+  ];
+  const isComputed = ({ name, label }: NamedValue): boolean =>
+    name in hashes ||
+    (name === "payload" ? isTransformed : computed.labels.has(label) && isShared(label));
+  const doubts = values
+    .filter(isComputed)
+    .map(({ name, value }) => ({ name, result: compare(value, hashes[name], env) }))
+    .filter(({ result }) => result !== "same");
+  const doubt = doubts.find(({ result }) => result === "differs") ?? doubts[0];
+  if (doubt === undefined) return verdict;
+  const differs = doubt.result === "differs";
+  const why = differs ? "its author computed differently" : "cannot be compared with its author's";
+  const explanation = `accept rejected it as ${verdict.reason} after reading '${doubt.name}', which ${why}`;
+  return { accepted: false, explanation, differs };
+}
+
+function compare(value: unknown, hash: unknown, { computed }: RoleEnv): Comparison {
+  return computed.compare(computed.describer.describe(value), hash);
+}

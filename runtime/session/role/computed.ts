@@ -1,0 +1,100 @@
+/**
+ * Tracks which of a role's values its device computed, instead of reading them from the ledger: those of steps at
+ * everyone, the results of calls, and payloads and params that a schema transformed. Another device may hold others, for
+ * example in another time zone.
+ */
+import { allNodes } from "../../../dsl/projection/script.ts";
+import type { Script, ScriptNode } from "../../../dsl/projection/script.ts";
+import { labelled, toHex } from "../../crypto/hash.ts";
+import { TEXT_DIGITS } from "../../event/computed.ts";
+import { readOrigin } from "../../event/session.ts";
+import type { Session } from "../../event/session.ts";
+import type { Knowledge } from "../../interpreter/instruction.ts";
+import type { Describer, Description } from "../../value/exact.ts";
+import { isCopyOf } from "../../value/plain.ts";
+import { fromWire } from "../../value/wire.ts";
+
+/** A value under the name that it has in a record: its label, `last.` and its label, `params` or `payload`. */
+export interface NamedValue {
+  readonly name: string;
+  readonly label: string;
+  readonly value: unknown;
+}
+
+export type Comparison = "same" | "differs" | "unknown";
+
+export class ComputedValues {
+  /** Shared with the role's callers, whose values pass through this session. */
+  readonly describer: Describer;
+  readonly labels = new Set<string>();
+  /** The role's own steps whose actions read a computed value. */
+  readonly derived = new Set<string>();
+  /** The role's own steps whose schemas changed a payload before it was sent. A receiver's may change it again. */
+  readonly normalized = new Set<string>();
+  /** The steps whose payloads this device's schema transformed, without a commitment from their author. */
+  readonly uncompared = new Set<string>();
+  /** What the role knew when it last computed each of its payloads. */
+  readonly writing = new Map<string, Knowledge>();
+  /** Whether the role has committed to its params since it started. */
+  hasSentParams = false;
+  readonly #session: Session;
+  readonly #nodes: readonly ScriptNode[];
+
+  constructor(script: Script, session: Session, describer: Describer) {
+    this.describer = describer;
+    this.#session = session;
+    this.#nodes = allNodes(script.steps);
+    for (const node of this.#nodes) {
+      const isShared = node.instruction === "Compute" && node.given !== undefined;
+      if (isShared || node.instruction === "RunSubProtocol") this.labels.add(node.label);
+    }
+    if (isCopyOf(session.params, readOrigin(session.origin)?.params)) return;
+    this.labels.add("params");
+    describer.describe(session.params);
+  }
+
+  /** Call for each parsed payload, before a user's function gets it. Returns whether its schema transformed it. */
+  noteParsed(label: string, value: unknown, wire: unknown): boolean {
+    if (isCopyOf(value, fromWire(wire))) return false;
+    this.describer.describe(value);
+    this.labels.add(label);
+    for (const node of this.#nodes) {
+      const source = "of" in node ? node.of : "pins" in node ? node.pins : undefined;
+      if (source === label) this.labels.add(node.label ?? "");
+    }
+    return true;
+  }
+
+  /** Call before a step at everyone, so that a role's changes to its own instances do not count as that step's. */
+  beforeSharedStep(known: Knowledge): void {
+    if (!this.describer.hasInstances) return;
+    for (const { value } of this.valuesIn(known)) this.describer.describe(value, "before");
+  }
+
+  /** All values in the context of a step. */
+  valuesIn({ facts, turns }: Knowledge): readonly NamedValue[] {
+    const named = (prefix: string, values: object): readonly NamedValue[] =>
+      Object.entries(values).map(([label, value]) => ({ name: prefix + label, label, value }));
+    const last = Object.fromEntries(turns.flatMap((turn) => Object.entries(turn.last ?? {})));
+    return [...named("", { ...facts, params: this.#session.params }), ...named("last.", last)];
+  }
+
+  hashOf({ text, detail }: Pick<Description, "text" | "detail">): string {
+    const hex = (part: string): string =>
+      toHex(labelled("aura/session/computed/v1", this.#session.id, part)).slice(0, TEXT_DIGITS);
+    return hex(text) + (detail === "" ? "" : hex(detail));
+  }
+
+  /** @param hash a peer's hash of the same value, if it committed to one */
+  compare(own: Omit<Description, "isPlain">, hash: unknown): Comparison {
+    if (typeof hash !== "string") return "unknown";
+    const expected = this.hashOf(own);
+    if (!hash.startsWith(expected.slice(0, TEXT_DIGITS))) return "differs";
+    return hash === expected && own.isComplete ? "same" : "unknown";
+  }
+}
+
+/** The steps of a script that have this label. */
+export function nodesOf(script: Script | undefined, label: string): readonly ScriptNode[] {
+  return allNodes(script?.steps ?? []).filter((node) => node.label === label);
+}

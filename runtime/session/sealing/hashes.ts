@@ -1,0 +1,43 @@
+/** Seals hashes to participants. In the clear, a hash of a value that depends on a secret would allow guessing. */
+import type { AnyEvent } from "../../../dsl/event.ts";
+import { openPayload, sealPayload } from "../../event/sealed.ts";
+import { settled } from "../../task.ts";
+import type { Task } from "../../task.ts";
+import type { RoleEnv } from "../role/role-env.ts";
+import { offeredBy } from "./offers.ts";
+
+/** A sealed hash takes 1.2 kB of the event's 64. */
+const MAX_RECEIVERS = 40;
+
+interface Slot {
+  readonly step: string;
+  readonly iteration: number;
+  readonly event: AnyEvent;
+}
+
+/** The sealed content for each receiver whose key is known; for none if there are too many. */
+export function* sealToEach(
+  contents: ReadonlyMap<string, unknown>,
+  slot: Slot,
+  { session, ledger, device, secret }: RoleEnv,
+): Task<Record<string, unknown>> {
+  const sealed: Record<string, unknown> = {};
+  for (const [to, content] of contents.size > MAX_RECEIVERS ? [] : contents) {
+    const offer = offeredBy(ledger, to).find(({ name }) => name === session.sealingKeys?.[to]);
+    if (offer === undefined) continue;
+    const place = { ...slot, session, from: device.id, to };
+    sealed[to] = yield* settled(sealPayload(content, place, secret.derive, offer.key));
+  }
+  return sealed;
+}
+
+/** The content that `from` sealed to this device; `undefined` if there is none that it can read. */
+export async function openOwn(
+  sealed: Readonly<Record<string, unknown>>,
+  slot: Slot & { readonly from: string },
+  { session, device }: RoleEnv,
+): Promise<unknown> {
+  if (session.sealingKeys === undefined) return undefined;
+  const opened = await openPayload(sealed[device.id], { ...slot, session, to: device.id }, device);
+  return "value" in opened ? opened.value : undefined;
+}

@@ -1,0 +1,134 @@
+/** Writes and reads `SessionComputed` records. */
+import { event } from "../../../dsl/event.ts";
+import { allNodes } from "../../../dsl/projection/script.ts";
+import type { Script } from "../../../dsl/projection/script.ts";
+import {
+  SessionComputed,
+  computedStep,
+  hashesShape,
+  isComputedPayload,
+} from "../../event/computed.ts";
+import type { ComputedPayload } from "../../event/computed.ts";
+import type { Awaitable } from "../../../dsl/action.ts";
+import { mayReadComputed } from "../../ledger/format-support.ts";
+import type { Task } from "../../task.ts";
+import { isPlainObject } from "../../value/plain.ts";
+import { nodesOf } from "../role/computed.ts";
+import type { NamedValue } from "../role/computed.ts";
+import type { RoleEnv } from "../role/role-env.ts";
+import { openOwn, sealToEach } from "../sealing/hashes.ts";
+import { receiversOf } from "./draft-approval.ts";
+import type { EventWriter, StepContent } from "./write.ts";
+
+export type Hashes = Readonly<Record<string, unknown>>;
+
+type Slot = Pick<StepContent, "label" | "step" | "iteration">;
+
+const SealedHashes = event(SessionComputed.name, hashesShape, "device");
+
+/**
+ * Commits to the computed values that a step's receivers need: to its payload and the params if a schema transformed
+ * them, and to all others if an `accept` may read them.
+ *
+ * @param payload the payload, if its schema transformed it
+ */
+export function* commitBeforeStep(
+  slot: Slot,
+  payload: { readonly value: unknown; readonly wire: unknown } | undefined,
+  env: RoleEnv,
+  writer: EventWriter,
+): Task<void> {
+  const { computed, script, scripts, session, call } = env;
+  const known = computed.writing.get(slot.label);
+  if (known === undefined || (payload === undefined && computed.labels.size === 0)) return;
+  const receivers = receiversOf(slot, env);
+  const isChecked = receivers.some(({ node }) => "accept" in node);
+  const values: NamedValue[] = computed
+    .valuesIn(known)
+    .filter(({ label }) => computed.labels.has(label) && (isChecked || label === "params"));
+  const isFirst = !computed.hasSentParams && call === undefined;
+  if (payload === undefined && !isChecked && !isFirst) return;
+  const { label: own } = slot;
+  if (payload !== undefined) {
+    values.push({ name: "payload", label: own, value: payload.value });
+    // After a crash before the event, the action may give another payload.
+    values.push({ name: "wire", label: own, value: payload.wire });
+  }
+  if (values.length === 0) return;
+  computed.hasSentParams = true;
+  const hashesOf = (some: readonly NamedValue[]): Record<string, string> =>
+    Object.fromEntries(
+      some.map(({ name, value }) => [name, computed.hashOf(computed.describer.describe(value))]),
+    );
+  const secrets = values.filter(({ label }) => isSecret(label, env));
+  const isSingle = (role: string): boolean => typeof session.participants[role] === "string";
+  // Members of a family each hold another value of a sealed step.
+  const isHeldBy = (role: string, { name, label }: NamedValue): boolean =>
+    name === "payload" ||
+    name === "wire" ||
+    label === "params" ||
+    nodesOf(scripts[role], label).some(
+      (node) => !("event" in node) || (isSingle(role) && isSingle(script.role)),
+    );
+  const sealed = receivers.flatMap(({ device, role }) => {
+    const held = secrets.filter((each) => isHeldBy(role, each));
+    return held.length === 0 ? [] : [[device, hashesOf(held)] as const];
+  });
+  const open = hashesOf(values.filter((each) => !secrets.includes(each)));
+  yield* writeComputed(slot, open, new Map(sealed), env, writer);
+}
+
+/** Writes nothing if a participant runs a release whose monitor would report the record as a fault. */
+export function* writeComputed(
+  { label, step, iteration }: Slot,
+  hashes: ComputedPayload["hashes"],
+  secrets: ReadonlyMap<string, ComputedPayload["hashes"]>,
+  env: RoleEnv,
+  writer: EventWriter,
+): Task<void> {
+  const { ledger, session } = env;
+  const players = Object.values(session.participants).flat();
+  if (!players.every((device) => mayReadComputed(ledger, device))) return;
+  const slot = { step: computedStep(step), iteration };
+  const sealed = yield* sealToEach(secrets, { ...slot, event: SealedHashes }, env);
+  const wire = { hashes, ...(Object.keys(sealed).length > 0 && { sealed }) };
+  if (Object.keys({ ...hashes, ...sealed }).length > 0)
+    writer.writeStep({ ...slot, label, event: SessionComputed, wire });
+}
+
+/** The hashes that an author committed to before its event of this step, as far as this device can read them. */
+export function committedHashes(
+  { step, iteration }: Omit<Slot, "label">,
+  from: string,
+  env: RoleEnv,
+): Awaitable<Hashes> {
+  const { ledger, session, device } = env;
+  const slot = { step: computedStep(step), iteration };
+  const payload = ledger.events({ ...slot, session: session.id, authors: [from] })[0]?.payload;
+  if (!isComputedPayload(payload)) return {};
+  const { hashes, sealed } = payload;
+  if (sealed?.[device.id] === undefined) return hashes;
+  return openOwn(sealed, { ...slot, event: SealedHashes, from }, env).then(
+    (own) => ({ ...hashes, ...(isPlainObject(own) && own) }),
+    // A role without sealed steps may have erased its key.
+    () => hashes,
+  );
+}
+
+function isSecret(label: string, { script, call }: RoleEnv): boolean {
+  const hasSealedParams = call?.hasSealedParams === true;
+  if (label === "params") return hasSealedParams;
+  return nodesOf(script, label).some((node) =>
+    "event" in node
+      ? "sealed" in node || "sealedTo" in node
+      : hasSealedParams || hasSecrets(script),
+  );
+}
+
+function hasSecrets({ steps }: Script): boolean {
+  return allNodes(steps).some((node) =>
+    node.instruction === "RunSubProtocol"
+      ? hasSecrets(node.script)
+      : "sealed" in node || "sealedTo" in node || "unblinds" in node,
+  );
+}
