@@ -40,6 +40,10 @@ function isHarmless(node: ts.Node): boolean {
   if (!ts.isCallExpression(parent) || parent.expression === node) return false;
   const callee = parent.expression;
   const name = keyOf(ts.isPropertyAccessExpression(callee) ? callee.name : callee) ?? "";
-  if (/^(?:default|prefault|describe|meta)$/.test(name)) return parent.arguments.at(-1) === node;
-  return /^(?:_default|optional|exactOptional|nullish)$/.test(name) && parent.arguments[1] === node;
+  if (/^(?:default|prefault|catch|describe|meta)$/.test(name))
+    return parent.arguments.at(-1) === node;
+  return (
+    /^(?:_default|optional|exactOptional|nullish|nullable|fallback)$/.test(name) &&
+    parent.arguments[1] === node
+  );
 }

@@ -2,6 +2,7 @@
 import { existsSync, mkdirSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { dirname, extname, join, relative, resolve, sep } from "node:path";
 import { ProtocolError } from "../dsl/index.ts";
+import { localTimeWarnings } from "./check-local-time.ts";
 import { schemaWarnings } from "./check-schemas.ts";
 import { compile, openProject } from "./compile.ts";
 import type { Compilation } from "./compile.ts";
@@ -91,7 +92,7 @@ export function generate({ files = [], cwd, check = false }: GenerateOptions): G
   const warnings = new Set(
     accepted
       .flatMap(({ choreographies }) => choreographies)
-      .flatMap((each) => schemaWarnings(each, named)),
+      .flatMap((each) => [...schemaWarnings(each, named), ...localTimeWarnings(each, named)]),
   );
   return {
     ...(warnings.size > 0 && { warnings: [...warnings] }),

@@ -50,6 +50,20 @@ export function localMethod(name: string): string | undefined {
   return zoneMethods.test(name) ? `${name}, which follows the device's time zone` : undefined;
 }
 
+/** How this node reads or builds a date in local time, if it does. */
+export function localTimeAt(node: ts.Node): string | undefined {
+  if (ts.isPropertyAccessExpression(node))
+    return zoneMethods.test(node.name.text) ? node.name.text : undefined;
+  if (!ts.isNewExpression(node) && !ts.isCallExpression(node)) return undefined;
+  const callee = node.expression.getText();
+  const [first, second] = node.arguments ?? [];
+  if (first === undefined || !/^Date(?:\.parse)?$/.test(callee)) return undefined;
+  if (second !== undefined) return "a Date made from a year and a month";
+  // A date with a time of day is local unless it ends in a zone, which may also be a template's last part.
+  const isLocal = /[T ](?:\d\d|\$\{[^}]*\}):\d\d(?::\d\d(?:\.\d+)?)?["'`]$/.test(first.getText());
+  return isLocal ? "a Date made from a text without a zone" : undefined;
+}
+
 const pureExports: Readonly<Record<string, RegExp>> = {
   "node:crypto":
     /^(?:create(?:Hash|Hmac|Verify|PublicKey|Cipheriv|Decipheriv)|hash|verify|timingSafeEqual|(?:hkdf|pbkdf2|scrypt)(?:Sync)?)$/,

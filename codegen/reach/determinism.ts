@@ -24,15 +24,30 @@ export function differenceIn(
   return new NondeterminismSearch(graph, isExempt).from(code);
 }
 
+/** The same search, for only the causes that `only` finds. */
+export function causeIn(
+  code: ts.Node,
+  graph: ModuleGraph,
+  only: (node: ts.Node) => string | undefined,
+): Difference | undefined {
+  return new NondeterminismSearch(graph, () => false, only).from(code);
+}
+
 class NondeterminismSearch {
   readonly #graph: ModuleGraph;
   readonly #isExempt: (node: ts.Node) => boolean;
+  readonly #only: ((node: ts.Node) => string | undefined) | undefined;
   readonly #seen = new Set<ts.Node>();
   /** A method is only searched once the reached code mentions its name, or the language calls it implicitly. */
   readonly #mentioned = new Set([undefined, "toString", "toJSON", "valueOf", "then", "next"]);
   readonly #methods: ts.MethodDeclaration[] = [];
 
-  constructor(graph: ModuleGraph, isExempt: (node: ts.Node) => boolean) {
+  constructor(
+    graph: ModuleGraph,
+    isExempt: (node: ts.Node) => boolean,
+    only?: (node: ts.Node) => string | undefined,
+  ) {
+    this.#only = only;
     this.#isExempt = isExempt;
     this.#graph = graph;
   }
@@ -60,7 +75,9 @@ class NondeterminismSearch {
     this.#mentioned.add(keyOf(node));
     if (isLogging(node) || this.#isExempt(node)) return undefined;
     const targets = targetsOf(node, this.#graph).filter((target) => !isTrusted(target));
-    const causes = [causeAt(node), ...targets.map((target) => this.#causeIn(target, node))];
+    const causes = this.#only
+      ? [this.#only(node)]
+      : [causeAt(node), ...targets.map((target) => this.#causeIn(target, node))];
     const what = causes.find((cause) => cause !== undefined);
     if (what !== undefined) return { node, what, user: userOf(node) };
     const reached = targets.flatMap((target) =>
