@@ -16,10 +16,13 @@ export function withPublicReason(
 ): Verdict & { readonly explanation?: string } {
   if (verdict.accepted || verdict.reason === undefined) return verdict;
   const { reason } = verdict;
-  const words = text().split(/[^A-Za-z]+/);
-  const isQuoted = (word: string): boolean =>
-    word.toLowerCase().includes(reason.toLowerCase()) ||
-    (word.length >= MIN_WORD && reason.includes(word));
-  if (/^[A-Za-z]+$/.test(reason) && !words.some(isQuoted)) return verdict;
+  if (!mayQuote(reason, text())) return verdict;
   return { ...verdict, reason: "Rejected", explanation: `accept rejected it as ${reason}` };
+}
+
+function mayQuote(name: string, payload: string): boolean {
+  const overlaps = (word: string): boolean =>
+    word.toLowerCase().includes(name.toLowerCase()) ||
+    (word.length >= MIN_WORD && name.includes(word));
+  return !/^[A-Za-z]+$/.test(name) || payload.split(/[^A-Za-z]+/).some(overlaps);
 }
