@@ -33,8 +33,6 @@ const ambientAllowed: Readonly<Record<string, readonly string[]>> = {
 const textReaders = new Set([
   // Its opening words are part of the record format.
   "runtime/event/unknown-version.ts",
-  // cborg's errors have no codes.
-  "runtime/value/cbor.ts",
 ]);
 
 const all = tree.readSources();

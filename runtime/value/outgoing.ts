@@ -3,6 +3,7 @@
  * the sender checks beforehand that this gives the schema's output. So no receiver blames an honest sender.
  */
 import type { PayloadSchema } from "../../dsl/event.ts";
+import { byWireOrder } from "./cbor-writer.ts";
 import { decode, encode } from "./cbor.ts";
 import type { CborLimits, CborValue } from "./cbor.ts";
 import { settled } from "../task.ts";
@@ -14,7 +15,7 @@ import { NOT_SYNCHRONOUS, parseTask } from "./parse.ts";
 import type { Unparsed } from "./parse.ts";
 import { Unencodable, fieldName, isCopyOf, mutableCopy } from "./plain.ts";
 import { removeStripped } from "./stripped.ts";
-import { byWireOrder, fromWire, toWire } from "./wire.ts";
+import { fromWire, toWire } from "./wire.ts";
 import type { WireOptions } from "./wire.ts";
 
 export type Outgoing = { readonly wire: CborValue } | Unparsed;

@@ -3,8 +3,8 @@ import type { Awaitable } from "../../dsl/action.ts";
 import type { PayloadSchema, SchemaIssue, SchemaResult } from "../../dsl/event.ts";
 import { andThen, isPromise, settled } from "../task.ts";
 import type { Task } from "../task.ts";
+import { byWireOrder } from "./cbor-writer.ts";
 import { fieldName, mutableCopy } from "./plain.ts";
-import { byWireOrder } from "./wire.ts";
 
 export type Parsed = { readonly value: unknown } | Unparsed;
 

@@ -4,7 +4,6 @@
  * A value outside that model becomes a map with one reserved key. Real CBOR tags would make format 1 replicas quarantine
  * the event, even on devices that take no part in its session.
  */
-import { encode } from "./cbor.ts";
 import type { CborValue } from "./cbor.ts";
 import { Unencodable, isPlainObject, kindOf, setField } from "./plain.ts";
 import type { Path } from "./plain.ts";
@@ -101,15 +100,4 @@ function bigintIn(digits: string): { readonly value: bigint } | undefined {
   if (!/^(?:0|-?[1-9a-f][0-9a-f]*)$/.test(digits)) return undefined;
   const value = digits.startsWith("-") ? -BigInt(`0x${digits.slice(1)}`) : BigInt(`0x${digits}`);
   return isNative(value, {}) ? undefined : { value };
-}
-
-/** The order in which receivers see keys: bytewise by their encoding. */
-export function byWireOrder(a: string, b: string): number {
-  const [left, right] = [encodedKey(a), encodedKey(b)];
-  const at = left.findIndex((byte, index) => byte !== right[index]);
-  return (left[at] ?? 0) - (right[at] ?? 0);
-}
-
-function encodedKey(key: string): Uint8Array {
-  return encode(key.replaceAll(/\p{Surrogate}/gu, "\uFFFD"));
 }

@@ -1,10 +1,14 @@
 /** The log protocol: one CBOR map per WebSocket message. The client chooses the `id` of each request and subscription. */
-import { decode, encode } from "cborg";
 import * as v from "valibot";
+import { present } from "../../../dsl/present.ts";
+import { CborReader } from "../../../runtime/value/cbor-reader.ts";
+import { encode } from "../../../runtime/value/cbor.ts";
 
 export const LOG_VERSION = 2;
 export const MAX_MESSAGE_BYTES: number = 1024 * 1024;
 export const MAX_WIRE_BYTES: number = 2 * MAX_MESSAGE_BYTES;
+
+const MAX_DEPTH = 32;
 
 const id = v.pipe(v.number(), v.safeInteger());
 const name = v.pipe(v.string(), v.regex(/^[\w-]{1,64}$/));
@@ -55,7 +59,7 @@ export type Outcome = Extract<ServerFrame, { type: "result" }>["outcome"];
 export const CLOSE = { stopping: 1001, invalid: 1002, revoked: 4001, subscriptions: 4002 } as const;
 
 export function encodeFrame(frame: ClientFrame | ServerFrame): Uint8Array {
-  return encode(frame);
+  return encode(present(frame));
 }
 
 export function isValidFrame(frame: ClientFrame): boolean {
@@ -75,7 +79,8 @@ function read<Frame>(
   bytes: Uint8Array,
 ): Frame | undefined {
   try {
-    return v.parse(schema, decode(bytes));
+    // Earlier releases and Automerge sync servers do not write canonical frames.
+    return v.parse(schema, new CborReader(bytes, false).read(MAX_DEPTH));
   } catch {
     return undefined;
   }

@@ -1,0 +1,159 @@
+/** Reads the data model of `cbor.ts` from bytes that anyone may have written. */
+import {
+  ARRAY,
+  BYTES,
+  MAP,
+  NEGATIVE,
+  SIMPLE,
+  SIMPLE_VALUES,
+  TAG,
+  TEXT,
+  UNSIGNED,
+  argumentSize,
+  byWireOrder,
+} from "./cbor-writer.ts";
+
+/** A value that has a canonical encoding. Integers outside the safe range are bigints. */
+export type CborValue =
+  | null
+  | boolean
+  | number
+  | bigint
+  | string
+  | Uint8Array
+  | readonly CborValue[]
+  | { readonly [key: string]: CborValue };
+
+/** The bytes are valid CBOR, but not canonical. */
+export class NotCanonical extends Error {}
+
+const UNDEFINED = SIMPLE | 23;
+const INDEFINITE = 31;
+const MAX_SAFE = BigInt(Number.MAX_SAFE_INTEGER);
+/** Up to this length, ASCII text is faster to build without the decoder. */
+const SHORT_TEXT = 12;
+const utf8 = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
+
+export class CborReader {
+  readonly #bytes: Uint8Array;
+  readonly #isStrict: boolean;
+  #at = 0;
+
+  /**
+   * @param isStrict whether only the canonical encoding is read. Otherwise keys come in any order and lengths in any
+   *   size, tags are ignored, `undefined` fields are absent, and floats are read as `null`
+   */
+  constructor(bytes: Uint8Array, isStrict: boolean) {
+    // A Node buffer's `slice` returns a view, not a copy.
+    this.#bytes = new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.byteLength);
+    this.#isStrict = isStrict;
+  }
+
+  /**
+   * The one value in the bytes: a frozen copy that shares no memory with them.
+   *
+   * @param maxDepth deepest nesting of arrays and maps
+   * @throws NotCanonical, or any Error for bytes that are no value
+   */
+  read(maxDepth: number): CborValue {
+    const value = this.#next(maxDepth);
+    if (this.#at < this.#bytes.length) throw new Error("bytes follow the value");
+    return value;
+  }
+
+  /** Takes a byte or more, so that the number of items that an array announces costs nothing. */
+  #next(depth: number): CborValue {
+    const first = this.#byte();
+    const [major, minor] = [first & SIMPLE, first & INDEFINITE];
+    if (major === SIMPLE) return this.#simple(minor);
+    if (major === TAG && this.#isStrict) throw new Error("a tag is not read");
+    const argument = this.#argument(major, minor);
+    if (major === UNSIGNED) return argument;
+    if (major === NEGATIVE) return narrowed(-1n - BigInt(argument));
+    const length = Number(argument);
+    if (major === TEXT) return this.#text(length);
+    if (major === BYTES) return this.#bytes.slice(this.#skip(length), this.#at);
+    if (depth === 0) throw new Error("values nested too deep");
+    if (major === MAP) return this.#record(length, depth - 1);
+    if (major !== ARRAY) return this.#next(depth - 1);
+    const items: CborValue[] = [];
+    while (items.length < length) items.push(this.#next(depth - 1));
+    return Object.freeze(items);
+  }
+
+  #simple(minor: number): CborValue {
+    const value = SIMPLE_VALUES[minor - 20];
+    if (value !== undefined) return value;
+    if (this.#isStrict || minor < 23 || minor > 27)
+      throw new Error("a float or simple value is not read");
+    if (minor > 23) this.#skip(1 << (minor - 24));
+    return null;
+  }
+
+  #argument(major: number, minor: number): number | bigint {
+    if (minor < 24) return minor;
+    if (minor === INDEFINITE && major >= BYTES)
+      throw new NotCanonical("a value of indefinite length");
+    if (minor > 27) throw new Error("a reserved kind of argument");
+    const size = 1 << (minor - 24);
+    const argument =
+      size === 8
+        ? narrowed((BigInt(this.#unsigned(4)) << 32n) + BigInt(this.#unsigned(4)))
+        : this.#unsigned(size);
+    if (this.#isStrict && argumentSize(argument) < size)
+      throw new NotCanonical("an integer or a length that has a shorter form");
+    return argument;
+  }
+
+  #unsigned(size: number): number {
+    let value = 0;
+    for (let count = 0; count < size; count += 1) value = value * 256 + this.#byte();
+    return value;
+  }
+
+  #text(length: number): string {
+    const start = this.#skip(length);
+    let text = "";
+    for (let at = start; length <= SHORT_TEXT && at < this.#at; at += 1) {
+      const byte = this.#bytes[at] ?? 0;
+      if (byte > 0x7f) break;
+      text += String.fromCharCode(byte);
+    }
+    if (text.length === length) return text;
+    return utf8.decode(this.#bytes.subarray(start, this.#at));
+  }
+
+  #record(length: number, depth: number): CborValue {
+    const record: Record<string, CborValue> = {};
+    let last: string | undefined;
+    for (let count = 0; count < length; count += 1) {
+      const key = this.#next(0);
+      if (typeof key !== "string") throw new Error("a map key that is not text");
+      if (this.#isStrict && last !== undefined && byWireOrder(last, key) >= 0)
+        throw new NotCanonical("keys out of order");
+      last = key;
+      const isAbsent = this.#bytes[this.#at] === UNDEFINED;
+      const value = this.#next(depth);
+      // A key `__proto__` is an ordinary key, too.
+      if (key === "__proto__") Object.defineProperty(record, key, { value, enumerable: true });
+      else if (!isAbsent) record[key] = value;
+    }
+    return Object.freeze(record);
+  }
+
+  #byte(): number {
+    return this.#bytes[this.#skip(1)] ?? 0;
+  }
+
+  /** @returns where the skipped bytes start */
+  #skip(count: number): number {
+    const start = this.#at;
+    this.#at += count;
+    if (this.#at > this.#bytes.length) throw new Error("the value is cut short");
+    return start;
+  }
+}
+
+function narrowed(value: bigint): number | bigint {
+  return value <= MAX_SAFE && value >= -MAX_SAFE ? Number(value) : value;
+}

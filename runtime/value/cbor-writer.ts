@@ -1,0 +1,126 @@
+/** Writes the data model of `cbor.ts` in its canonical encoding. */
+import { ProtocolError } from "../../dsl/errors.ts";
+import { isPlainObject } from "./plain.ts";
+
+const MAX_UINT64 = 2n ** 64n - 1n;
+const utf8 = new TextEncoder();
+
+/** The major types (RFC 8949, section 3.1), as the high bits of an item's first byte. */
+export const UNSIGNED = 0x00;
+export const NEGATIVE = 0x20;
+export const BYTES = 0x40;
+export const TEXT = 0x60;
+export const ARRAY = 0x80;
+export const MAP = 0xa0;
+export const TAG = 0xc0;
+export const SIMPLE = 0xe0;
+
+/** The simple values 20, 21 and 22. */
+export const SIMPLE_VALUES: readonly (boolean | null)[] = [false, true, null];
+
+export class CborWriter {
+  #bytes = new Uint8Array(512);
+  #length = 0;
+
+  finish(): Uint8Array {
+    return this.#bytes.slice(0, this.#length);
+  }
+
+  /** @throws ProtocolError `InvalidInput` for a value outside the data model, or nested deeper than `depth` */
+  write(value: unknown, depth: number): void {
+    if (typeof value === "string") return this.#text(value);
+    if (typeof value === "number" || typeof value === "bigint") return this.#integer(value);
+    if (typeof value === "boolean" || value === null)
+      return this.#head(SIMPLE, 20 + SIMPLE_VALUES.indexOf(value));
+    if (value instanceof Uint8Array) return this.#string(BYTES, value);
+    if (typeof value !== "object") throw unfit(`a value of type ${typeof value}`);
+    if (depth === 0) throw unfit("values nested too deep");
+    if (Array.isArray(value)) {
+      this.#head(ARRAY, value.length);
+      for (const item of value) this.write(item, depth - 1);
+      return;
+    }
+    if (!isPlainObject(value)) throw unfit("an object that is not a plain record");
+    const keys = Object.keys(value).sort(byWireOrder);
+    this.#head(MAP, keys.length);
+    for (const key of keys) {
+      this.#text(key);
+      this.write(value[key], depth - 1);
+    }
+  }
+
+  #integer(value: number | bigint): void {
+    if (typeof value === "number" && !Number.isSafeInteger(value))
+      throw unfit("a number that is not a safe integer");
+    const argument = value >= 0 ? value : -1n - BigInt(value);
+    if (argument > MAX_UINT64) throw unfit("an integer of more than 64 bits");
+    this.#head(value >= 0 ? UNSIGNED : NEGATIVE, argument);
+  }
+
+  #text(text: string): void {
+    if (!isAscii(text)) {
+      // UTF-8 has no lone surrogates: encoding one would replace it and merge distinct strings.
+      if (/\p{Surrogate}/u.test(text)) throw unfit("text with half of a surrogate pair");
+      return this.#string(TEXT, utf8.encode(text));
+    }
+    this.#head(TEXT, text.length);
+    const start = this.#reserve(text.length);
+    const bytes = this.#bytes;
+    for (let at = 0; at < text.length; at += 1) bytes[start + at] = text.charCodeAt(at);
+  }
+
+  #string(major: number, content: Uint8Array): void {
+    this.#head(major, content.length);
+    const start = this.#reserve(content.length);
+    this.#bytes.set(content, start);
+  }
+
+  #head(major: number, argument: number | bigint): void {
+    const size = argumentSize(argument);
+    const start = this.#reserve(1 + size);
+    const bytes = this.#bytes;
+    bytes[start] = major | (size === 0 ? Number(argument) : 24 + Math.log2(size));
+    if (size === 8) new DataView(bytes.buffer).setBigUint64(start + 1, BigInt(argument));
+    else
+      for (let at = 0; at < size; at += 1) bytes[start + size - at] = Number(argument) >>> (8 * at);
+  }
+
+  /** @returns where the reserved bytes start */
+  #reserve(count: number): number {
+    const start = this.#length;
+    this.#length += count;
+    if (this.#length > this.#bytes.length) {
+      const larger = new Uint8Array(2 * this.#length);
+      larger.set(this.#bytes);
+      this.#bytes = larger;
+    }
+    return start;
+  }
+}
+
+/** The bytes that follow an item's first one in the shortest form of its argument. */
+export function argumentSize(argument: number | bigint): number {
+  if (argument < 24) return 0;
+  return argument < 2 ** 8 ? 1 : argument < 2 ** 16 ? 2 : argument < 2 ** 32 ? 4 : 8;
+}
+
+/** The bytewise order of encoded keys (RFC 8949, section 4.2.1). Each starts with its length. */
+export function byWireOrder(a: string, b: string): number {
+  if (isAscii(a) && isAscii(b)) return a.length - b.length || (a < b ? -1 : Number(a > b));
+  const [left, right] = [utf8.encode(a), utf8.encode(b)];
+  const at = left.findIndex((byte, index) => byte !== right[index]);
+  return left.length - right.length || (left[at] ?? 0) - (right[at] ?? 0);
+}
+
+function isAscii(text: string): boolean {
+  for (let at = 0; at < text.length; at += 1) if (text.charCodeAt(at) > 0x7f) return false;
+  return true;
+}
+
+function unfit(what: string): ProtocolError {
+  return new ProtocolError({
+    code: "InvalidInput",
+    what: `${what} has no canonical encoding here`,
+    todo: "use integers, text, bytes, booleans, null, arrays and records of these",
+  });
+}
