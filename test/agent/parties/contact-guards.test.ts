@@ -1,5 +1,5 @@
 /** What a device refuses from contacts, from its own disk and from its caller. */
-import { describe, expect, it } from "vitest";
+import { describe, expect, it, vi } from "vitest";
 import { parseCard, signCard } from "../../../agent/parties/contacts/card.ts";
 import { ContactOutbox } from "../../../agent/parties/contacts/contact-outbox.ts";
 import { InboxReader } from "../../../agent/parties/contacts/inbox.ts";
@@ -246,6 +246,19 @@ describe("an open session", () => {
     expect(party.open).toEqual([]);
   });
 
+  it("counts as joined while its role runs, even before the role's first event", async () => {
+    const party = await invited();
+    const session = party.sessions.open.get(tea.tag);
+    const protocol = protocolOf({
+      ann: scriptOf("ann", say("Hi", "hi")),
+      shop: scriptOf("shop", hear("Hi", "ann")),
+    });
+    expect(session?.isUnsolicited).toBe(true);
+    session?.agent.join(await session.agent.invitations(protocol).next(), {});
+    expect(session?.isUnsolicited).toBe(false);
+    await party.sessions.close();
+  });
+
   it("is not archived after close", async () => {
     const party = await invited();
     await party.settle();
@@ -383,6 +396,34 @@ describe("an outbox", () => {
     expect(party.relay.hasClients("shop.invalid")).toBe(false);
   });
 
+  it("does not connect again if it closes between two messages", async () => {
+    const party = new ContactParty(ann);
+    const events = [tea.opened()];
+    const box = outbox(party, events);
+    box.flush();
+    while (sent(party).length === 0) {
+      await new Promise((resolve) => setImmediate(resolve));
+      party.relay.deliver();
+    }
+    events.push(tea.said(ann));
+    await box.close();
+    await party.settle();
+    expect(party.relay.hasClients("shop.invalid")).toBe(false);
+  });
+
+  it("puts all that is due into one message when the relay is back", async () => {
+    const party = new ContactParty(ann);
+    const events = [tea.opened()];
+    const box = outbox(party, events);
+    party.relay.down.add("shop.invalid");
+    box.flush();
+    for (let turn = 0; turn < 20; turn += 1) await party.settle();
+    events.push(tea.aborted(ann));
+    party.relay.down.clear();
+    while (box.sending !== undefined) await party.settle();
+    expect(sent(party)).toHaveLength(1);
+  });
+
   it("reports a server without inboxes once, and nothing because of close", async () => {
     const party = new ContactParty(ann);
     const connect = (url: string) =>
@@ -409,8 +450,12 @@ describe("an inbox", () => {
     const logs = party.relay.connect(() => true, url).logs?.();
     for (const text of ["a", "b"]) void logs?.append(channel, new TextEncoder().encode(text));
     const group: ConstructorParameters<typeof InboxReader>[0]["group"] = new Set();
+    const client = party.relay.connect(() => true, url);
+    // A real client stays connected for a moment after `close`.
+    vi.spyOn(client, "close").mockResolvedValue();
     const reader = new InboxReader({
       ...party.context,
+      access: { connect: () => client },
       url,
       channel,
       group,
