@@ -24,7 +24,7 @@ export interface MailboxOptions {
   readonly time: TimeSource;
   /** Told of the first message in a newer format. */
   readonly onError?: (error: unknown) => void;
-  /** Called for each message with news, until the mailbox has caught up. */
+  /** Called for each older message, until the mailbox has caught up. */
   readonly onPiece?: () => void;
 }
 
@@ -34,7 +34,7 @@ const FULL = 128;
 /** Its own events a device posts in the next epoch, and those of others when they have had the time to. */
 const OWN_AFTER = 1;
 const OTHERS_AFTER = 5;
-/** Automerge does not say when a document is complete. Epochs without news stand for that, more if none has come. */
+/** Automerge does not say when a document is complete. Epochs without older messages stand for that, more if none has come. */
 const [QUIET, QUIET_IF_EMPTY] = [2, 5];
 
 export class Mailbox {
@@ -59,8 +59,9 @@ export class Mailbox {
   #cancelTimer: () => void = () => undefined;
   /** Whether the last log has delivered a message. */
   isLoaded = false;
-  /** The epoch of the last news or of the connection, until the mailbox has caught up. */
+  /** The epoch of the connection or of the last older message, until the mailbox has caught up. */
   #quietSince: number | undefined;
+  #connectedAt = 0;
   #isAwake = false;
   #isClosed = false;
 
@@ -85,7 +86,7 @@ export class Mailbox {
   }
 
   noteConnection(): void {
-    this.#quietSince = this.#in(0);
+    this.#quietSince = this.#connectedAt = this.#in(0);
   }
 
   /** Sends off what this device has just written: it may not be on again for days. */
@@ -145,16 +146,19 @@ export class Mailbox {
     const events = readBatch(opened);
     if (events === undefined) return this.#reportNewer(opened);
     const hashes = events.map(eventHash);
-    if (hashes.some((hash) => !this.#posted.has(hash))) this.#noteNews();
+    if (hashes.some((hash) => !this.#posted.has(hash))) this.#readAt = this.#in(0);
     for (const hash of hashes) this.#markPosted(hash);
     this.#unstored.push(events);
     this.#store();
+    if (this.isBehind()) this.#noteBacklog(hashes);
   }
 
-  #noteNews(): void {
-    this.#readAt = this.#in(0);
-    if (!this.isBehind()) return;
-    this.#quietSince = this.#readAt;
+  /** The current traffic of a busy account does not prolong the wait. */
+  #noteBacklog(hashes: readonly string[]): void {
+    const isOld = (hash: string): boolean =>
+      (this.#options.ledger.find(hash)?.epoch ?? 0) < this.#connectedAt;
+    if (!hashes.some(isOld)) return;
+    this.#quietSince = this.#in(0);
     this.#options.onPiece?.();
   }
 

@@ -1,7 +1,13 @@
 import { describe, expect, it, vi } from "vitest";
+import { AccountBacklog } from "../../../agent/home/backlog.ts";
 import { RelayBacklog } from "../../../agent/network/backlog.ts";
-import { virtualClock } from "../../../runtime/index.ts";
-import { sleep } from "../../runtime/scripts.ts";
+import { present } from "../../../dsl/present.ts";
+import { MemoryLedger, virtualClock } from "../../../runtime/index.ts";
+import type { SignedEvent } from "../../../runtime/index.ts";
+import { rosterOf } from "../../../runtime/parties/roster.ts";
+import { forge } from "../../runtime/forge.ts";
+import { Said, sessionOf, sleep } from "../../runtime/scripts.ts";
+import { makeDevice } from "../../runtime/stage.ts";
 import { KINDS, Shop } from "./shop.ts";
 import type { Kind } from "./shop.ts";
 
@@ -117,6 +123,50 @@ describe.each(KINDS)("a shop (%s)", (kind) => {
     expect(shop.charges).toEqual([]);
     expect(world.home("shop").receipt(run.session.id).outcome.status).toBe("aborted");
   });
+});
+
+it("a shop reads an Automerge mailbox before it acts", async () => {
+  const shop = await Shop.create("account", [sleep("Pack", 1)]);
+  const { world } = shop;
+  const connect = world.relay.connect.bind(world.relay);
+  world.relay.connect = (...given) => Object.assign(connect(...given), { logs: () => undefined });
+  await world.close("customer", "shop");
+  for (const name of ["customer", "shop"]) await shop.reopen(name);
+  await world.pass(20);
+  const run = shop.order({ pace: 20 });
+  await world.pass(5);
+  await world.close("shop");
+  run.cancel();
+  await world.close("customer");
+  await world.pass(60);
+  world.relay.paging = { messages: 1, epochs: 1 };
+  await shop.reopen();
+  await world.pass(60);
+  expect(shop.charges).toEqual([]);
+  expect(world.home("shop").receipt(run.session.id).outcome.status).toBe("aborted");
+});
+
+it("an event that has overtaken another holds sessions back until that arrives, for a bounded time", () => {
+  const [time, alice] = [virtualClock(), makeDevice("alice")];
+  const roster = rosterOf([{ id: alice.id, key: alice.signing.publicKey }]);
+  const [ledger, session] = [new MemoryLedger(roster), sessionOf(roster, { a: alice.id })];
+  const events: SignedEvent[] = [];
+  for (let nonce = 0; nonce < 6; nonce += 1) {
+    const place = { nonce, ...present({ previous: events.at(-1)?.hash }) };
+    events.push(forge(alice, session, `Say${nonce}`, Said, { text: "" }, place));
+  }
+  const backlog = new AccountBacklog(ledger, time);
+  backlog.follow(undefined);
+  const isUnreadAfter = (at: number): boolean => {
+    ledger.receive(
+      events.slice(at, at + 1).map(({ bytes }) => bytes),
+      [],
+    );
+    return backlog.isUnread();
+  };
+  expect([1, 0, 3].map(isUnreadAfter)).toEqual([true, false, true]);
+  time.advance(5);
+  expect([backlog.isUnread(), isUnreadAfter(5)]).toEqual([false, false]);
 });
 
 /** A relay that answers each read after so many seconds. */

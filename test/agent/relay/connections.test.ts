@@ -31,7 +31,7 @@ async function throughProxy() {
       await sleep(1);
     }
   };
-  return { relay, proxy, client, time, pass };
+  return { relay, proxy, client, time, clock, pass };
 }
 
 it("carries a megabyte each way at 128 kbit/s on one connection", async () => {
@@ -55,6 +55,27 @@ it("replaces a half-open connection at both ends, and resends", async () => {
   await appended;
   await pass(170);
   expect(await (await relay.get("/metrics")).text()).toContain('connections{protocol="log"} 1\n');
+});
+
+it("revives a silent connection at once, and leaves a live one alone", async () => {
+  const { proxy, client, clock } = await throughProxy();
+  client.revive();
+  expect(client.isConnected()).toBe(true);
+  proxy.stall();
+  const reading = readAll(client, "c");
+  clock.advance(1000);
+  client.revive();
+  await reading;
+  expect([proxy.connections(), client.errors]).toEqual([2, []]);
+});
+
+it("delivers a last message at close, although its connection is dead", async () => {
+  const { relay, proxy, client, clock } = await throughProxy();
+  proxy.stall();
+  const [appended, closed] = [client.append("c", bytesOf("cancel")), client.close()];
+  clock.advance(1500);
+  await Promise.all([appended, closed]);
+  expect((await readAll(clientOf(relay.url), "c")).texts).toEqual(["cancel"]);
 });
 
 it("keeps a client whose timers do not fire", async () => {
