@@ -1,5 +1,4 @@
 /** The object that an application uses: one device of an account, with its folder and its connections. */
-import { ProtocolError } from "../../dsl/errors.ts";
 import type { GivenParams, Protocol } from "../../dsl/protocol.ts";
 import type { Participants } from "../../dsl/role.ts";
 import type { CountedValues, DerivedKey, DkdRequest, Link } from "../../protocols/index.ts";
@@ -34,7 +33,6 @@ import type {
 } from "../account/options.ts";
 import type { DeviceInvitation } from "../network/invitation.ts";
 import type { DeviceNetwork } from "../network/network.ts";
-import { mayHaveStarted } from "../disk/storage.ts";
 import { closeTimeoutMs, drainEffects } from "./drain.ts";
 import { requireAdoptable, watchForks } from "./forks.ts";
 import { Handlers } from "./handlers.ts";
@@ -194,8 +192,7 @@ export class Home {
    */
   async lost(id: string, options: LostOptions = {}): Promise<void> {
     const { LossReporter } = await loadOnDemand();
-    const reporter = new LossReporter(this.#open, this.#losses);
-    return this.#change(this.#open.ready(), () => reporter.remove(id, options));
+    return this.#open.mayComplete(new LossReporter(this.#open, this.#losses).remove(id, options));
   }
 
   /**
@@ -224,7 +221,7 @@ export class Home {
     requireAdoptable(this.#open, roster);
     // A restored device does the same when it has caught up.
     if (this.#open.catchUp === undefined) beforeAdopting(this.#open, roster.constitution);
-    await this.#open.adopt(roster);
+    await this.#open.mayComplete(this.#open.adopt(roster));
   }
 
   /** Generates a key that `threshold` of the members use together. `derive` uses `dkd`, and `sign` uses `sig`. */
@@ -343,7 +340,8 @@ export class Home {
    * @throws ProtocolError `Outdated` if a member has not been upgraded, `InvalidState` or `Timeout` if a relay is unreachable
    */
   async moveRelay(url: string, options: { readonly signal?: AbortSignal } = {}): Promise<void> {
-    return (await loadOnDemand()).moveRelay(this.#open, url, options.signal);
+    const { moveRelay } = await loadOnDemand();
+    return this.#open.mayComplete(moveRelay(this.#open, url, options.signal));
   }
 
   /**
@@ -366,19 +364,11 @@ export class Home {
     return this.#closing;
   }
 
-  /** Runs an operation that other devices, or this one after a restart, can complete once it has begun. */
   async #change<T>(
     ready: Promise<AccountDevice>,
     call: (account: AccountDevice) => Promise<T>,
   ): Promise<T> {
-    const account = await ready;
-    try {
-      return await call(account);
-    } catch (error) {
-      const isStorage = error instanceof ProtocolError && error.code === "Storage";
-      if (!isStorage || this.#open.catchUp !== undefined) throw error;
-      throw mayHaveStarted(error, "the operation may have started, and may still complete");
-    }
+    return this.#open.mayComplete(call(await ready));
   }
 
   async #loadInvitations(): Promise<DeviceInvitations> {

@@ -65,7 +65,7 @@ export class DeviceInvitations {
       for (;;) {
         const { keeper, constitution } = await open.ready();
         try {
-          return await keeper.change({ add: [member] }, pending);
+          return await open.mayComplete(keeper.change({ add: [member] }, pending));
         } catch (error) {
           // If another change came first, this one is proposed on top of it.
           if (pending.signal.aborted || open.ledger.state.constitution.hash === constitution.hash)
@@ -127,7 +127,7 @@ export class DeviceInvitations {
       await open.account.recover({ add, remove, threshold: 1, signal });
       await open.account.recovered({ signal });
     };
-    const recovered = recover();
+    const recovered = open.mayComplete(recover());
     recovered.catch(() => undefined);
     return { ...invitation, recovered };
   }

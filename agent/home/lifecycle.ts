@@ -1,6 +1,7 @@
 /** An open device: it starts its parts, catches up after a restore, adopts rosters and closes. */
 import { ProtocolError } from "../../dsl/errors.ts";
 import type { AccountRoster, SignedEvent, TimeSource } from "../../runtime/index.ts";
+import { recentSessions } from "../../runtime/ledger/live.ts";
 import { VotingMemory } from "../../runtime/membership/voting-memory.ts";
 import { eraseLeftOver } from "../../runtime/session/journal/erase.ts";
 import { reportOrphan } from "../../runtime/session/journal/orphan.ts";
@@ -10,6 +11,7 @@ import { waitUntil } from "../../runtime/time/wait-until.ts";
 import { voterIds } from "../account/calls.ts";
 import { AccountDevice } from "../account/device.ts";
 import { afterRestoring } from "../account/recovery-set/lost-history.ts";
+import { mayHaveStarted } from "../disk/storage.ts";
 import type { DeviceNetwork } from "../network/network.ts";
 import type { RelayConnection } from "../network/relay.ts";
 import type { ChannelState } from "../network/room/account-room.ts";
@@ -122,7 +124,7 @@ export class OpenDevice {
         closers,
       );
       backlog.follow(open.relay);
-      open.#eraseEnded().catch(options.onError);
+      open.#eraseExpired().catch(options.onError);
       return open;
     } catch (error) {
       await (open?.close() ?? closeAll(closers));
@@ -222,6 +224,18 @@ export class OpenDevice {
     await this.until(() => storedSets.isComplete, CONNECT_WAIT);
   }
 
+  /** For an operation that other devices, or this one after a restart, can complete although the disk failed. */
+  async mayComplete<T>(operation: Promise<T>): Promise<T> {
+    try {
+      return await operation;
+    } catch (error) {
+      const isStorage = error instanceof ProtocolError && error.code === "Storage";
+      // A restored device refuses before it writes.
+      if (!isStorage || error.reason !== undefined || this.catchUp !== undefined) throw error;
+      throw mayHaveStarted(error, "the operation may have started, and may still complete");
+    }
+  }
+
   requireOpen(): void {
     if (this.closing.aborted)
       throw new ProtocolError({
@@ -284,13 +298,16 @@ export class OpenDevice {
     return closeAll(this.#closers);
   }
 
-  /** The backlog can show that a session has expired while the device was closed. Its orphans are reported then. */
-  async #eraseEnded(): Promise<void> {
-    const { device, ledger, closing } = this;
+  /** Reports the orphans of sessions that expired while the device was closed, for which no abort may ever arrive. */
+  async #eraseExpired(): Promise<void> {
+    const { device, ledger, time, closing } = this;
     const backlog = this.#backlog;
     await waitUntil(() => !backlog.isUnread(), { watch: backlog.watch, signal: closing });
     if (closing.aborted || this.catchUp !== undefined) return;
-    await drive(eraseLeftOver({ device, ledger, effects: this.account.agent.effects }));
+    const expired = recentSessions(ledger)
+      .filter(({ status, expires = Infinity }) => status === "TimedOut" || expires <= time.epoch())
+      .map((session) => ({ ...session, status: "TimedOut" as const }));
+    await drive(eraseLeftOver({ device, ledger, effects: this.account.agent.effects }, expired));
   }
 
   /** A backup from this run is then detected even if it is restored in place. */

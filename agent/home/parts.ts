@@ -1,4 +1,5 @@
 /** The storage and the connections of an open device. */
+import { ProtocolError } from "../../dsl/errors.ts";
 import { present } from "../../dsl/present.ts";
 import type { Channel, Device, MemoryLedger } from "../../runtime/index.ts";
 import type { Disk } from "../../runtime/store/files.ts";
@@ -9,6 +10,7 @@ import { reportDamage, reportMissingKeys, reportMissingLedger } from "../disk/da
 import { keptDevice } from "../disk/kept-device.ts";
 import type { KeyStore } from "../disk/key-store.ts";
 import { positionStore } from "../disk/positions.ts";
+import { mayHaveStarted } from "../disk/storage.ts";
 import type { Signals } from "../network/data-channel.ts";
 import { readAddress } from "../network/pasted.ts";
 import { ROOM_KEY_BYTES } from "../network/place.ts";
@@ -106,7 +108,15 @@ export async function openStorage(options: HomeOptions, closers: Closers): Promi
     if ((passphrase ?? "") !== "") enableLedgerEncryption(store);
     retireLedgerKeys(store);
     store.setPassphrase(passphrase);
-    rekey(ledgerKeys(store, random, passphrase !== null));
+    try {
+      rekey(ledgerKeys(store, random, passphrase !== null));
+    } catch (error) {
+      if (!(error instanceof ProtocolError) || error.code !== "Storage") throw error;
+      throw mayHaveStarted(
+        error,
+        `${folder} has the new passphrase, but its ledger is not rewritten`,
+      );
+    }
   };
   const isWhole = report.lost === 0 && report.incarnation > 1;
   return { setPassphrase, isWhole, disk, store, device, ledger, marks, saved: () => account, save };

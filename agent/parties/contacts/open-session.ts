@@ -155,12 +155,15 @@ export class OpenSession {
     while (this.agent.playing.length > 0)
       await Promise.allSettled(this.agent.playing.map(({ result }) => result));
     const isOver = this.#isOver();
-    if (isOver && !this.signal.aborted) {
+    const isExpired = time.epoch() >= (party.session?.expires ?? Infinity);
+    if ((isOver || isExpired) && !this.signal.aborted) {
       // A restart looks only at open sessions, so this one stays open until its orphans are reported.
       await this.#eraseRoles().catch(onError);
       await this.agent.effects.drained();
     }
     this.#isChecking = false;
+    // A role may have started or ended meanwhile.
+    if (this.agent.playing.length > 0 || isOver !== this.#isOver()) return this.#check();
     this.#cancelTimer?.();
     if (this.signal.aborted) return;
     if (!isOver && !this.isUnsolicited) return;

@@ -134,6 +134,24 @@ describe.each(KINDS)("a charge (%s)", (kind) => {
   });
 });
 
+it.each(KINDS)(
+  "a charge (%s) is reported after its session has expired, although nobody aborts it",
+  async (kind) => {
+    const shop = await Shop.create(kind);
+    const { world } = shop;
+    shop.serve();
+    shop.charged = () => world.sleep(5);
+    shop.order({ expires: world.clock.now + 100 });
+    await world.until(() => shop.charges.length > 0);
+    await world.close("customer", "shop");
+    await world.pass(200);
+    const orphans: Reported[] = [];
+    await world.open("shop", { onOrphan: (orphan) => void orphans.push(orphan) });
+    await world.settle();
+    expect(orphans).toMatchObject([{ status: "answered", resumes: false }]);
+  },
+);
+
 it("refuses an invalid closeTimeout when it opens", async () => {
   const { world } = await Shop.create("account");
   const options = { ...world.device("shop").options(), time: virtualClock(), closeTimeout: -1 };

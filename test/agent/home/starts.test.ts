@@ -1,5 +1,7 @@
 import { describe, expect, it } from "vitest";
+import type { Home } from "../../../agent/index.ts";
 import type { ProtocolError } from "../../../dsl/errors.ts";
+import { changedByHand } from "../../../runtime/index.ts";
 import { World } from "../world/world.ts";
 import { KINDS, Shop } from "./shop.ts";
 
@@ -90,13 +92,17 @@ describe.each(KINDS)("a start (%s)", (kind) => {
   });
 });
 
-it("an account operation that fails on the disk says that it may still complete", async () => {
+it.each<[string, (home: Home) => Promise<unknown>]>([
+  ["makeKey", (home) => home.makeKey("dkd", { members: ["laptop", "phone"], threshold: 2 })],
+  ["moveRelay", (home) => home.moveRelay("ws://moved.invalid")],
+  ["adopt", (home) => home.adopt(changedByHand(home.account.agent.ledger, { remove: ["phone"] }))],
+  ["setPassphrase", (home) => home.setPassphrase(null)],
+])("%s says that it may have started if the ledger cannot be written", async (_, call) => {
   const world = new World();
   const laptop = await world.account(["laptop", "phone"]);
-  let writes = 0;
-  world.device("laptop").failsWrite = () => (writes += 1) > 2;
-  const making = laptop.makeKey("dkd", { members: ["laptop", "phone"], threshold: 2 });
-  await expect(world.run(making)).rejects.toMatchObject({
+  await world.settle();
+  world.device("laptop").failsWrite = (operation) => operation === "append";
+  await expect(world.run(call(laptop), 600)).rejects.toMatchObject({
     code: "Storage",
     reason: "MayHaveStarted",
   });
