@@ -95,7 +95,7 @@ export class ClientSession {
     const party = this.#joined?.link.party;
     if (party?.session === undefined) return undefined;
     await this.#until(() => false);
-    const { makeReceipt } = await import("../../../runtime/receipt/make.ts");
+    const { makeReceipt } = await import("./client-receipt.ts");
     return makeReceipt(party.ledger, party.session.id);
   }
 
