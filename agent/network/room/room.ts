@@ -3,9 +3,8 @@
  * relay sees how much is said, and when; it can read and forge nothing.
  */
 import { xchacha20poly1305 } from "@noble/ciphers/chacha.js";
-import bs58 from "bs58";
 import { ProtocolError } from "../../../dsl/errors.ts";
-import { concatBytes, sha256 } from "../../../runtime/crypto/hash.ts";
+import { concatBytes, sha256, toHex } from "../../../runtime/crypto/hash.ts";
 import { hkdf } from "../../../runtime/crypto/kdf.ts";
 import type { RandomBytes } from "../../../dsl/action.ts";
 import { ROOM_KEY_BYTES } from "../place.ts";
@@ -35,7 +34,7 @@ export class Room {
   document(name: string): string {
     const id = hkdf(this.#key, name, "aura/room/document/v1", 16);
     // Base58Check. Its package would add a second SHA-256 implementation to every page.
-    return bs58.encode(Uint8Array.of(...id, ...sha256(sha256(id)).subarray(0, 4)));
+    return base58(Uint8Array.of(...id, ...sha256(sha256(id)).subarray(0, 4)));
   }
 
   seal(message: Uint8Array): Uint8Array {
@@ -56,4 +55,14 @@ export class Room {
   #cipher(nonce: Uint8Array) {
     return xchacha20poly1305(this.#messageKey, nonce);
   }
+}
+
+const BASE58 = "123456789ABCDEFGHJKLMNPQRSTUVWXYZabcdefghijkmnopqrstuvwxyz";
+
+/** Bitcoin's Base58, in which each leading zero byte is a `1`. */
+function base58(bytes: Uint8Array): string {
+  let text = "";
+  for (let rest = BigInt(`0x${toHex(bytes)}`); rest > 0n; rest /= 58n)
+    text = BASE58.charAt(Number(rest % 58n)) + text;
+  return "1".repeat(bytes.findIndex((byte) => byte !== 0)) + text;
 }
