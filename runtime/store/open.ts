@@ -17,6 +17,7 @@ import { type LedgerKeys, RecordCodec } from "./codec.ts";
 import { type StoredLedger, loadLedger } from "./stored-ledger.ts";
 import { type FileLength, encodeState, storedRefusal } from "./schema.ts";
 import { refuseDowngrade } from "./other-formats.ts";
+import { archiveFinished } from "../ledger/archive/retire.ts";
 
 export interface OpenLedgerOptions {
   readonly roster: AccountRoster;
@@ -288,7 +289,7 @@ class FolderLedger {
   #checkpoint(): void {
     if (this.#upkeep === undefined) return;
     try {
-      this.ledger.history.archiveFinished(this.#upkeep.policy(this.ledger));
+      archiveFinished(this.ledger.history, this.#upkeep.policy(this.ledger));
       if (this.#archive.damage !== undefined) throw this.#archive.damage;
       this.#replaceLog();
     } catch (cause) {

@@ -20,6 +20,7 @@ import { epochsOf } from "../../../runtime/time/durations.ts";
 import { type AccountContext, onClose, onlineMembers } from "../context.ts";
 import type { DueWork } from "../reconcile.ts";
 import { keptByAccount } from "./keep.ts";
+import { canExpire, expirable } from "../../../runtime/ledger/archive/retire.ts";
 
 const [HOUR, DAY] = [3600, 86_400];
 
@@ -126,7 +127,7 @@ class Retention {
   async #vote(manifest: SignedEvent, before: number): Promise<void> {
     const { ledger, time, keeper } = this.#context;
     await keeper.vote(() =>
-      this.#history.canExpire(manifest, before, keptByAccount(ledger, time.epoch()))
+      canExpire(this.#history, manifest, before, keptByAccount(ledger, time.epoch()))
         ? { type: "CommitSnapshot", payload: expiryVote(manifest) }
         : undefined,
     );
@@ -134,7 +135,7 @@ class Retention {
 
   #propose(before: number): void {
     const { ledger, device, time, reconciler } = this.#context;
-    const events = this.#history.expirable(before, keptByAccount(ledger, time.epoch()));
+    const events = expirable(this.#history, before, keptByAccount(ledger, time.epoch()));
     // A backlog is worked off at once.
     this.#nextProposal = time.epoch() + (events.length > MAX_LEAVES / 2 ? 1 : DAY);
     this.#cancelTimer();

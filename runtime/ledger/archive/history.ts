@@ -5,25 +5,11 @@
 import { fromHex, toHex } from "../../crypto/hash.ts";
 import type { SignedEvent } from "../../event/envelope.ts";
 import type { EventFilter } from "../filter.ts";
-import { eventOfLeaf, leafOf } from "../snapshot.ts";
+import { eventOfLeaf } from "../snapshot.ts";
 import { unknown } from "../trails.ts";
 import { Archive, type Segment } from "./archive.ts";
-import {
-  LEAF_BYTES,
-  MANIFEST,
-  MAX_LEAVES,
-  isExpiryRoot,
-  manifestVotedFor,
-  readManifest,
-} from "./expiry.ts";
-import {
-  type KeepPolicy,
-  type Replica,
-  type Unit,
-  finishedUnits,
-  firstNeeded,
-  stepsWith,
-} from "./finished.ts";
+import { LEAF_BYTES, MANIFEST, isExpiryRoot, manifestVotedFor, readManifest } from "./expiry.ts";
+import { type Replica, firstNeeded, stepsWith } from "./finished.ts";
 import { KEY_BYTES, SortedTable } from "./table.ts";
 
 export type Link = Pick<SignedEvent, "hash" | "previous">;
@@ -38,9 +24,6 @@ interface Memory extends Pick<Replica, "state" | "ends" | "isLinked"> {
   readonly evict: (events: readonly Link[]) => void;
 }
 
-/** The latest arrivals stay in memory: more events of their sessions are probably on the way. */
-const RECENT = 64;
-
 export class History {
   readonly archive = new Archive();
   /** The leaves of expired events. */
@@ -51,11 +34,11 @@ export class History {
   readonly tables = [this.archive.events, this.archive.sessions, this.expired, this.expiredIds];
   /** Manifests in memory that are not applied, by hash. */
   readonly #manifests = new Map<string, SignedEvent>();
-  readonly #memory: Memory;
+  readonly memory: Memory;
   #mayExpire = false;
 
   constructor(memory: Memory) {
-    this.#memory = memory;
+    this.memory = memory;
   }
 
   has(hash: string): boolean {
@@ -79,19 +62,9 @@ export class History {
     );
   }
 
-  /** @throws what the store throws; then nothing has moved */
-  archiveFinished(policy: KeepPolicy): void {
-    const recent = new Set(this.#memory.events().slice(-RECENT));
-    const units = this.#finished(policy).filter(
-      ({ events }) => !events.some((event) => recent.has(event)),
-    );
-    this.archive.add(units);
-    this.#memory.evict(units.flatMap(({ events }) => events));
-  }
-
   unarchive(segment: Segment | undefined): void {
     if (segment !== undefined)
-      for (const event of this.archive.take(segment)) this.#memory.load(event);
+      for (const event of this.archive.take(segment)) this.memory.load(event);
   }
 
   /** Brings back the unit that a new event belongs to. */
@@ -114,65 +87,25 @@ export class History {
       segment.steps.map((range) => ({ ...range, segment })),
     );
     for (const { step, decided, segment } of ranges.sort((a, b) => b.decided - a.decided))
-      if (decided >= firstNeeded(this.#memory.state, step)) this.unarchive(segment);
-  }
-
-  /** The oldest finished events from before the epoch, as many as fit a manifest. */
-  expirable(before: number, policy: KeepPolicy): readonly SignedEvent[] {
-    const segments = [...this.archive.segments.values()]
-      .filter(({ oldest }) => oldest < before)
-      .sort((a, b) => b.oldest - a.oldest);
-    const old = (): readonly Unit[] => this.#finished(policy).filter(({ epoch }) => epoch < before);
-    let units = old();
-    for (
-      ;
-      segments.length > 0 && units.flatMap(({ events }) => events).length < MAX_LEAVES;
-      units = old()
-    )
-      this.unarchive(segments.pop());
-    const chosen: SignedEvent[] = [];
-    for (const { session, events } of units) {
-      if (chosen.length + events.length <= MAX_LEAVES) chosen.push(...events);
-      // A long session takes several manifests.
-      else if (chosen.length === 0 && session !== undefined) return events.slice(0, MAX_LEAVES);
-    }
-    return chosen;
-  }
-
-  /** Whether this replica holds all that the manifest lists, finished before the epoch. */
-  canExpire(manifest: SignedEvent, before: number, policy: KeepPolicy): boolean {
-    const { leaves, sessions } = readManifest(manifest);
-    const listed = new Set(leaves);
-    const isListed = (event: SignedEvent): boolean => listed.has(leafOf(event));
-    this.#unarchiveLeaves(leaves);
-    const units = this.#finished(policy).filter(
-      ({ epoch, events }) => epoch < before && events.some(isListed),
-    );
-    const ids = units.flatMap(({ session }) => session ?? []);
-    return (
-      listed.size > 0 &&
-      units.flatMap(({ events }) => events.filter(isListed)).length === leaves.length &&
-      units.every(({ session, events }) => session !== undefined || events.every(isListed)) &&
-      ids.sort().join() === sessions.toSorted().join()
-    );
+      if (decided >= firstNeeded(this.memory.state, step)) this.unarchive(segment);
   }
 
   /** Admitted manifests that have no quorum yet. */
   manifests(): readonly SignedEvent[] {
-    return [...this.#manifests.values()].filter(({ hash }) => this.#memory.get(hash) !== undefined);
+    return [...this.#manifests.values()].filter(({ hash }) => this.memory.get(hash) !== undefined);
   }
 
   /** A deletion cannot be undone, so its manifest and votes count even if their authors are removed. */
   isPermanent(event: SignedEvent): boolean {
     if (event.type !== MANIFEST) return manifestVotedFor(event) !== undefined;
     return (
-      this.expiredIds.has(event.hash) || isExpiryRoot(this.#memory.state.closedRoot(event.hash))
+      this.expiredIds.has(event.hash) || isExpiryRoot(this.memory.state.closedRoot(event.hash))
     );
   }
 
   /** Whether a former member's chain can lead through this event to others that still wait. */
   bridges(hash = ""): boolean {
-    const event = this.#memory.get(hash);
+    const event = this.memory.get(hash);
     return event === undefined ? this.has(hash) : this.isPermanent(event);
   }
 
@@ -190,22 +123,17 @@ export class History {
     const approved = this.manifests().filter((manifest) => this.isPermanent(manifest));
     for (const manifest of approved) {
       const { leaves, sessions } = readManifest(manifest);
-      this.#unarchiveLeaves(leaves);
+      this.unarchiveLeaves(leaves);
       this.#manifests.delete(manifest.hash);
       this.expired.insert(leaves.map(fromHex));
       this.expiredIds.insert([...sessions, manifest.hash].map(fromHex));
-      this.#memory.evict(leaves.map(eventOfLeaf));
+      this.memory.evict(leaves.map(eventOfLeaf));
     }
     return approved.length > 0;
   }
 
-  #unarchiveLeaves(leaves: readonly string[]): void {
+  unarchiveLeaves(leaves: readonly string[]): void {
     for (const leaf of leaves)
       this.unarchive(this.archive.segmentOf("events", eventOfLeaf(leaf).hash));
-  }
-
-  #finished(policy: KeepPolicy): readonly Unit[] {
-    const isExpired = (id: string): boolean => this.expiredIds.has(id);
-    return finishedUnits({ ...this.#memory, events: this.#memory.events(), isExpired }, policy);
   }
 }

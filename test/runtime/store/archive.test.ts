@@ -14,6 +14,7 @@ import { inProcessChannel } from "../../../runtime/sync/channel.ts";
 import { replicate } from "../../../runtime/sync/replicator.ts";
 import { sized } from "../../seed.ts";
 import { Workload, alice, bob, policy, random, roster, summary } from "./workload.ts";
+import { canExpire, expirable } from "../../../runtime/ledger/archive/retire.ts";
 
 const all = [random(32), random(32)];
 const keysOf = (current?: Uint8Array): LedgerKeys => ({ current, all, random });
@@ -227,7 +228,7 @@ describe("a ledger with an archive", () => {
 });
 
 describe("expiry", () => {
-  const propose = (workload: Workload, events = workload.ledger.history.expirable(40, policy)) =>
+  const propose = (workload: Workload, events = expirable(workload.ledger.history, 40, policy)) =>
     workload.write(bob, {
       session: toHex(random(32)),
       type: MANIFEST,
@@ -238,13 +239,13 @@ describe("expiry", () => {
   it("gets no vote for recent events, half a lock or unknown events", () => {
     const workload = new Workload(base);
     const { history } = workload.ledger;
-    const old = history.expirable(40, policy);
+    const old = expirable(history, 40, policy);
     const verdicts = [
       old,
-      history.expirable(41, policy),
+      expirable(history, 41, policy),
       old.filter(({ type }) => type !== "GrantOperationLock"),
       old.map((event) => ({ ...event, previous: first })),
-    ].map((events) => history.canExpire(propose(workload, events), 40, policy));
+    ].map((events) => canExpire(history, propose(workload, events), 40, policy));
     expect(verdicts).toEqual([true, false, false, false]);
   });
 
