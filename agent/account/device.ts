@@ -27,13 +27,15 @@ import { Derivations } from "./operations/derive.ts";
 import type { DeriveOptions } from "./operations/derive.ts";
 import { Encryption } from "./operations/encrypt.ts";
 import type { EncryptionOptions } from "./operations/encrypt.ts";
-import { Links } from "./operations/link.ts";
-import type { LinkOfferOptions, LinkOffers, OfferedLink } from "./operations/link.ts";
+import { respondToLinks } from "./operations/link-member.ts";
+import type { LinkOfferOptions, LinkOffers, Links, OfferedLink } from "./operations/link.ts";
 import { keyContext } from "./key-change/context.ts";
 import type { KeyContext } from "./key-change/context.ts";
 import { KeyChanges } from "./operations/key-changes.ts";
 import { Locks } from "./locks/locks.ts";
 import { Recoveries } from "./operations/recover.ts";
+import type { Sponsor } from "./operations/sponsor.ts";
+import { loadInitiator } from "./load-initiator.ts";
 import { Rewrap } from "./operations/rewrap.ts";
 import { Signing } from "./operations/sign.ts";
 import type { SignOptions } from "./operations/sign.ts";
@@ -89,7 +91,7 @@ export class AccountDevice {
   readonly #derivations: Derivations;
   readonly #encryption: Encryption;
   readonly #counters: Counters;
-  readonly #links: Links;
+  readonly #linkEncryption: Encryption;
   readonly #tickets: Tickets;
   readonly #rewrap: Rewrap;
   #suspension: ProtocolError | undefined;
@@ -126,8 +128,8 @@ export class AccountDevice {
     this.#signing = new Signing(context, nonces, new Encryption(context, rewrap, "statement"));
     this.#signing.respond();
     this.#derivations = new Derivations(context);
-    this.#links = new Links(this.#context, this.#signing, new Encryption(context, rewrap, "link"));
-    this.#links.respond();
+    this.#linkEncryption = new Encryption(context, rewrap, "link");
+    respondToLinks(this.#context);
     this.#counters = new Counters(context);
     this.#counters.respond();
     this.#tickets = new Tickets(context);
@@ -184,8 +186,8 @@ export class AccountDevice {
    *
    * @param keyset the key's name: `derive` uses `dkd`, and `sign` uses `sig`
    */
-  makeKey(keyset: string, sharing: NewKey): Promise<void> {
-    return this.#keyChanges.makeKey(keyset, sharing);
+  async makeKey(keyset: string, sharing: NewKey): Promise<void> {
+    return (await this.#keyChanges.requests()).makeKey(keyset, sharing);
   }
 
   /**
@@ -196,8 +198,12 @@ export class AccountDevice {
    * @param devices overrides `sharing.devices`
    * @throws ProtocolError `InvalidState` if the account has no such key, or another device has replaced it meanwhile
    */
-  replaceKey(keyset: string, sharing: SlowSharing, devices?: readonly string[]): Promise<void> {
-    return this.#keyChanges.replaceKey(keyset, sharing, devices);
+  async replaceKey(
+    keyset: string,
+    sharing: SlowSharing,
+    devices?: readonly string[],
+  ): Promise<void> {
+    return (await this.#keyChanges.requests()).replaceKey(keyset, sharing, devices);
   }
 
   /**
@@ -206,8 +212,8 @@ export class AccountDevice {
    *
    * @param devices overrides `sharing.devices`
    */
-  reshare(keyset: string, sharing: SlowSharing, devices?: readonly string[]): Promise<void> {
-    return this.#keyChanges.reshare(keyset, sharing, devices);
+  async reshare(keyset: string, sharing: SlowSharing, devices?: readonly string[]): Promise<void> {
+    return (await this.#keyChanges.requests()).reshare(keyset, sharing, devices);
   }
 
   /** Proposes a change of members or keys, and resolves with the new constitution once a quorum has voted for it. */
@@ -221,8 +227,8 @@ export class AccountDevice {
    * @param options a list is short for `{ devices }`
    * @throws ProtocolError `InvalidInput` if a threshold would have to drop below `options.threshold`
    */
-  removeDevice(id: string, options?: readonly string[] | RemovalOptions): Promise<void> {
-    return this.#keyChanges.removeDevice(id, options);
+  async removeDevice(id: string, options?: readonly string[] | RemovalOptions): Promise<void> {
+    return (await this.#keyChanges.requests()).removeDevice(id, options);
   }
 
   /**
@@ -232,12 +238,12 @@ export class AccountDevice {
    * @param devices overrides `guardians.devices`
    * @throws ProtocolError `InvalidInput` for a member that is not a guardian
    */
-  entrust(
+  async entrust(
     keyset: string | readonly string[],
     guardians: Sharing & KeyChangeOptions,
     devices?: readonly string[],
   ): Promise<void> {
-    return this.#keyChanges.entrust(keyset, guardians, devices);
+    return (await this.#keyChanges.requests()).entrust(keyset, guardians, devices);
   }
 
   /**
@@ -273,13 +279,13 @@ export class AccountDevice {
    *
    * @throws ProtocolError `Aborted` if too few guardians approve, or one of the owner's devices vetoes
    */
-  recover(recovery: NewRecovery): Promise<void> {
-    return this.#recoveries.recover(recovery);
+  async recover(recovery: NewRecovery): Promise<void> {
+    return (await this.#sponsor()).recover(recovery);
   }
 
   /** As a guardian, withdraws from any recovery that is not committed yet. A sponsor's withdrawal ends it for all. */
-  cancelRecovery(): Promise<void> {
-    return this.#recoveries.cancel();
+  async cancelRecovery(): Promise<void> {
+    return (await this.#sponsor()).cancel();
   }
 
   /**
@@ -288,7 +294,7 @@ export class AccountDevice {
    * @throws ProtocolError `InvalidState` if it has no usable share, or the other guardians support another recovery
    */
   async requireRecovering(): Promise<void> {
-    await this.#recoveries.requireSponsoring();
+    await (await this.#sponsor()).requireSponsoring();
   }
 
   /**
@@ -331,18 +337,18 @@ export class AccountDevice {
   }
 
   /** Makes a signed, single-use offer to link with another account. Needs the `link` and `sig` keys. */
-  offerLink(options?: LinkOfferOptions): Promise<OfferedLink> {
-    return this.#links.offer(options);
+  async offerLink(options?: LinkOfferOptions): Promise<OfferedLink> {
+    return (await this.#links()).offer(options);
   }
 
   /** Computes the secret shared with the other account, and stores it for all devices. Helpers ask `policy.link`. */
-  link(offers: LinkOffers, options?: ApprovalOptions): Promise<Link> {
-    return this.#links.link(offers, options);
+  async link(offers: LinkOffers, options?: ApprovalOptions): Promise<Link> {
+    return (await this.#links()).link(offers, options);
   }
 
   /** The latest link with each other account, whichever device made it. */
-  links(options?: CallOptions): Promise<readonly Link[]> {
-    return this.#links.all(options);
+  async links(options?: CallOptions): Promise<readonly Link[]> {
+    return (await this.#links()).all(options);
   }
 
   /** Issues a bearer token that shows this device's presence to any member. It replaces the device's previous one. */
@@ -379,5 +385,13 @@ export class AccountDevice {
   close(): void {
     this.#suspension = undefined;
     this.#closing.abort("the device was closed");
+  }
+
+  async #sponsor(): Promise<Sponsor> {
+    return new (await loadInitiator()).Sponsor(this.#context, this.#recoveries);
+  }
+
+  async #links(): Promise<Links> {
+    return new (await loadInitiator()).Links(this.#context, this.#signing, this.#linkEncryption);
   }
 }

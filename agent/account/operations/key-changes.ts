@@ -1,118 +1,37 @@
-/** Connects the operations on keys: each drafts a plan, and carries it out once the proposer has consent. */
-import { amended } from "../../../runtime/account/constitution.ts";
-import { devicesIn, isDeviceList } from "../calls.ts";
+/** Connects the operations on keys, which answer other devices and do follow-up work from the start. */
 import { Entrusting } from "./entrust.ts";
-import { KeyGeneration } from "./keygen.ts";
 import { Removals } from "./remove.ts";
 import { Resharings } from "./reshare.ts";
 import type { Rewrap } from "./rewrap.ts";
-import type { KeyChangeOptions, NewKey, RemovalOptions, Sharing, SlowSharing } from "../options.ts";
-import { requireMembers } from "../sharing.ts";
 import { Consent } from "../key-change/consent.ts";
-import { generatesKey } from "../key-change/context.ts";
 import type { KeyContext } from "../key-change/context.ts";
-import { recordOwnPackages } from "../key-change/drafts.ts";
-import { afterChoosing, beforeForcing } from "../lowered-threshold.ts";
 import { Proposer } from "../key-change/proposer.ts";
-import type { Draft, Execution } from "../key-change/proposer.ts";
+import { loadInitiator } from "../load-initiator.ts";
+import type { KeyRequests } from "./key-requests.ts";
+import { respondToKeyGeneration } from "./keygen-member.ts";
 
 export class KeyChanges {
   readonly consent: Consent;
   readonly resharings: Resharings;
+  readonly proposer: Proposer;
   readonly removals: Removals;
+  readonly entrusting: Entrusting;
   readonly #context: KeyContext;
   readonly #rewrap: Rewrap;
-  readonly #proposer: Proposer;
-  readonly #generation: KeyGeneration;
-  readonly #entrusting: Entrusting;
 
   constructor(context: KeyContext, rewrap: Rewrap) {
     this.#context = context;
     this.#rewrap = rewrap;
     this.consent = new Consent(context);
     this.resharings = new Resharings(context, this.consent);
-    this.#generation = new KeyGeneration(context, this.consent);
-    this.#proposer = new Proposer(context, (execution) => this.#execute(execution));
-    this.removals = new Removals(context, this.resharings, this.#proposer);
-    this.#entrusting = new Entrusting(context, this.resharings, this.#proposer);
+    respondToKeyGeneration(context, this.consent);
+    this.proposer = new Proposer(context, async (plan) => (await this.requests()).execute(plan));
+    this.removals = new Removals(context, this.resharings, this.proposer);
+    this.entrusting = new Entrusting(context, this.resharings, this.proposer);
   }
 
-  async makeKey(keyset: string, key: NewKey): Promise<void> {
-    requireMembers(key);
-    return this.#propose(async () => this.#generation.draftNew(keyset, key), key);
+  async requests(): Promise<KeyRequests> {
+    const initiator = await loadInitiator();
+    return new initiator.KeyRequests(this.#context, this, this.#rewrap);
   }
-
-  replaceKey(keyset: string, sharing: SlowSharing, devices?: readonly string[]): Promise<void> {
-    const draft = (): Promise<Draft> => this.#generation.draftReplacement(keyset, sharing);
-    return this.#propose(draft, sharing, chosenIn(keyset, sharing), devices);
-  }
-
-  reshare(keyset: string, sharing: SlowSharing, devices?: readonly string[]): Promise<void> {
-    const draft = (): Promise<Draft> => this.resharings.draft(keyset, sharing);
-    return this.#propose(draft, sharing, chosenIn(keyset, sharing), devices);
-  }
-
-  removeDevice(id: string, given: readonly string[] | RemovalOptions = {}): Promise<void> {
-    const options: RemovalOptions = isDeviceList(given) ? { devices: given } : given;
-    const isChosen = (): boolean => options.threshold !== undefined;
-    return this.#propose(() => this.removals.draft(id, options.threshold), options, isChosen);
-  }
-
-  async entrust(
-    keysets: string | readonly string[],
-    guardians: Sharing & KeyChangeOptions,
-    devices?: readonly string[],
-  ): Promise<void> {
-    requireMembers(guardians);
-    return this.#propose(
-      () => this.#entrusting.draft([keysets].flat(), guardians),
-      guardians,
-      undefined,
-      devices,
-    );
-  }
-
-  /**
-   * @param isChosen whether the caller has set the key's threshold, so that a lower one is not a forced drop
-   * @param listed the `devices` option as a positional argument, which takes precedence
-   */
-  async #propose(
-    draft: () => Promise<Draft | undefined>,
-    given: KeyChangeOptions,
-    isChosen: (keyset: string) => boolean = () => false,
-    listed?: readonly string[],
-  ): Promise<void> {
-    const { signal, pace = 1 } = given;
-    const options = { signal, pace, devices: listed ?? devicesIn(given) };
-    const { ledger, device } = this.#context;
-    let changed: Draft["keys"] = [];
-    await this.#proposer.propose(async () => {
-      await recordOwnPackages(this.#context);
-      const drafted = await draft();
-      if (drafted === undefined) return undefined;
-      // Throws for a removal that the account could not adopt.
-      amended(ledger.state.constitution, { remove: drafted.remove }, () => []);
-      changed = ["make", "entrust"].includes(drafted.operation) ? [] : drafted.keys;
-      for (const { keyset, threshold } of changed)
-        if (!isChosen(keyset)) beforeForcing(this.#context, keyset, threshold);
-      return {
-        ...drafted,
-        remove: drafted.remove.filter((id) => ledger.state.member(id) !== undefined),
-      };
-    }, options);
-    if (ledger.state.member(device.id) === undefined) return;
-    for (const { keyset } of changed) if (isChosen(keyset)) afterChoosing(this.#context, keyset);
-    await this.#entrusting.settle();
-    await this.#rewrap.settle();
-  }
-
-  #execute(execution: Execution): Promise<void> {
-    const { params } = execution.plan;
-    if (generatesKey(params)) return this.#generation.execute(execution);
-    return (params.operation === "entrust" ? this.#entrusting : this.resharings).execute(execution);
-  }
-}
-
-function chosenIn(keyset: string, { threshold }: SlowSharing): (other: string) => boolean {
-  return (other) => other === keyset && threshold !== undefined;
 }

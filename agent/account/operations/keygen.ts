@@ -1,53 +1,30 @@
-/** Distributed key generation: a new key, or one that replaces another. */
+/** Leads a distributed key generation: a new key, or one that replaces another. */
 import { ProtocolError } from "../../../dsl/index.ts";
 import { present } from "../../../dsl/present.ts";
 import { genesisProtocol, groupKeyOf, packageHash } from "../../../protocols/index.ts";
-import type { GenesisDevice, PublicPackage } from "../../../protocols/index.ts";
+import type { PublicPackage } from "../../../protocols/index.ts";
 import type { PlannedKey } from "../../../protocols/key-change/context.ts";
 import { abortedStep, completedStep, openedStep } from "../../../runtime/event/record.ts";
 import { show } from "../../../runtime/event/show.ts";
 import type { SignedEvent } from "../../../runtime/index.ts";
-import { askWhileWanted } from "../asking.ts";
-import { respondTo } from "../context.ts";
 import { isOutdated } from "../../../protocols/key-change/checks.ts";
-import type { Consent } from "../key-change/consent.ts";
 import type { KeyContext } from "../key-change/context.ts";
 import { keysWithout, nextSharing, plannedKey } from "../key-change/drafts.ts";
 import type { Draft, Execution } from "../key-change/proposer.ts";
 import { holdersOf } from "../key-change/targets.ts";
 import type { NewKey, NewSharing, Sharing } from "../options.ts";
-import { abortedBy } from "../session-log.ts";
 import { idsOf, isSameSharing, sharingOf, withoutFormer } from "../sharing.ts";
 import { recentSessions } from "../../../runtime/ledger/live.ts";
+import { genesisInputs } from "./keygen-member.ts";
 import { postponedGuardians } from "../key-change/postponed.ts";
 
 const MOST_KEYS = 16;
 
 export class KeyGeneration {
   readonly #context: KeyContext;
-  readonly #inputs: GenesisDevice;
 
-  constructor(context: KeyContext, consent: Consent) {
+  constructor(context: KeyContext) {
     this.#context = context;
-    const { agent, ledger, shares, signal, device } = context;
-    this.#inputs = { account: ledger.account, save: (share) => shares.save(share) };
-    respondTo(context, genesisProtocol, async (invitation) => {
-      const { from: proposer, session } = invitation;
-
-      const request = { ...session.params, members: session.participants.member, proposer };
-      const isLate = (): boolean => abortedBy(ledger, session, "member").includes(proposer);
-      const isApproved =
-        proposer === device.id ||
-        ledger.events({ session: session.id, step: "Commit", authors: [device.id] }).length > 0 ||
-        (
-          await askWhileWanted({ ledger, signal, isLate }, (asking) =>
-            consent.toGenerate(request, asking),
-          )
-        )?.accepted;
-      if (signal.aborted) return;
-      if (isApproved === true) agent.join(invitation, { inputs: this.#inputs });
-      else agent.decline(invitation, "this device does not approve of the key");
-    });
   }
 
   draftNew(keyset: string, { entrust = true, ...sharing }: NewKey): Draft {
@@ -163,7 +140,7 @@ export class KeyGeneration {
     const [confirmed] = await agent.start(genesisProtocol, {
       params: { keyset, threshold },
       participants: { member: members },
-      inputs: this.#inputs,
+      inputs: genesisInputs(this.#context),
       pace: plan.params.pace,
       ...present({ expires: plan.expires }),
       signal,

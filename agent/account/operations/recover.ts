@@ -1,40 +1,35 @@
 /** This device's part in a recovery session: as sponsor, guardian, new device, or an owner's device that can veto. */
-import { ProtocolError, accepted, rejected } from "../../../dsl/index.ts";
+import { accepted, rejected } from "../../../dsl/index.ts";
 import type { Verdict } from "../../../dsl/index.ts";
 import { present } from "../../../dsl/present.ts";
 import type { Protocol } from "../../../dsl/protocol.ts";
 import {
   isRecovering,
-  planRecovery,
   recoveringRoster,
   recoveryProtocol,
   recoveryRequest,
 } from "../../../protocols/index.ts";
 import type { KeyShare, RecoveryDevice } from "../../../protocols/index.ts";
 import { membersOf } from "../../../runtime/event/session.ts";
-import { amended } from "../../../runtime/account/constitution.ts";
-import { votedConstitutions } from "../../../runtime/membership/voted.ts";
-import { changedBack, votingKeyMade } from "../../../runtime/index.ts";
-import type { AccountRoster, Invitation, SessionRun } from "../../../runtime/index.ts";
+import { votingKeyMade } from "../../../runtime/index.ts";
+import type { Invitation, SessionRun } from "../../../runtime/index.ts";
 import { because } from "../../../runtime/membership/proposal-notes.ts";
 import { askWhileWanted } from "../asking.ts";
 import { respondTo } from "../context.ts";
-import { WEEK } from "../key-change/context.ts";
 import type { KeyContext } from "../key-change/context.ts";
-import type { NewRecovery } from "../options.ts";
 import { cooldownOf, recoveryPolicyNote } from "../policy.ts";
 import { RecoveryCompletion } from "./complete-recovery.ts";
 import type { Attempt } from "../recovery-log.ts";
 import { RecoveryOutcomes } from "../recovery/outcome.ts";
 import { confirmRecovery } from "../recovery/release.ts";
 import { abortedBy, authorsOf } from "../session-log.ts";
-import { guardiansOf, idsOf, withoutFormer } from "../sharing.ts";
+import { guardiansOf, idsOf } from "../sharing.ts";
 import type { Resharings } from "./reshare.ts";
 import type { Rewrap } from "./rewrap.ts";
 import { lossReports } from "../../../runtime/membership/loss.ts";
 import { SponsorAdmission } from "../recovery/admission.ts";
 import { isSuperseded } from "../recovery/superseded.ts";
-import { abortReasons, hasApproved } from "../../../protocols/recovery/account.ts";
+import { abortReasons } from "../../../protocols/recovery/account.ts";
 import { PACKAGES_SESSION } from "../packages.ts";
 import { readAbort } from "../../../runtime/session/finish/abort-record.ts";
 import { cancelRun } from "../../../runtime/session/run/cancel.ts";
@@ -45,7 +40,7 @@ type RecoveryInvitation =
     : never;
 
 /** Epochs that a guardian listens for a veto after it starts, before it deals. */
-const CATCH_UP = 5;
+export const CATCH_UP = 5;
 const SUPERSEDED = "the owner's devices have changed the account since the recovery began";
 
 export class Recoveries {
@@ -66,145 +61,11 @@ export class Recoveries {
     respondTo(context, recoveryProtocol, (invitation) => this.#respond(invitation));
   }
 
-  /** This guardian's share of the key that the session hands over; `dkd` if possible, the only one format 1 knows. */
-  async sponsorShare(): Promise<KeyShare> {
-    const { ledger, packages, shares, keys, device } = this.#context;
-    const keysets = ledger.state.constitution.keys.map(({ keyset }) => keyset);
-    if (keysets.length === 0) keys.require("dkd");
-    if (!guardiansOf(ledger).includes(device.id))
-      throw keys.refused(
-        "only a guardian can start a recovery",
-        "Call recover on a guardian's device",
-      );
-    let what = "this guardian has no share of any of the account's keys";
-    for (const keyset of ["dkd", ...keysets]) {
-      const recorded = packages.ofGuardians(keyset);
-      const share = await (recorded === undefined
-        ? shares.latest(keyset)
-        : shares.of(recorded.hash));
-      if (share === undefined || !keys.isOwn(share)) continue;
-      const holders =
-        recorded === undefined
-          ? withoutFormer(ledger, share.publicPackage).members
-          : packages.holdersOf(recorded);
-      const { threshold } = share.publicPackage;
-      if (holders.length >= threshold) return share;
-      what = `the ${keyset} key takes ${threshold} guardians, and is now held only by ${holders.join(", ")}`;
-    }
-    throw keys.refused(
-      what,
-      "Ask another guardian, or call entrust on a device that holds the key",
-    );
-  }
-
-  /** @throws ProtocolError `InvalidState` if a recovery that this device starts now could not succeed */
-  async requireSponsoring(): Promise<void> {
-    const { ledger, device, keys, recoveries, time } = this.#context;
-    const { threshold } = (await this.sponsorShare()).publicPackage;
-    for (const attempt of recoveries.sessions.open(time.epoch())) {
-      if (attempt.leader === device.id || recoveries.isCommitted(attempt)) continue;
-      const supporters = this.#remainingGuardians(attempt).filter(
-        (id) =>
-          id !== device.id &&
-          guardiansOf(ledger).includes(id) &&
-          hasApproved(ledger, attempt.id, id),
-      );
-      if (supporters.length < threshold) continue;
-      throw keys.refused(
-        `${supporters.join(", ")} support a recovery that ${attempt.leader} has started`,
-        `Let it finish. To replace it, call cancelRecovery on ${attempt.leader}, or else on the other supporters`,
-      );
-    }
-  }
-
-  async #start({
-    signal,
-    ...recovery
-  }: NewRecovery): Promise<readonly [SessionRun<unknown>, Attempt]> {
-    const { ledger, agent, device, time } = this.#context;
-    const share = await this.sponsorShare();
-    let id = "";
-    const inputs = await this.#inputs(share, () => id);
-    const plan = planRecovery(device.id, {
-      ...recovery,
-      ledger,
-      shared: share.publicPackage,
-      cooldown: inputs.cooldown,
-    });
-    const expires = time.epoch() + plan.params.cooldown + 2 * WEEK;
-    const run = agent.start(recoveryProtocol, {
-      ...plan,
-      inputs,
-      expires,
-      untilExpiry: true,
-      ...present({ signal }),
-    });
-    id = run.session.id;
-    const attempt = { ...run.session, params: plan.params, leader: device.id, caller: undefined };
-    await this.outcomes.markAdmitted(id);
-    return [run, attempt];
-  }
-
-  /** Resolves once `onRoster` has been given the recovered roster. */
-  async recover(recovery: NewRecovery): Promise<void> {
-    const { time, recoveries, reconciler, signal: closing } = this.#context;
-    const [run, attempt] = await this.#start(recovery).finally(() => this.admission.end());
-    const ended = this.#supervise(run, attempt);
-    try {
-      await reconciler.until(() => ended.aborted || recoveries.isCommitted(attempt));
-      await this.outcomes.follow(attempt);
-    } catch (error) {
-      // An application may close this device in `onRoster`.
-      if (!closing.aborted) throw error;
-    }
-    if (recoveries.isCommitted(attempt)) return;
-    await run.result.catch((error: unknown) => {
-      throw time.epoch() >= (attempt.expires ?? Infinity) ? this.#expired(attempt) : error;
-    });
-  }
-
-  /** Leaves the uncommitted recoveries that this guardian supports, and waits until their new devices are dropped. */
-  async cancel(): Promise<void> {
-    const { ledger, agent, device, recoveries, reconciler, time, onRoster } = this.#context;
-    if (!guardiansOf(ledger).includes(device.id)) return;
-    const running = agent.playing.filter(({ session }) => {
-      const attempt = recoveries.sessions.get(session.id);
-      return attempt !== undefined && !recoveries.isCommitted(attempt);
-    });
-    for (const run of running) run.cancel("the recovery was withdrawn");
-    await Promise.allSettled(running.map(({ result }) => result));
-    const isClear = (): boolean => this.#beforeAdmission() === undefined;
-    await reconciler.until(isClear, { deadline: time.epoch() + CATCH_UP });
-    // A crash may have come between admitting a device and opening its session.
-    const before = this.#beforeAdmission();
-    if (before !== undefined) onRoster?.(before);
-    await reconciler.until(isClear, { deadline: time.epoch() + CATCH_UP });
-    for (const attempt of recoveries.sessions.all()) await this.outcomes.follow(attempt);
-  }
-
-  /** The previous roster, if the latest change did nothing but admit devices without a vote, and nobody voted for it. */
-  #beforeAdmission(): AccountRoster | undefined {
-    const { ledger } = this.#context;
-    const { constitution, roster } = ledger.state;
-    const before = changedBack(roster);
-    if (before === undefined) return undefined;
-    const known = new Set(idsOf(before.constitution.members));
-    const add = constitution.devices.filter(
-      ({ id, votingKey }) => !known.has(id) && votingKey === undefined,
-    );
-    const isVoted = votedConstitutions(ledger).has(constitution.hash);
-    const isAdmission =
-      add.length > 0 &&
-      constitution.previous === before.constitution.hash &&
-      amended(before.constitution, { add }, () => []).hash === constitution.hash;
-    return isAdmission && !isVoted ? before : undefined;
-  }
-
   /** The members whose next step the session needs. */
   waitingFor(attempt: Attempt): readonly string[] {
     const { ledger, recoveries, packages } = this.#context;
     const { threshold } = attempt.params;
-    const guardians = this.#remainingGuardians(attempt);
+    const guardians = this.remainingGuardians(attempt);
     const answered = authorsOf(ledger, attempt, "guardian", "CollectGuardianApproval").filter(
       (id) => guardians.includes(id),
     );
@@ -219,19 +80,8 @@ export class Recoveries {
       : [attempt.leader, ...membersOf(attempt.participants, "seeker")];
   }
 
-  #expired(attempt: Attempt): ProtocolError {
-    const missing = this.waitingFor(attempt).filter((id) => id !== attempt.leader);
-    return new ProtocolError({
-      code: "Timeout",
-      reason: "Expired",
-      what: `the recovery expired while waiting for ${missing.join(", ") || "its participants"}`,
-      todo: "Call recover again, and ask them to come online and answer",
-      missing,
-    });
-  }
-
   /** Leaving at the expiry is no refusal. */
-  #remainingGuardians(attempt: Attempt): readonly string[] {
+  remainingGuardians(attempt: Attempt): readonly string[] {
     const { ledger, time } = this.#context;
     const left =
       time.epoch() < (attempt.expires ?? Infinity) ? abortedBy(ledger, attempt, "guardian") : [];
@@ -243,7 +93,7 @@ export class Recoveries {
    *
    * @returns a signal that fires when this device's part has ended
    */
-  #supervise(run: SessionRun<unknown>, attempt: Attempt): AbortSignal {
+  supervise(run: SessionRun<unknown>, attempt: Attempt): AbortSignal {
     const { reconciler, ledger, device, recoveries } = this.#context;
     const ended = new AbortController();
     const stops = [attempt.id, ledger.account, lossReports.session, PACKAGES_SESSION].map(
@@ -257,10 +107,7 @@ export class Recoveries {
     );
     const check = (): void => {
       if (attempt.leader !== device.id || recoveries.isCommitted(attempt)) return;
-      const able = new Set([
-        ...this.#remainingGuardians(attempt),
-        ...recoveries.dealersOf(attempt),
-      ]);
+      const able = new Set([...this.remainingGuardians(attempt), ...recoveries.dealersOf(attempt)]);
       const role = able.size < attempt.params.threshold ? "guardian" : "seeker";
       const refusers = abortedBy(ledger, attempt, role);
       if (
@@ -307,7 +154,7 @@ export class Recoveries {
     );
   }
 
-  async #inputs(key: KeyShare | undefined, session: () => string): Promise<RecoveryDevice> {
+  async inputs(key: KeyShare | undefined, session: () => string): Promise<RecoveryDevice> {
     const { device, ledger } = this.#context;
     return {
       account: ledger.account,
@@ -354,13 +201,10 @@ export class Recoveries {
       if (roles.includes("sponsor")) await this.outcomes.markAdmitted(session.id);
       else if (roles.includes("guardian") && !(await this.#admit(invitation, attempt))) return;
     }
-    const inputs = await this.#inputs(
-      await shares.of(session.params.packageHash),
-      () => session.id,
-    );
+    const inputs = await this.inputs(await shares.of(session.params.packageHash), () => session.id);
     if (signal.aborted) return;
     const run = agent.join(invitation, { inputs, untilExpiry: true });
-    this.#supervise(run, attempt);
+    this.supervise(run, attempt);
     if (roles.includes("guardian") || recoveries.isCommitted(attempt)) return;
     const isSurvivor =
       roles.includes("owner") && session.params.remove.every((one) => one.device !== device.id);

@@ -3,9 +3,8 @@ import { ProtocolError } from "../../../dsl/index.ts";
 import { onlineMembers } from "../context.ts";
 import { WEEK, isUpgraded, standBy } from "../key-change/context.ts";
 import type { KeyContext } from "../key-change/context.ts";
-import { keysWithout } from "../key-change/drafts.ts";
 import { beforeForcing } from "../lowered-threshold.ts";
-import type { Draft, Proposer } from "../key-change/proposer.ts";
+import type { Proposer } from "../key-change/proposer.ts";
 import { blockers } from "../key-change/quorums.ts";
 import type { Quorum } from "../key-change/quorums.ts";
 import { dueSharing, isStranded, sourceOf } from "../key-change/targets.ts";
@@ -23,23 +22,6 @@ export class Removals {
     this.#resharings = resharings;
     this.#proposer = proposer;
     context.reconciler.add({ kind: "reshare", due: () => this.#due() });
-  }
-
-  /** @param lowest the lowest threshold that the caller accepts */
-  async draft(id: string, lowest?: number): Promise<Draft | undefined> {
-    const { former, voters } = this.#context.ledger.state.constitution;
-    if (idsOf(former).includes(id)) return undefined;
-    if (voters.every((voter) => voter.id === id))
-      throw new ProtocolError({
-        code: "InvalidInput",
-        what: `${id} is the account's only device`,
-        todo: "Add another device first",
-      });
-    return {
-      operation: "remove",
-      keys: await keysWithout(this.#context, [id], { lowest }),
-      remove: [id],
-    };
   }
 
   /** Waits until no former member holds a share of a usable key. */

@@ -21,12 +21,11 @@ import { declineIfImpersonated, respondTo } from "../context.ts";
 import type { Consent } from "../key-change/consent.ts";
 import { ROUND_TRIP } from "../key-change/context.ts";
 import type { KeyContext } from "../key-change/context.ts";
-import { keysWithout, nextSharing, plannedKey } from "../key-change/drafts.ts";
-import type { Draft, Execution } from "../key-change/proposer.ts";
+import type { Execution } from "../key-change/proposer.ts";
 import { remainingKeys } from "../key-change/quorums.ts";
 import type { Test } from "../key-change/quorums.ts";
 import { isStranded } from "../key-change/targets.ts";
-import type { NewSharing, Sharing } from "../options.ts";
+import type { Sharing } from "../options.ts";
 import { askPolicy } from "../policy.ts";
 import { releasesShare } from "../recovery/release.ts";
 import { guardiansOf, idsOf } from "../sharing.ts";
@@ -59,14 +58,6 @@ export class Resharings {
         untilExpiry: true,
       });
     });
-  }
-
-  async draft(keyset: string, wanted: NewSharing): Promise<Draft> {
-    const { remove = [], threshold: lowest } = wanted;
-    await this.sourceShare(keyset);
-    const key = plannedKey(this.#context, keyset, nextSharing(this.#context, keyset, wanted));
-    const others = await keysWithout(this.#context, remove, { except: keyset, lowest });
-    return { operation: "reshare", keys: [...others, key], remove };
   }
 
   /** Members leave with the last key, so that they can still deal the others. */

@@ -1,0 +1,142 @@
+/** The calls that change keys. Each drafts a plan for the proposer. */
+import { amended } from "../../../runtime/account/constitution.ts";
+import { devicesIn, isDeviceList } from "../calls.ts";
+import { KeyGeneration } from "./keygen.ts";
+import type { Rewrap } from "./rewrap.ts";
+import type { KeyChangeOptions, NewKey, RemovalOptions, Sharing, SlowSharing } from "../options.ts";
+import { requireMembers } from "../sharing.ts";
+import { generatesKey } from "../key-change/context.ts";
+import type { KeyContext } from "../key-change/context.ts";
+import { recordOwnPackages } from "../key-change/drafts.ts";
+import { afterChoosing, beforeForcing } from "../lowered-threshold.ts";
+import type { Draft, Execution } from "../key-change/proposer.ts";
+import { ProtocolError } from "../../../dsl/index.ts";
+import { keysWithout } from "../key-change/drafts.ts";
+import { idsOf } from "../sharing.ts";
+import { nextSharing, plannedKey } from "../key-change/drafts.ts";
+import type { NewSharing } from "../options.ts";
+import { GuardianDealing } from "./guardian-dealing.ts";
+import type { KeyChanges } from "./key-changes.ts";
+
+export class KeyRequests {
+  readonly #context: KeyContext;
+  readonly #changes: KeyChanges;
+  readonly #rewrap: Rewrap;
+  readonly #generation: KeyGeneration;
+  readonly #dealing: GuardianDealing;
+
+  constructor(context: KeyContext, changes: KeyChanges, rewrap: Rewrap) {
+    this.#context = context;
+    this.#changes = changes;
+    this.#rewrap = rewrap;
+    this.#generation = new KeyGeneration(context);
+    this.#dealing = new GuardianDealing(context, changes.resharings);
+  }
+
+  async makeKey(keyset: string, key: NewKey): Promise<void> {
+    requireMembers(key);
+    return this.#propose(async () => this.#generation.draftNew(keyset, key), key);
+  }
+
+  replaceKey(keyset: string, sharing: SlowSharing, devices?: readonly string[]): Promise<void> {
+    const draft = (): Promise<Draft> => this.#generation.draftReplacement(keyset, sharing);
+    return this.#propose(draft, sharing, chosenIn(keyset, sharing), devices);
+  }
+
+  reshare(keyset: string, sharing: SlowSharing, devices?: readonly string[]): Promise<void> {
+    const draft = (): Promise<Draft> => this.#draftResharing(keyset, sharing);
+    return this.#propose(draft, sharing, chosenIn(keyset, sharing), devices);
+  }
+
+  removeDevice(id: string, given: readonly string[] | RemovalOptions = {}): Promise<void> {
+    const options: RemovalOptions = isDeviceList(given) ? { devices: given } : given;
+    const isChosen = (): boolean => options.threshold !== undefined;
+    return this.#propose(() => this.#draftRemoval(id, options.threshold), options, isChosen);
+  }
+
+  async entrust(
+    keysets: string | readonly string[],
+    guardians: Sharing & KeyChangeOptions,
+    devices?: readonly string[],
+  ): Promise<void> {
+    requireMembers(guardians);
+    return this.#propose(
+      () => this.#changes.entrusting.draft([keysets].flat(), guardians),
+      guardians,
+      undefined,
+      devices,
+    );
+  }
+
+  /**
+   * @param isChosen whether the caller has set the key's threshold, so that a lower one is not a forced drop
+   * @param listed the `devices` option as a positional argument, which takes precedence
+   */
+  async #propose(
+    draft: () => Promise<Draft | undefined>,
+    given: KeyChangeOptions,
+    isChosen: (keyset: string) => boolean = () => false,
+    listed?: readonly string[],
+  ): Promise<void> {
+    const { signal, pace = 1 } = given;
+    const options = { signal, pace, devices: listed ?? devicesIn(given) };
+    const { ledger, device } = this.#context;
+    let changed: Draft["keys"] = [];
+    await this.#changes.proposer.propose(async () => {
+      await recordOwnPackages(this.#context);
+      const drafted = await draft();
+      if (drafted === undefined) return undefined;
+      // Throws for a removal that the account could not adopt.
+      amended(ledger.state.constitution, { remove: drafted.remove }, () => []);
+      changed = ["make", "entrust"].includes(drafted.operation) ? [] : drafted.keys;
+      for (const { keyset, threshold } of changed)
+        if (!isChosen(keyset)) beforeForcing(this.#context, keyset, threshold);
+      return {
+        ...drafted,
+        remove: drafted.remove.filter((id) => ledger.state.member(id) !== undefined),
+      };
+    }, options);
+    if (ledger.state.member(device.id) === undefined) return;
+    for (const { keyset } of changed) if (isChosen(keyset)) afterChoosing(this.#context, keyset);
+    await this.#changes.entrusting.settle();
+    await this.#rewrap.settle();
+  }
+
+  /** Carries a plan out, once the proposer has consent. */
+  execute(execution: Execution): Promise<void> {
+    const { params } = execution.plan;
+    if (generatesKey(params)) return this.#generation.execute(execution);
+    return (params.operation === "entrust" ? this.#dealing : this.#changes.resharings).execute(
+      execution,
+    );
+  }
+
+  async #draftResharing(keyset: string, wanted: NewSharing): Promise<Draft> {
+    const { remove = [], threshold: lowest } = wanted;
+    await this.#changes.resharings.sourceShare(keyset);
+    const key = plannedKey(this.#context, keyset, nextSharing(this.#context, keyset, wanted));
+    const others = await keysWithout(this.#context, remove, { except: keyset, lowest });
+    return { operation: "reshare", keys: [...others, key], remove };
+  }
+
+  /** @param lowest the lowest threshold that the caller accepts */
+  async #draftRemoval(id: string, lowest?: number): Promise<Draft | undefined> {
+    const { former, voters } = this.#context.ledger.state.constitution;
+    if (idsOf(former).includes(id)) return undefined;
+    if (voters.every((voter) => voter.id === id))
+      throw new ProtocolError({
+        code: "InvalidInput",
+        what: `${id} is the account's only device`,
+        todo: "Add another device first",
+      });
+    return {
+      operation: "remove",
+      keys: await keysWithout(this.#context, [id], { lowest }),
+      remove: [id],
+    };
+  }
+}
+
+function chosenIn(keyset: string, { threshold }: SlowSharing): (other: string) => boolean {
+  return (other) => other === keyset && threshold !== undefined;
+}
