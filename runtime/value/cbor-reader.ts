@@ -114,7 +114,8 @@ export class CborReader {
   #text(length: number): string {
     const start = this.#skip(length);
     let text = "";
-    for (let at = start; length <= SHORT_TEXT && at < this.#at; at += 1) {
+    const end = length <= SHORT_TEXT ? this.#at : start;
+    for (let at = start; at < end; at += 1) {
       const byte = this.#bytes[at] ?? 0;
       if (byte > 0x7f) break;
       text += String.fromCharCode(byte);

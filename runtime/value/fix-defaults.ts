@@ -71,7 +71,9 @@ function* parts(
     }
     const changed = Object.fromEntries(changes);
     if (changes.length > 0)
-      value = Array.isArray(value) ? Object.assign([...value], changed) : { ...value, ...changed };
+      value = Array.isArray(value)
+        ? Object.assign(value.slice(), changed)
+        : { ...value, ...changed };
   }
   for (const [before, stage] of stages) {
     const parsed = yield* parseCopy(before, value);
@@ -110,19 +112,11 @@ function* inputFor(
 /** The inputs from which the usual transforms make this output. The last two are a Date's seconds and its day. */
 function formsOf(output: unknown): readonly unknown[] {
   const items = output instanceof Set ? [...output] : output;
-  const json = JSON.stringify(items, (_, part: unknown) =>
+  const json = JSON.stringify(items ?? null, (_, part: unknown) =>
     typeof part === "bigint" ? `${part}` : part,
   );
   const number = Number(output);
-  return [
-    items,
-    json && JSON.parse(json),
-    json,
-    String(items),
-    number,
-    number / 1000,
-    json?.slice(1, 11),
-  ];
+  return [items, JSON.parse(json), json, String(items), number, number / 1000, json.slice(1, 11)];
 }
 
 function parseCopy(schema: Schema, value: unknown): Task<Parsed> {

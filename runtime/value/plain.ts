@@ -60,7 +60,8 @@ export function isCopyOf(value: unknown, source: unknown): boolean {
     : isPlainObject(value) && isPlainObject(source);
   return (
     isAlike &&
-    Object.entries(Object(value)).every(([key, part]) => isCopyOf(part, partOf(source, key)))
+    isContainer(value) &&
+    Object.entries(value).every(([key, part]) => isCopyOf(part, partOf(source, key)))
   );
 }
 

@@ -3,6 +3,7 @@ import * as v from "valibot";
 import type { PayloadSchema, SchemaResult } from "../../dsl/event.ts";
 import { getOrMake } from "../get-or-make.ts";
 import { andThen } from "../task.ts";
+import { isContainer } from "./plain.ts";
 
 export type Schema = PayloadSchema<unknown>;
 
@@ -34,7 +35,8 @@ function read(schema: Schema): SchemaNode {
   const zod4 = fieldOf(fieldOf(schema, "_zod"), "def");
   const pipe: unknown = fieldOf(schema, "pipe");
   // A Valibot pipe has the fields of its first item, which is read in its place.
-  const [first]: readonly unknown[] = Array.isArray(pipe) ? pipe : [];
+  const items: readonly unknown[] = Array.isArray(pipe) ? pipe : [];
+  const [first] = items;
   const own = first === undefined ? schema : { schema: first };
   const definition = fieldOf(schema, "kind") === "schema" ? own : (zod4 ?? fieldOf(schema, "_def"));
   const get = (name: string): unknown => fieldOf(definition, name);
@@ -46,7 +48,7 @@ function read(schema: Schema): SchemaNode {
   const isIntersection = get("type") === "intersect";
   // In Zod 3, `type` is the item of an array, or the schema under a brand.
   const isBrand = get("typeName") === "ZodBranded";
-  const fields = Object(called(get("shape") ?? get("entries") ?? get("items")));
+  const fields = called(get("shape") ?? get("entries") ?? get("items"));
   const inner = [
     ...all("innerType", "wrapped", "schema", "in", "left", "right"),
     ...all(isBrand ? "type" : isIntersection ? "options" : ""),
@@ -59,7 +61,9 @@ function read(schema: Schema): SchemaNode {
     inner,
     options: isIntersection ? [] : all("options"),
     fields: new Map(
-      Object.entries(fields).flatMap(([key, each]) => (isSchema(each) ? [[key, each]] : [])),
+      Object.entries(isContainer(fields) ? fields : {}).flatMap(([key, each]) =>
+        isSchema(each) ? [[key, each]] : [],
+      ),
     ),
     rest: all(
       "element",
@@ -70,7 +74,7 @@ function read(schema: Schema): SchemaNode {
       "catchall",
       isBrand ? "" : "type",
     )[0],
-    stages: [all("in", "out"), ...valibotStages(pipe)].flatMap(([before, stage]) =>
+    stages: [all("in", "out"), ...valibotStages(items)].flatMap(([before, stage]) =>
       before && stage ? [[before, stage]] : [],
     ),
   };
@@ -79,10 +83,10 @@ function read(schema: Schema): SchemaNode {
 /** Valibot keeps no reference to the inner schema, but reads the fallback from `this`. */
 function withoutFallback(schema: Schema): Schema {
   const fallback = {};
-  const run = Object(fieldOf(schema, "~run"));
+  const run = fieldOf(schema, "~run");
   const validate: Schema["~standard"]["validate"] = (input) =>
     andThen<unknown, SchemaResult<unknown>>(
-      Reflect.apply(run, { fallback }, [{ value: input }, {}]),
+      typeof run === "function" && Reflect.apply(run, { fallback }, [{ value: input }, {}]),
       (result) => {
         const value = fieldOf(result, "value");
         return value === fallback ? { issues: [] } : { value };
@@ -91,11 +95,11 @@ function withoutFallback(schema: Schema): Schema {
   return { "~standard": { version: 1, vendor: "valibot", validate } };
 }
 
-function valibotStages(pipe: unknown): readonly (readonly Schema[])[] {
-  const items: readonly unknown[] = Array.isArray(pipe) ? pipe : [];
+function valibotStages(items: readonly unknown[]): readonly (readonly Schema[])[] {
   return items.flatMap((item, at) => {
     const before = items.slice(0, at);
-    if (at === 0 || !isSchema(item) || before.some((each) => fieldOf(each, "async"))) return [];
+    if (at === 0 || !isSchema(item) || before.some((each) => fieldOf(each, "async") === true))
+      return [];
     return [[Reflect.apply(v.pipe, undefined, before), item].filter(isSchema)];
   });
 }

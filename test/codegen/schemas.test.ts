@@ -60,6 +60,9 @@ export const p = choreography("p", { roles: { a: one, b: one }, session: "Ask . 
     const warning = new RegExp(
       `^warning: events.ts:1:\\d+: ${cause} follows the device's time zone`,
     );
-    expect([code, errors]).toEqual([0, cause ? [expect.stringMatching(warning)] : []]);
+    expect([code, errors]).toEqual([
+      0,
+      cause === undefined ? [] : [expect.stringMatching(warning)],
+    ]);
   }
 });

@@ -48,6 +48,11 @@ interface NoticesHooks {
   readonly onWaiting: () => void;
 }
 
+interface WarningHost {
+  readonly process?: { emitWarning?(text: string): void };
+  readonly console?: { warn(text: string): void };
+}
+
 const warnings = new Set<string>();
 
 export class Notices {
@@ -71,7 +76,7 @@ export class Notices {
     observe({ ...place, epoch: time.epoch(), ...what });
   }
 
-  /** Uncompared values also go to the console, once in a process, since most applications observe nothing. */
+  /** Uncompared values also cause a warning, once in a process, since most applications observe nothing. */
   tellReturned(step: string, uncompared: readonly string[]): void {
     const { script } = this.#env;
     const isComplete = uncompared.length === 0;
@@ -79,7 +84,9 @@ export class Notices {
     const warning = `${script.protocol}: the values of ${uncompared.join(", ")} were not compared completely between devices. Use plain data or classes with toJSON, and the same release on all devices.`;
     if (isComplete || warnings.has(warning)) return;
     warnings.add(warning);
-    console.warn(warning);
+    const host: WarningHost = globalThis;
+    if (host.process?.emitWarning === undefined) host.console?.warn(warning);
+    else host.process.emitWarning(warning);
   }
 
   /** Reports the missing devices before a wait pauses. */

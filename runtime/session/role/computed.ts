@@ -9,7 +9,7 @@ import { labelled, toHex } from "../../crypto/hash.ts";
 import { TEXT_DIGITS } from "../../event/computed.ts";
 import { readOrigin } from "../../event/session.ts";
 import type { Session } from "../../event/session.ts";
-import type { Knowledge } from "../../interpreter/instruction.ts";
+import type { Facts, Knowledge } from "../../interpreter/instruction.ts";
 import type { Describer, Description } from "../../value/exact.ts";
 import { isCopyOf } from "../../value/plain.ts";
 import { fromWire } from "../../value/wire.ts";
@@ -73,7 +73,7 @@ export class ComputedValues {
 
   /** All values in the context of a step. */
   valuesIn({ facts, turns }: Knowledge): readonly NamedValue[] {
-    const named = (prefix: string, values: object): readonly NamedValue[] =>
+    const named = (prefix: string, values: Facts): readonly NamedValue[] =>
       Object.entries(values).map(([label, value]) => ({ name: prefix + label, label, value }));
     const last = Object.fromEntries(turns.flatMap((turn) => Object.entries(turn.last ?? {})));
     return [...named("", { ...facts, params: this.#session.params }), ...named("last.", last)];

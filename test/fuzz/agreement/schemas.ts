@@ -77,20 +77,21 @@ const leaves: readonly Shape[] = [
 let draws = 0;
 
 /** Stands for a clock or a random id: each call gives a number that no model predicts. */
-const draw = (): number => (draws += 1);
+const nextStamp = (): number => (draws += 1);
 
 /** The field of {@link stamped} outputs. */
 export const STAMP = "stamp";
 
 /** Defaults that a transform renames, follows or precedes. */
 const stamped: readonly Shape[] = [
-  z.object({ at: z.number().default(draw) }),
-  z.object({ at: z.number().catch(draw) }),
-  z.object({ at: z.string().transform(Number).default(draw) }),
-  z.object({ at: z.number().transform(Math.abs).prefault(draw) }),
+  z.object({ at: z.number().default(nextStamp) }),
+  z.object({ at: z.number().catch(nextStamp) }),
+  z.object({ at: z.string().transform(Number).default(nextStamp) }),
+  z.object({ at: z.number().transform(Math.abs).prefault(nextStamp) }),
 ].map((zod, index) => {
   const rename = ({ at }: { readonly at: number }) => ({ [STAMP]: at });
-  const at = index % 2 === 0 ? v.optional(v.number(), draw) : v.fallback(v.number(), draw);
+  const at =
+    index % 2 === 0 ? v.optional(v.number(), nextStamp) : v.fallback(v.number(), nextStamp);
   return leaf(
     zod.transform(rename),
     v.pipe(v.object({ at }), v.transform(rename)),

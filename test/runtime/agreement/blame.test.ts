@@ -61,7 +61,7 @@ describe.each<readonly [string, (atB: number, lie?: string) => Promise<Played>]>
         b: [
           due(n),
           say("Offer", ({ Due }: Facts) => ({ text: String(Due) })),
-          check(({ Offer }) => Object(Offer).text),
+          check(({ Offer }) => (Offer as Facts)["text"]),
         ],
       }),
   ],

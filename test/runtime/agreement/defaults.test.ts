@@ -43,7 +43,11 @@ describe.each([
     ["in an intersection", at.and(z.object({ n: z.number() })).transform(moved), { n: 1 }],
     ["in a default", z.object({ inner: at.prefault({}) }).transform(moved), {}],
     ["under optional", z.object({ at: at.shape.at.optional() }).transform(moved), {}],
-    ["after preprocess", z.preprocess((x) => JSON.parse(String(x)), at.transform(moved)), "{}"],
+    [
+      "after preprocess",
+      z.preprocess((x): unknown => JSON.parse(String(x)), at.transform(moved)),
+      "{}",
+    ],
     ["in a Set", z.array(at).transform((all) => new Set(all)), [{}]],
     ["in Zod 3", z3.object({ all: z3.array(at3.transform(moved)) }), { all: [{}] }],
     ["in Zod 3's catch", z3.object({ at: z3.number().catch(draw) }).transform(moved), {}],

@@ -74,7 +74,7 @@ it.each<readonly [string, (n: number) => unknown]>([
   ["typed array's kind", (n) => (n === 1 ? Int8Array : Int16Array).of(5)],
   ["DataView", (n) => new DataView(Uint8Array.of(n).buffer)],
   ["RegExp", (n) => Object.assign(/a/g, { lastIndex: n })],
-  ["boxed value", (n) => Object(n === 1 ? 1 : "1")],
+  ["boxed value", (n) => Object(n === 1 ? 1 : "1") as object],
   ["sign of zero", (n) => [new Set(), n === 1 ? 0 : -0]],
 ])("a different %s is a Disagreement, and an equal one is not", async (_, make) => {
   expect(await errorsOf(pair(make, 2))).toEqual(bothFail);
@@ -113,7 +113,7 @@ it.each<readonly [string, (n: number) => unknown, boolean]>([
   ["json", () => new Rounded(1), false],
   ["error", () => new TypeError("no"), false],
 ])("a %s value succeeds, and is reported if it was not compared", async (name, make, isHidden) => {
-  const warn = vi.spyOn(console, "warn").mockReturnValue();
+  const warn = vi.spyOn(process, "emitWarning").mockReturnValue();
   onTestFinished(() => warn.mockRestore());
   await both(pair(make, 2), name);
   const warning = `${name}: the values of Out were not compared`;
