@@ -18,9 +18,13 @@ serve(checkout, {
   authenticate: async ({ credential }) => credential !== undefined && { name: credential },
   inputs: ({ user, params }) => ({ cents: user.name.length + params.item.length }),
   save: ({ order }, { user }) => expectType<string[]>([order, user.name]),
+  onOrphan: ({ user }, { params }) => expectType<string[]>([user.name, params.item]),
+  onError: (_, served) => expectType<string | undefined>(served?.user.name),
+  closeTimeout: "30s",
 });
 const shop = { server, role: "shop", authenticate: () => true } as const;
 expectError(serve(checkout, shop));
 expectError(serve(checkout, { ...shop, inputs: { cents: "1" } }));
 expectError(serve(checkout, { ...shop, inputs: () => ({ cents: "1" }) }));
 expectError(serve(checkout, { server, role: "shop", inputs: {} }));
+expectError(connect(checkout, { ...client, handshakeTimeout: "soon" }));

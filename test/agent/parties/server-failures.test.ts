@@ -180,6 +180,22 @@ describe.each(["authenticate", "inputs", "save"])("a stalled %s", (option) => {
   });
 });
 
+it.each([
+  ["inputs", { inputs: stalled().run }],
+  ["an action", {}],
+])("a client's reason for cancelling during %s is printable on the server", async (_, options) => {
+  const { buy, pass, errors } = openShop(
+    shopProtocol([ORDER, say("Paid", stalled().run)]),
+    options,
+  );
+  const order = buy();
+  await pass();
+  order.run.cancel("no\u001b[2J\u202e");
+  await pass();
+  const printable = expect.stringMatching(/^\P{C}*no\P{C}*$/u);
+  expect(errors).toMatchObject([[{ message: printable, detail: printable }, ANN]]);
+});
+
 it("a client that leaves while it is authenticated gets no session", async () => {
   const authenticate = stalled();
   const { buy, pass, service } = openShop(plainShop, { authenticate: authenticate.run });
