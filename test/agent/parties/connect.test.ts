@@ -132,7 +132,7 @@ it("delivers its completion, even if the server's arrives first", async () => {
   const save = stalled();
   const { buy, pass, network, outcomes } = openShop(plainShop, { save: save.run });
   const order = buy({ observe: ({ kind }) => kind === "returned" && network.hold("server") });
-  await pass(20);
+  await pass(12);
   save.resolve(undefined);
   await pass();
   network.drop();

@@ -8,6 +8,7 @@ import { FINISHED, MAX_FRAME_BYTES } from "../../../agent/parties/web/web-frames
 import { readFrame, writeFrame } from "../../../agent/parties/web/web-frames.ts";
 import type { Frame } from "../../../agent/parties/web/web-frames.ts";
 import { checkout } from "../../../examples/42-checkout/generated/checkout.protocol.ts";
+import { fromHex } from "../../../runtime/crypto/hash.ts";
 import { SessionOpened, openedStep } from "../../../runtime/event/record.ts";
 import { openSession, withVersions } from "../../../runtime/index.ts";
 import type { SessionSpec } from "../../../runtime/index.ts";
@@ -221,6 +222,12 @@ describe("a handshake", () => {
     const shop = openShop(plainShop, { authenticate: authenticate.run });
     const { closed, heard } = await dial(shop, message);
     expect([closed.isOver, heard, authenticate.calls]).toEqual([true, [], 0]);
+  });
+
+  it("ends without a session if the client's key is unusable", async () => {
+    const shop = openShop();
+    const { closed, heard } = await dial(shop, { ...hello, key: fromHex(shop.service.publicKey) });
+    expect([closed.isOver, heard, shop.service.sessions]).toEqual([true, [], 0]);
   });
 
   it("tells a newer client to upgrade the server", async () => {

@@ -126,12 +126,17 @@ it("callbacks that throw are reported, and stop nothing", async () => {
 it("without onError, all but a client's faults are warnings", async () => {
   const seen = warnings();
   const nested = () => Promise.reject(THROWN["a nested abort"]);
+  const get = (): never => {
+    throw THROWN["a nested abort"];
+  };
+  const getter = { get, enumerable: true };
   for (const [steps, options, count] of [
     [[ORDER, say("Paid", stalled().run)], {}, 0],
     [[ORDER, say("Paid", "paid")], { inputs: stalled().run }, 0],
     [[ORDER, say("Paid", nested)], {}, 1],
     [[ORDER, say("Paid", () => ({ text: 1 }))], {}, 1],
     [[ORDER, say("Paid", "paid")], { save: nested }, 1],
+    [[ORDER, say("Paid", "paid")], { inputs: Object.defineProperty({}, "text", getter) }, 1],
   ] as const) {
     const { buy, pass } = openShop(shopProtocol(steps), { ...options, ...NO_HANDLER });
     const order = buy();

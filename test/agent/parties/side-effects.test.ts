@@ -89,6 +89,18 @@ describe("close", () => {
     expect(closing.isOver).toBe(true);
   });
 
+  it("reports the stalled charge of a cancelled session, whose receipt is made once", async () => {
+    const { service, pass, order, orphans, outcomes } = await charging();
+    order.run.cancel();
+    await pass();
+    void service.close();
+    await pass(10);
+    expect([orphans, outcomes]).toMatchObject([
+      [[{ status: "unknown", user: "ann" }, ANN]],
+      ["aborted"],
+    ]);
+  });
+
   it("gives the reports at its deadline two more seconds", async () => {
     const { service, pass } = await charging({ onOrphan: stalled().run });
     const closing = watched(service.close());
