@@ -33,7 +33,7 @@ export interface ServeLimits {
   readonly sessionBytes?: number;
 }
 
-export interface ServerSettings<Params, Who, Result, User> {
+interface ServerSettings<Params, Who, Result, User> {
   /** An `http` or `https` server. */
   readonly server: Server;
   /** The role or roles that the server plays. Each client plays the rest. */

@@ -180,7 +180,7 @@ export class ServedRun {
     const deadline = this.#time.epoch() + CLOSE_SECONDS + 2;
     if (!this.#acted.has("server")) this.#ends.set("server", "it was closed");
     this.witness.began("close");
-    this.#closing = this.#service.close().then(() => {
+    this.#closing = this.#service.close().finally(() => {
       this.witness.ended("close");
       this.#ends.set("server", "it was closed");
       if (this.#time.epoch() > deadline) this.#found.push("close missed its deadline");
