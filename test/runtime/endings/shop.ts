@@ -64,7 +64,7 @@ export function checkout(work: readonly ScriptNode[], accept = () => Promise.res
   });
 }
 
-export function shopWorld(protocol: ReturnType<typeof checkout>, more: Partial<AgentOptions> = {}) {
+function twoDevices() {
   const devices = ["customer", "shop"].map((id) =>
     deviceOf(id, drawDeviceSecrets(seededEntropy(1, id))),
   );
@@ -76,6 +76,11 @@ export function shopWorld(protocol: ReturnType<typeof checkout>, more: Partial<A
     ledger: assumeCurrentFormat(new MemoryLedger(roster)),
   }));
   if (near === undefined || far === undefined) throw new TypeError("two devices");
+  return { near, far, time };
+}
+
+export function shopWorld(protocol: ReturnType<typeof checkout>, more: Partial<AgentOptions> = {}) {
+  const { near, far, time } = twoDevices();
   const changes = new Notifier();
   const orphans: Orphan[] = [];
   let off = new AbortController();
