@@ -4,7 +4,7 @@ import { printable } from "../../../runtime/event/show.ts";
 import type { TimeSource } from "../../../runtime/time/time-source.ts";
 import { ReconnectingSocket } from "../../network/reconnecting-socket.ts";
 import type { ConnectionLoss } from "../../network/reconnecting-socket.ts";
-import { MAX_FRAME_BYTES, RESUME_SECONDS, TRY_LATER, readFrame, writeFrame } from "./web-frames.ts";
+import { MAX_FRAME_BYTES, RESUME_SECONDS, readFrame, writeFrame } from "./web-frames.ts";
 import type { Frame } from "./web-frames.ts";
 
 interface ClientSocketOptions {
@@ -28,7 +28,6 @@ export class ClientSocket {
   readonly #options: ClientSocketOptions;
   readonly #socket: ReconnectingSocket;
   #heardAt = -Infinity;
-  #wasTurnedAway = false;
 
   constructor(options: ClientSocketOptions) {
     const { url, subprotocol, time, greeting, ping } = options;
@@ -71,26 +70,18 @@ export class ClientSocket {
     return true;
   }
 
-  #lost({ cause = "", closed }: ConnectionLoss): void {
+  #lost({ cause = "" }: ConnectionLoss): void {
     const { url, time, onLoss, onFailure } = this.#options;
-    this.#wasTurnedAway ||= closed?.code === TRY_LATER;
     if (this.#socket.failures < FIRST_ATTEMPTS || time.epoch() < this.#heardAt + RESUME_SECONDS)
       return onLoss();
     this.close();
     onFailure(
-      this.#wasTurnedAway && this.#heardAt === -Infinity
-        ? new ProtocolError({
-            code: "InvalidState",
-            reason: "ServerFull",
-            what: "the server has too many handshakes in progress",
-            todo: "Try again later, or raise its limits.handshakes",
-          })
-        : new ProtocolError({
-            code: "InvalidState",
-            reason: "Disconnected",
-            what: `cannot connect to the server at ${new URL(url).host}${cause && ` (${printable(cause)})`}`,
-            todo: "Check that it is running and serves this protocol at that URL",
-          }),
+      new ProtocolError({
+        code: "InvalidState",
+        reason: "Disconnected",
+        what: `cannot connect to the server at ${new URL(url).host}${cause && ` (${printable(cause)})`}`,
+        todo: "Check that it is running, serves this protocol at that URL, and is below its limits.handshakes",
+      }),
     );
   }
 }

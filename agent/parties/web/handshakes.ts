@@ -8,7 +8,7 @@ import type { TimeSource } from "../../../runtime/time/time-source.ts";
 import { secondAfter } from "../seconds.ts";
 import { CLOSING, NEWER_CLIENT, refuse, slowAuthentication } from "./refusals.ts";
 import { refuseUpgrade } from "./upgrades.ts";
-import { MAX_FRAME_BYTES, TRY_LATER, readFrame } from "./web-frames.ts";
+import { MAX_FRAME_BYTES, readFrame } from "./web-frames.ts";
 import type { Frame } from "./web-frames.ts";
 
 interface HandshakesOptions {
@@ -30,23 +30,19 @@ const SOCKETS = {
   closeTimeout: 2000,
   autoPong: false,
 };
-/** A browser cannot read an HTTP status, so this many connections over the limit get a close code instead. */
-const MAX_TURNED_AWAY = 256;
 
 export class Handshakes {
   readonly #options: HandshakesOptions;
   readonly #sockets = new WebSocketServer(SOCKETS);
   readonly #pending = new Set<WebSocket>();
   readonly #greeted = new WeakSet<WebSocket>();
-  #turnedAway = 0;
 
   constructor(options: HandshakesOptions) {
     this.#options = options;
   }
 
   upgrade(request: IncomingMessage, stream: Duplex, head: Buffer): void {
-    const isFull = this.#pending.size >= this.#options.limit;
-    if (isFull && this.#turnedAway >= MAX_TURNED_AWAY)
+    if (this.#pending.size >= this.#options.limit)
       return refuseUpgrade(stream, "503 Service Unavailable");
     this.#sockets.handleUpgrade(request, stream, head, (socket) => {
       let bytes = 0;
@@ -55,8 +51,7 @@ export class Handshakes {
       const closed = new Promise<void>((resolve) => socket.once("close", () => resolve()));
       socket.on("error", () => socket.terminate());
       stream.on("data", count);
-      const over = isFull ? this.#turnAway(socket, closed) : this.#run(socket, request, closed);
-      void over.then(() => stream.off("data", count));
+      void this.#run(socket, request, closed).then(() => stream.off("data", count));
     });
   }
 
@@ -74,14 +69,6 @@ export class Handshakes {
     for (const socket of this.#pending) socket.close();
     await new Promise((resolve) => this.#sockets.close(resolve));
     cancelTimer();
-  }
-
-  /** Not a refusal, which would be final: the client may be resuming a session. */
-  async #turnAway(socket: WebSocket, closed: Promise<void>): Promise<void> {
-    this.#turnedAway += 1;
-    socket.close(TRY_LATER);
-    await closed;
-    this.#turnedAway -= 1;
   }
 
   async #run(socket: WebSocket, request: IncomingMessage, closed: Promise<void>): Promise<void> {

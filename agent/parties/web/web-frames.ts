@@ -10,8 +10,6 @@ export const MAX_FRAME_BYTES: number = 160 * 1024;
 export const RESUME_SECONDS = 150;
 /** The close code by which a client says that it has everything. */
 export const FINISHED = 4000;
-/** The close code of a server that has too many handshakes (RFC 6455 registry: Try Again Later). */
-export const TRY_LATER = 1013;
 
 /** How many of the receiver's events the sender has. */
 const have = v.pipe(v.number(), v.safeInteger(), v.minValue(0));

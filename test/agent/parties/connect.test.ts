@@ -141,22 +141,6 @@ it("delivers its completion, even if the server's arrives first", async () => {
   expect([order.value, outcomes]).toEqual([PAID, ["completed"]]);
 });
 
-it("does not take a lost server for a full one, because it was full at first", async () => {
-  const slow = stalled();
-  const { buy, pass, network } = openShop(shopProtocol([ORDER, charges("Paid", stalled().run)]), {
-    limits: { handshakes: 1 },
-    authenticate: slow.run,
-  });
-  const [, second] = [buy(), buy()];
-  await pass();
-  slow.resolve("ann");
-  await pass(2);
-  network.isReachable = false;
-  network.drop();
-  await pass(160);
-  expectFailure(second, { reason: "OutcomeUnknown" });
-});
-
 it("gives up after three attempts, and quotes the cause without control characters", async () => {
   const { buy, pass, network } = openShop();
   network.isReachable = false;

@@ -269,21 +269,11 @@ describe("a handshake", () => {
     const stranger = await dial(shop);
     stranger.socket.pause();
     await stranger.send(hello);
-    expect((await dial(shop)).closed.value).toMatchObject([1013, {}]);
+    const next = watched(once(new WebSocket(shop.network.url, "aura.test"), "open"));
+    await shop.pass();
+    expect(next.error?.message).toBe("Unexpected server response: 503");
     await shop.pass(10);
     expect([(await dial(shop)).closed.isOver, shop.errors]).toEqual([false, []]);
-  });
-
-  it("gets the status 503 if too many are being turned away", async () => {
-    const shop = openShop(plainShop, { limits: { handshakes: 1 } });
-    const burst = Array.from({ length: 258 }, () =>
-      watched(once(new WebSocket(shop.network.url, "aura.test"), "open")),
-    );
-    await shop.pass();
-    expect(burst.flatMap(({ error }) => error?.message ?? [])).toEqual([
-      "Unexpected server response: 503",
-    ]);
-    expect((await dial(shop)).closed.value).toMatchObject([1013, {}]);
   });
 
   it("answers pings, but queues no pongs for a peer that does not read", async () => {

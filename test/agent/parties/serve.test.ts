@@ -162,8 +162,9 @@ it("limits handshakes, message sizes and session bytes", async () => {
     return socket;
   };
   const silent = await dial("/silent");
-  const [code]: unknown[] = await once(new WebSocket(`${url}/silent`, "aura.checkout"), "close");
-  expect(code).toBe(1013);
+  await expect(once(new WebSocket(`${url}/silent`, "aura.checkout"), "open")).rejects.toThrow(
+    /503/,
+  );
   time.advance(10);
   await once(silent, "close");
   for (const size of [10, 200_000]) {

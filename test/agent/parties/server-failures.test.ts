@@ -286,7 +286,7 @@ it("a server at limits.handshakes is full, but only delays a session that resume
   await pass();
   const turnedAway = buy();
   await pass(5);
-  expectFailure(turnedAway, { reason: "ServerFull", todo: expect.stringMatching(/handshakes/) });
+  expectFailure(turnedAway, { reason: "Disconnected", todo: expect.stringMatching(/handshakes/) });
   waiting.run.cancel();
   charge.resolve(PAID);
   await pass(30);
