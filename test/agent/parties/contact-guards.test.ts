@@ -371,8 +371,8 @@ describe("a party delivers", () => {
 
 describe("an outbox", () => {
   function outbox(party: ContactParty, events: readonly SignedEvent[], more = {}): ContactOutbox {
-    const [to, lastDue] = [shop.card, () => events.length - 1];
-    const options = { ...party.context, to, charter: tea.charter, events, lastDue, ...more };
+    const [to, last] = [shop.card, () => events.length - 1];
+    const options = { ...party.context, to, charter: tea.charter, events, lastDue: last, ...more };
     return new ContactOutbox({ ...options, onSent: () => undefined });
   }
   const sent = ({ relay }: ContactParty) => relay.inboxes.get("shop.invalid") ?? [];
