@@ -66,8 +66,12 @@ export class CborReader {
     const first = this.#byte();
     const [major, minor] = [first & SIMPLE, first & INDEFINITE];
     if (major === SIMPLE) return this.#simple(minor);
-    if (major === TAG && this.#isStrict) throw new Error("a tag is not read");
     const argument = this.#argument(major, minor);
+    if (major === TAG && this.#isStrict) {
+      // Released devices admit a tag number beyond the safe range as an integer, and all replicas must agree.
+      if (typeof argument === "bigint") return argument;
+      throw new Error("a tag is not read");
+    }
     if (major === UNSIGNED) return argument;
     if (major === NEGATIVE) return narrowed(-1n - BigInt(argument));
     const length = Number(argument);

@@ -42,3 +42,8 @@ it.each([
   expect(new CborReader(fromHex(hex), false).read(4)).toStrictEqual(value);
   expect(readCbor(fromHex(hex), limits).ok).toBe(false);
 });
+
+it("admits what released devices do: a tag's number as an integer, only beyond the safe range", () => {
+  expect(readCbor(fromHex("db0020000000000000"), limits)).toEqual({ ok: true, value: 2n ** 53n });
+  expect(readCbor(fromHex("db001fffffffffffff"), limits).ok).toBe(false);
+});
