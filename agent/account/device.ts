@@ -35,7 +35,7 @@ import { KeyChanges } from "./operations/key-changes.ts";
 import { Locks } from "./locks/locks.ts";
 import { Recoveries } from "./operations/recover.ts";
 import type { Sponsor } from "./operations/sponsor.ts";
-import { loadInitiator } from "./load-initiator.ts";
+import { loadInitiator } from "./operations/load-initiator.ts";
 import { Rewrap } from "./operations/rewrap.ts";
 import { Signing } from "./operations/sign.ts";
 import type { SignOptions } from "./operations/sign.ts";

@@ -1,2 +1,2 @@
-/** Replaces `account/load-initiator.ts` in browser bundles (see package.json). */
+/** Replaces `account/operations/load-initiator.ts` in browser bundles (see package.json). */
 export { loadOnDemand as loadInitiator } from "./load.ts";

@@ -9,7 +9,6 @@ import { ROUND_TRIP } from "./context.ts";
 import type { KeyContext, Plan } from "./context.ts";
 import { hasConsented } from "./quorums.ts";
 import { describePlan, planBlockers, readiness } from "./progress.ts";
-import { loadInitiator } from "../load-initiator.ts";
 import type { PlanRunner } from "./plan-runner.ts";
 import type { Test } from "./quorums.ts";
 
@@ -32,14 +31,13 @@ export interface Execution {
 
 export class Proposer {
   readonly #context: KeyContext;
-  readonly #execute: (execution: Execution) => Promise<void>;
+  readonly #loadRunner: () => Promise<PlanRunner>;
   /** Calls in progress, oldest first. */
   readonly #queue = new Set<object>();
-  #runner: PlanRunner | undefined;
 
-  constructor(context: KeyContext, execute: (execution: Execution) => Promise<void>) {
+  constructor(context: KeyContext, loadRunner: () => Promise<PlanRunner>) {
     this.#context = context;
-    this.#execute = execute;
+    this.#loadRunner = loadRunner;
     const { agent, reconciler, plans, time } = context;
     // The new key may exist already, and replacing it a second time would lose what was derived from it.
     const interrupted = plans
@@ -80,11 +78,6 @@ export class Proposer {
       if (!(await runner.tryPlan(await draft(), options)))
         await runner.tryPlan(await draft(), { ...options, asksLeaver: true });
     }, options.signal);
-  }
-
-  async #loadRunner(): Promise<PlanRunner> {
-    const initiator = await loadInitiator();
-    return (this.#runner ??= new initiator.PlanRunner(this.#context, this.#execute));
   }
 
   #pending(): readonly DueWork[] {

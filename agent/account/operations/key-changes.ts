@@ -5,8 +5,9 @@ import { Resharings } from "./reshare.ts";
 import type { Rewrap } from "./rewrap.ts";
 import { Consent } from "../key-change/consent.ts";
 import type { KeyContext } from "../key-change/context.ts";
+import type { PlanRunner } from "../key-change/plan-runner.ts";
 import { Proposer } from "../key-change/proposer.ts";
-import { loadInitiator } from "../load-initiator.ts";
+import { loadInitiator } from "./load-initiator.ts";
 import type { KeyRequests } from "./key-requests.ts";
 import { respondToKeyGeneration } from "./keygen-member.ts";
 
@@ -25,7 +26,7 @@ export class KeyChanges {
     this.consent = new Consent(context);
     this.resharings = new Resharings(context, this.consent);
     respondToKeyGeneration(context, this.consent);
-    this.proposer = new Proposer(context, async (plan) => (await this.requests()).execute(plan));
+    this.proposer = new Proposer(context, () => this.#runner());
     this.removals = new Removals(context, this.resharings, this.proposer);
     this.entrusting = new Entrusting(context, this.resharings, this.proposer);
   }
@@ -33,5 +34,11 @@ export class KeyChanges {
   async requests(): Promise<KeyRequests> {
     const initiator = await loadInitiator();
     return new initiator.KeyRequests(this.#context, this, this.#rewrap);
+  }
+
+  async #runner(): Promise<PlanRunner> {
+    const initiator = await loadInitiator();
+    const requests = new initiator.KeyRequests(this.#context, this, this.#rewrap);
+    return new initiator.PlanRunner(this.#context, (execution) => requests.execute(execution));
   }
 }

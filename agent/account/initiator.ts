@@ -1,5 +1,0 @@
-/** The code with which a device starts a key change, a recovery or a link. Answering another device needs none of it. */
-export { PlanRunner } from "./key-change/plan-runner.ts";
-export { KeyRequests } from "./operations/key-requests.ts";
-export { Links } from "./operations/link.ts";
-export { Sponsor } from "./operations/sponsor.ts";
