@@ -1,10 +1,9 @@
 /** The fuzzer finds each rule for endings missing, so its silence means something. */
-import { afterEach, expect, it, vi } from "vitest";
-import { SimulatedRun } from "./simulated.ts";
+import { afterAll, afterEach, expect, it, vi } from "vitest";
 
-const off = vi.hoisted(() => new Set<string>());
+const off = new Set<string>();
 
-vi.mock(import("../../../runtime/session/run/session-end.ts"), async (original) => {
+vi.doMock(import("../../../runtime/session/run/session-end.ts"), async (original) => {
   const actual = await original();
   return {
     ...actual,
@@ -15,7 +14,7 @@ vi.mock(import("../../../runtime/session/run/session-end.ts"), async (original) 
   };
 });
 
-vi.mock(import("../../../runtime/session/journal/orphan.ts"), async (original) => {
+vi.doMock(import("../../../runtime/session/journal/orphan.ts"), async (original) => {
   const { reportOrphan } = await original();
   return {
     reportOrphan: (orphan, handlers) =>
@@ -23,7 +22,7 @@ vi.mock(import("../../../runtime/session/journal/orphan.ts"), async (original) =
   };
 });
 
-vi.mock(import("../../../runtime/wait/interrupt.ts"), async (original) => {
+vi.doMock(import("../../../runtime/wait/interrupt.ts"), async (original) => {
   const { interruptible } = await original();
   return {
     interruptible: (task, by) =>
@@ -31,6 +30,15 @@ vi.mock(import("../../../runtime/wait/interrupt.ts"), async (original) => {
   };
 });
 
+// Test files share their modules, so these are loaded afresh, and dropped again afterwards.
+vi.resetModules();
+const { SimulatedRun } = await import("./simulated.ts");
+
+afterAll(() => {
+  for (const name of ["session/run/session-end", "session/journal/orphan", "wait/interrupt"])
+    vi.doUnmock(`../../../runtime/${name}.ts`);
+  vi.resetModules();
+});
 afterEach(() => off.clear());
 
 it.each([
@@ -42,7 +50,7 @@ it.each([
   off.add(rule);
   let found: readonly string[] = [];
   let seed = 0;
-  while (found.length === 0 && seed < 1000) found = await new SimulatedRun((seed += 1)).run();
+  while (found.length === 0 && seed < 300) found = await new SimulatedRun((seed += 1)).run();
   expect(found[0]).toMatch(pattern);
   off.clear();
   expect(await new SimulatedRun(seed).run()).toEqual([]);
