@@ -29,7 +29,7 @@ describe("a released device's record", () => {
     [CANCELLED, "Cancelled"],
     [`${CANCELLED}: Timeout: x`, "Cancelled", "Timeout: x"],
     [`${CANCELLED}: [reason=ServerFull]`, "Cancelled", "[reason=ServerFull]"],
-    [`${CANCELLED}: a "sealing key"\n`, "Cancelled", 'a "sealing key"\n'],
+    [`${CANCELLED}: a "sealing key"\n`, "Cancelled", 'a "sealing key" '],
     [`${CANCELLED}: it declined the invitation`, "Declined"],
     [`${CANCELLED}: its handler failed`, "Declined", "its handler failed"],
     [NO_VERSION, "Declined"],
@@ -62,7 +62,11 @@ describe("a released device's record", () => {
         passedOn(sentence, "aborted"),
         passedOn(sentence, "given up"),
       ])
-        expect(readAbort(record)).toMatchObject({ reason, detail, sentence: record });
+        expect(readAbort(record)).toMatchObject({
+          reason,
+          detail,
+          sentence: record.replace("\n", " "),
+        });
     },
   );
 
