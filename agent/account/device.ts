@@ -105,7 +105,7 @@ export class AccountDevice {
     const nonces = new NonceVault({ marks: options.marks, random: device.random });
     const keys = new AccountKeys({ device: device.id, ledger, time, shares, signal });
     const group = countersigning({ key: () => keys.present("sig"), nonces, onError, signal });
-    const agent = new DeviceAgent({ ...options, off: signal, group });
+    const agent = new DeviceAgent({ ...options, off: signal, group, hasBuiltIns: true });
     const approve = (proposal: Proposal, asking: Asking): Promise<boolean | Verdict> =>
       this.#keyChanges.consent.toVote(proposal, asking);
     const keeper = new AccountKeeper({ device, ledger, time, approve, onError });

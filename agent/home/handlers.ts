@@ -145,7 +145,11 @@ export class Handlers {
           "Return { inputs } or {} to join, or { decline: reason }",
         );
       if (answer.decline !== undefined) return agent.decline(invitation, answer.decline);
-      run = agent.join(invitation, withContact<Inputs, Result>(answer, invitation));
+      const { onOrphan = this.#open.options.onOrphan } = answer;
+      run = agent.join(
+        invitation,
+        withContact<Inputs, Result>({ ...answer, onOrphan }, invitation),
+      );
       await (answer.onRun === undefined ? run.result : answer.onRun(run));
     } catch (error) {
       // An interrupted session stays open, so that a corrected program can finish it.

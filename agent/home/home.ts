@@ -151,7 +151,11 @@ export class Home {
     const { agent } = this.account;
     this.#open.beforeNextAppend = this.#starts.requireSpace;
     try {
-      const run = agent.start(protocol, starting);
+      const { onOrphan = this.#open.options.onOrphan } = starting;
+      const run = agent.start<Params, Who, Inputs, Result, Input>(protocol, {
+        ...starting,
+        onOrphan,
+      });
       return this.#starts.follow({ agent, scripts: protocol.scripts, run });
     } finally {
       this.#open.beforeNextAppend = undefined;

@@ -19,8 +19,8 @@ export interface OpenHomeOptions extends HomeFolder {
   /** Receives errors that belong to no call: a full disk, a policy that throws, a fork. */
   readonly onError: (error: unknown) => void;
   /**
-   * Receives each `once` action whose answer is in no result, so that you can undo or record its side effect. That
-   * includes sessions that ended while the device was closed. Without it, `onError` gets the reason `Orphaned`.
+   * Receives each action whose answer is in no result, so that you can undo or record its side effect. That
+   * includes sessions that ended while the device was closed. Without it, `onError` gets the reason `Orphaned` for a `once` action.
    */
   readonly onOrphan?: ((orphan: Orphan & FromContact) => Awaitable<void>) | undefined;
   /**

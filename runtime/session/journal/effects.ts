@@ -14,6 +14,8 @@ export interface TrackedRole {
 export interface EffectsOptions extends OrphanHandlers {
   /** @internal The device's sessions cannot resume, so an interrupted role reports all of its effects. */
   readonly isVolatile?: boolean;
+  /** @internal The device runs built-in protocols, whose answers hold key shares: `onOrphan` gets only `once` actions. */
+  readonly hasBuiltIns?: boolean;
 }
 
 export class Effects {

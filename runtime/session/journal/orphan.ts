@@ -29,9 +29,9 @@ export type Orphan = ActionEnd & {
 };
 
 export interface OrphanHandlers {
-  /** Receives each `once` action whose answer is in no result. */
+  /** Receives each action whose answer is in no result. */
   readonly onOrphan?: ((orphan: Orphan) => Awaitable<void>) | undefined;
-  /** Receives an error with the reason `Orphaned` if `onOrphan` is absent or throws. By default it is logged. */
+  /** Receives an error with the reason `Orphaned` if `onOrphan` throws, or is absent for a `once` action. By default it is logged. */
   readonly onError?: ((error: ProtocolError) => void) | undefined;
 }
 
@@ -48,7 +48,7 @@ export function reportOrphan(
       warnHost(error);
     }
   };
-  if (onOrphan === undefined) return warn();
+  if (onOrphan === undefined) return orphan.once ? warn() : undefined;
   try {
     const handled = onOrphan(orphan);
     return isPromise(handled) ? handled.then(undefined, warn) : undefined;

@@ -121,8 +121,8 @@ export class RoleEffects implements TrackedRole {
     const isNews = end.status === "answered" || (once && !this.#resumes);
     if (once) this.#effects.delete(call.key);
     if (once && this.#end === undefined) journal.record(PREFIX + call.key, REPORTED);
-    // The device's handler gets no other answers, because those of built-in protocols hold key shares.
-    if (isNews && (once || onOrphan !== undefined)) this.#report(call, end, once);
+    const isWanted = once || onOrphan !== undefined || this.device.options.hasBuiltIns !== true;
+    if (isNews && isWanted) this.#report(call, end, once);
     this.#review();
   }
 

@@ -38,6 +38,20 @@ describe.each(KINDS)("a charge (%s)", (kind) => {
     expect(world.errors).toEqual([]);
   });
 
+  it("that is not marked once reaches onOrphan if it answers late", async () => {
+    let hasBegun = false;
+    const action = () => ((hasBegun = true), shop.world.sleep(8).then(() => "reserved"));
+    const shop = await Shop.create(kind, [{ instruction: "Compute", label: "Reserve", action }]);
+    const orphans: Reported[] = [];
+    await shop.world.close("shop");
+    await shop.reopen("shop", { onOrphan: (orphan) => void orphans.push(orphan) });
+    const run = shop.order();
+    await shop.world.until(() => hasBegun);
+    run.cancel();
+    await shop.world.pass(20);
+    expect(orphans).toMatchObject([{ step: "Reserve", once: false, answer: "reserved" }]);
+  });
+
   it("reaches the onOrphan of the handler's answer instead", async () => {
     const shop = await Shop.create(kind);
     const { world } = shop;

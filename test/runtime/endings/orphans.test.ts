@@ -79,16 +79,23 @@ it("reports an error that comes late, but not one that fails the role", async ()
   expect(await stateOf(timely.run)).toMatchObject({ cause: "timed out" });
 });
 
-it("gives the late answer of another action only to the session's own handler", async () => {
-  const own: Orphan[] = [];
-  const onOrphan = (orphan: Orphan) => void own.push(orphan);
-  const runs = [await charging({}, compute), await charging({}, compute, { onOrphan })];
+it("gives the late answer of another action to onOrphan alone, and not that of a built-in protocol", async () => {
+  const errors: unknown[] = [];
+  const runs = [
+    await charging({}, compute),
+    await charging({ hasBuiltIns: true }, compute),
+    await charging({ onOrphan: undefined, onError: (error) => errors.push(error) }, compute),
+  ];
   for (const { order } of runs) order.cancel();
   await settle();
   for (const { charge } of runs) charge.resolve("seen");
   await settle();
-  expect(runs.flatMap(({ world }) => world.orphans)).toEqual([]);
-  expect(own).toMatchObject([{ once: false, answer: "seen" }]);
+  expect(runs.map(({ world }) => world.orphans)).toMatchObject([
+    [{ once: false, answer: "seen" }],
+    [],
+    [],
+  ]);
+  expect(errors).toEqual([]);
 });
 
 describe("across a restart", () => {
