@@ -21,6 +21,8 @@ interface ClientSocketOptions {
 }
 
 const PING_SECONDS = 5;
+/** For so long after the last frame, the client dials every second. */
+const EAGER_SECONDS = 15;
 const [PATIENCE, FIRST_ATTEMPTS, MAX_RETRY_SECONDS] = [4, 3, 2];
 const OPTIONS = { maxPayload: MAX_FRAME_BYTES, perMessageDeflate: false, closeTimeout: 1000 };
 
@@ -40,7 +42,9 @@ export class ClientSocket {
       pingInterval: PING_SECONDS,
       // The server is silent while it authenticates. The handshake has a time limit of its own.
       patience: () => (this.#heardAt === -Infinity && this.isOpen ? Infinity : PATIENCE),
-      backoff: (failures) => Math.min(failures, MAX_RETRY_SECONDS),
+      // The server acts without a lost client after a few seconds, and the client may have cancelled meanwhile.
+      backoff: (failures) =>
+        Math.min(failures, time.epoch() < this.#heardAt + EAGER_SECONDS ? 1 : MAX_RETRY_SECONDS),
       greeting: () => writeFrame(greeting()),
       ping,
       onMessage: (bytes, reply) => this.#receive(bytes, reply),

@@ -1,5 +1,6 @@
 /** Whether more of the peer's events may be on their way. Until they are read, the role starts no action. */
 import { Notifier } from "../../../runtime/time/notifier.ts";
+import { nowOf } from "../../../runtime/time/time-source.ts";
 import type { TimeSource } from "../../../runtime/time/time-source.ts";
 import { soon } from "../../../runtime/time/wall-clock.ts";
 
@@ -26,7 +27,7 @@ export class LinkBacklog {
   /** The connection was lost or replaced, or the peer has announced more events. */
   expect(): void {
     this.#expectations += 1;
-    this.#cancelTimer ??= this.#time.at(this.#time.epoch() + MAX_SECONDS, () => this.clear());
+    this.#cancelTimer ??= this.#time.at(nowOf(this.#time) + MAX_SECONDS, () => this.clear());
   }
 
   /** The peer has announced nothing more. Its next message may still be in the socket's buffer, so that is polled first. */

@@ -334,6 +334,22 @@ describe("no action starts", () => {
     expect(charge.calls).toBe(0);
   });
 
+  it.each([1, 2, 3, 4])("if the client cancels during an outage of %i seconds", async (seconds) => {
+    const charge = stalled();
+    const protocol = shopProtocol([ORDER, sleep("Pack", 1), charges("Paid", charge.run)]);
+    const { network, pass, buy, errors } = openShop(protocol);
+    const order = buy();
+    await pass();
+    network.isReachable = false;
+    network.drop();
+    await pass();
+    order.run.cancel();
+    await pass(seconds - 1);
+    network.isReachable = true;
+    await pass(20);
+    expect([charge.calls, errors]).toMatchObject([0, [[{ reason: "Cancelled" }, ANN]]]);
+  });
+
   it.each(["customer", "shop"])("at the %s, for at most five seconds offline", async (role) => {
     const charge = stalled();
     const acting = [sleep("Pack", 2), sleep("Wrap", 2), charges("Paid", charge.run)];
