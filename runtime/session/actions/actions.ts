@@ -173,7 +173,12 @@ export class Actions {
       if (effect !== undefined || !(isReplay || isCommon === true))
         effects.late(effect ?? this.#effectOf(step, call), late, effect !== undefined);
     });
-    if (effect !== undefined && end.status !== "over") effects.ended(effect, end);
+    if (effect !== undefined && end.status !== "over") {
+      // A role that has just failed keeps its first error.
+      const isLost = end.status === "threw" && watch.signals.some(({ aborted }) => aborted);
+      if (isLost) effects.late(effect, end, true);
+      else effects.ended(effect, end);
+    }
     if (end.status === "answered") return { value: end.answer };
     if (end.status === "threw") return rethrowOwn(end.error);
     if (end.over instanceof ProtocolError) throw end.over;

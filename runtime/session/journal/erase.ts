@@ -77,14 +77,14 @@ export function eraseAborted(
     const session = ledger.state.session(id);
     if (session !== undefined && off?.aborted !== true) yield* eraseLeftOver(eraser, [session]);
   };
-  const eraseAfterRun = async (session: string): Promise<void> => {
-    // A run usually erases its own secrets, but not if its `save` fails.
-    await Promise.allSettled([running(session)]);
-    await drive(erase(session), off);
-  };
+  // A run usually erases its own secrets, but not if its `save` fails. If erasing fails, the next start tries again.
+  const eraseAfterRun = (session: string): void =>
+    void Promise.allSettled([running(session)])
+      .then(() => drive(erase(session), off))
+      .catch(() => undefined);
+  for (const { id, status } of recentSessions(ledger)) if (status === "Aborted") eraseAfterRun(id);
   const stop = ledger.subscribe(({ session, step }) => {
-    // If erasing fails, the next start tries again.
-    if (recordStep(step)?.kind === "aborted") eraseAfterRun(session).catch(() => undefined);
+    if (recordStep(step)?.kind === "aborted") eraseAfterRun(session);
   });
   off?.addEventListener("abort", stop);
 }

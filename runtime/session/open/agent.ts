@@ -46,12 +46,20 @@ export class DeviceAgent {
   readonly #options: AgentOptions;
   readonly #runner: SessionRunner;
   readonly #versions = new ServedVersions();
+  #followsAborts = false;
 
   constructor(options: AgentOptions) {
     this.#options = options;
     this.#runner = new SessionRunner(options);
     advertiseFormat(options.device, options.ledger, options.off);
     this.#runner.group = options.group?.(this);
+    if ((options.onOrphan ?? options.onError) !== undefined) this.#followAborts();
+  }
+
+  /** An agent without handlers and listeners leaves the orphans to another agent of its device. */
+  #followAborts(): void {
+    if (this.#followsAborts) return;
+    this.#followsAborts = true;
     eraseAborted(this.#holder, (session) => this.#runner.playing.get(session)?.result);
   }
 
@@ -130,6 +138,7 @@ export class DeviceAgent {
     const { ledger, device } = this.#options;
     const versions = versionsOf(protocol);
     this.#versions.add(versions);
+    this.#followAborts();
     return new Invitations(protocol, {
       ledger,
       device: device.id,

@@ -2,8 +2,9 @@
 import { inspect } from "node:util";
 import { describe, expect, it, vi } from "vitest";
 import type { ProtocolError } from "../../../dsl/errors.ts";
+import { DeviceAgent } from "../../../runtime/index.ts";
 import type { Orphan } from "../../../runtime/index.ts";
-import { compute, hear, protocolOf, say, scriptOf, sleep } from "../scripts.ts";
+import { compute, fork, hear, protocolOf, say, scriptOf, sleep } from "../scripts.ts";
 import { checkout, deferred, once, settle, shopWorld, stateOf } from "./shop.ts";
 import type { Context } from "./shop.ts";
 
@@ -122,8 +123,12 @@ describe("across a restart", () => {
     await world.close();
     order.cancel();
     await settle();
+    const { device, ledger, time } = world.shop;
+    const idle = new DeviceAgent({ device, ledger, time });
+    await settle();
+    expect(idle.playing).toEqual([]);
     world.reopen();
-    await world.shop.offerSealingKey();
+    await settle();
     expect(contexts[0]?.signal.aborted).toBe(true);
     expect(world.orphans).toMatchObject([
       { status: "unknown", idempotencyKey: contexts[0]?.idempotencyKey, resumes: false },
@@ -226,4 +231,15 @@ it("reports the charge if save fails after the peer has aborted", async () => {
   expect(await stateOf(run)).toBe("no database");
   await settle();
   expect(world.orphans).toMatchObject([{ answer: "ch_1", resumes: false }]);
+});
+
+it("reports the second of two parallel actions that throw together", async () => {
+  const bank = deferred();
+  const charge = (label: string) => [once(label, () => bank.promise)];
+  const world = shopWorld(checkout([fork({ Card: charge("Card"), Fee: charge("Fee") })]));
+  world.order();
+  const run = await world.join();
+  bank.reject("timed out");
+  expect(await stateOf(run)).toMatchObject({ cause: "timed out", where: { step: "Card" } });
+  expect(world.orphans).toMatchObject([{ step: "Fee", status: "threw" }]);
 });
