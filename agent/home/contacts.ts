@@ -81,7 +81,7 @@ export class Contacts {
       limits: LIMITS,
       access: relayAccess(options, disk),
       observe: options.observe,
-      onOrphan: (orphan) => reportOrphan(orphan, options),
+      onOrphan: options.onOrphan ?? ((orphan) => void reportOrphan(orphan, options)),
       onError: options.onError,
     };
     const onInvitation = (session: OpenSession): void =>

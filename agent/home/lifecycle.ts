@@ -338,7 +338,7 @@ export class OpenDevice {
       ledger,
       onError,
       // Not through the `onError` above: an orphan is reported even after `close`.
-      onOrphan: (orphan) => reportOrphan(orphan, options),
+      onOrphan: options.onOrphan ?? ((orphan) => void reportOrphan(orphan, options)),
       backlog: this.#backlog,
       marks: storage.marks,
       connected: () => this.network.connected,

@@ -28,7 +28,7 @@ export class OpenSession {
   #isChecking = false;
 
   constructor(context: ContactsContext, stored: StoredPartyLedger, onArchived: () => void) {
-    const { device, time, observe, backlog, onOrphan } = context;
+    const { device, time, observe, backlog, onOrphan, onError } = context;
     const { ledger, events } = stored.party;
     [this.#context, this.stored, this.#onArchived] = [context, stored, onArchived];
     this.agent = new DeviceAgent({
@@ -37,6 +37,7 @@ export class OpenSession {
       time,
       backlog,
       onOrphan: (orphan) => onOrphan({ ...orphan, ...stored.parties }),
+      onError,
       off: this.signal,
       ...present({ observe }),
     });
@@ -165,7 +166,7 @@ export class OpenSession {
     // A role may have started or ended meanwhile.
     if (this.agent.playing.length > 0 || isOver !== this.#isOver()) return this.#check();
     this.#cancelTimer?.();
-    if (this.signal.aborted) return;
+    if (this.signal.aborted || this.agent.effects.hasUnhandled) return;
     if (!isOver && !this.isUnsolicited) return;
     const deadline =
       (events.findLast(({ author }) => author === device.id)?.epoch ?? since) + PATIENCE_SECONDS;

@@ -8,6 +8,7 @@ export interface TrackedRole {
   readonly options: { readonly session: { readonly id: string }; readonly role: string };
   readonly isBusy: boolean;
   readonly isDone: boolean;
+  readonly isUnhandled: boolean;
   abandon(): void;
 }
 
@@ -39,6 +40,11 @@ export class Effects {
   /** Whether a `once` action, a `save` or `onOrphan` is running, or an answer is not journalled yet. */
   get isBusy(): boolean {
     return [...this.roles].some(({ isBusy }) => isBusy);
+  }
+
+  /** Whether a journal is kept for the next start. */
+  get hasUnhandled(): boolean {
+    return [...this.roles].some(({ isUnhandled }) => isUnhandled);
   }
 
   /** Resolves when `isBusy` is false. */

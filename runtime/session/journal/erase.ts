@@ -41,6 +41,7 @@ export function* eraseRole(eraser: Eraser, session: string, role: string): Task<
       .catch(() => undefined);
     return;
   }
+  if (known().some(({ isUnhandled }) => isUnhandled)) return;
   if (wasStored) yield* journal.erase();
   yield* settled(device.erasable.erase(name));
   for (const each of known()) effects.roles.delete(each);

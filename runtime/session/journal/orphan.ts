@@ -11,8 +11,8 @@ export type ActionEnd =
   | { readonly status: "unknown" };
 
 /**
- * An action whose answer is in no result, so that the application must undo or record its side effect. After a crash
- * it can be reported again, with the same `idempotencyKey`.
+ * An action whose answer is in no result, so that the application must undo or record its side effect. After a crash,
+ * or if the handler throws, it is reported again, with the same `idempotencyKey`.
  */
 export type Orphan = ActionEnd & {
   /** For a step of a called choreography, this and `role` are the outermost caller's. */
@@ -35,23 +35,24 @@ export interface OrphanHandlers {
   readonly onError?: ((error: ProtocolError) => void) | undefined;
 }
 
-/** Never throws or rejects. */
+/** Never throws or rejects. Returns false if `onOrphan` did. */
 export function reportOrphan(
   orphan: Orphan,
   { onOrphan, onError = warnHost }: OrphanHandlers,
-): Awaitable<void> {
-  const warn = (cause?: unknown): void => {
+): Awaitable<boolean> {
+  const warn = (cause?: unknown): boolean => {
     const error = orphanError(orphan, onOrphan !== undefined, cause);
     try {
       onError(error);
     } catch {
       warnHost(error);
     }
+    return onOrphan === undefined;
   };
-  if (onOrphan === undefined) return orphan.once ? warn() : undefined;
+  if (onOrphan === undefined) return !orphan.once || warn();
   try {
     const handled = onOrphan(orphan);
-    return isPromise(handled) ? handled.then(undefined, warn) : undefined;
+    return isPromise(handled) ? handled.then(() => true, warn) : true;
   } catch (cause) {
     return warn(cause);
   }
@@ -66,7 +67,7 @@ function orphanError(orphan: Orphan, hasHandler: boolean, cause: unknown): Proto
     reason: "Orphaned",
     what: `an action ${status === "answered" ? "has run" : "may have run"} with the idempotency key ${idempotencyKey}, and session ${session.id} ${state}`,
     todo: hasHandler
-      ? "See this error's cause, and fix onOrphan"
+      ? "See this error's cause. A device with a stored journal reports the orphan again when it next opens"
       : "Pass onOrphan to undo or record its side effect",
     where: { protocol: session.protocol, role, step },
     cause,

@@ -5,8 +5,8 @@
 import * as v from "valibot";
 import type { Awaitable } from "../../../dsl/action.ts";
 import type { Session } from "../../event/session.ts";
-import { andThen, isPromise } from "../../task.ts";
-import { restore } from "../../value/snapshot.ts";
+import { andThen, drive, isPromise } from "../../task.ts";
+import { restore, snapshotOf } from "../../value/snapshot.ts";
 import type { Effects, TrackedRole } from "./effects.ts";
 import type { Journal } from "./journal.ts";
 import { reportOrphan } from "./orphan.ts";
@@ -38,6 +38,8 @@ interface RoleEffectsOptions extends Pick<OrphanHandlers, "onOrphan"> {
   readonly session: Session;
   readonly role: string;
   readonly journal: Journal;
+  /** Nothing is written once it has fired. */
+  readonly off?: AbortSignal | undefined;
 }
 
 const PREFIX = "effect ";
@@ -49,9 +51,12 @@ export class RoleEffects implements TrackedRole {
   readonly device: Effects;
   /** The role's end is on the ledger, so it never resumes. */
   isFinal = false;
+  /** `onOrphan` failed, so the journal stays for the next start. */
+  isUnhandled = false;
   readonly #effects = new Map<string, Effect>();
   #end: RoleEnd | undefined;
-  #reports = 0;
+  /** Reports and writes in progress. */
+  #tasks = 0;
   #save: "running" | "abandoned" | "done" | undefined;
 
   constructor(device: Effects, options: RoleEffectsOptions) {
@@ -76,7 +81,7 @@ export class RoleEffects implements TrackedRole {
 
   get isBusy(): boolean {
     const isOpen = [...this.#effects.values()].some(({ isJournalled }) => !isJournalled);
-    return isOpen || this.#reports > 0 || this.#save === "running";
+    return isOpen || this.#tasks > 0 || this.#save === "running";
   }
 
   /** The role has stopped, and nothing is left to report. */
@@ -121,6 +126,8 @@ export class RoleEffects implements TrackedRole {
     const isNews = end.status === "answered" || (once && !this.#resumes);
     if (once) this.#effects.delete(call.key);
     if (once && this.#end === undefined) journal.record(PREFIX + call.key, REPORTED);
+    if (once && this.isFinal && end.status === "answered" && this.options.off?.aborted !== true)
+      this.#keep(call, end.answer);
     const isWanted = once || onOrphan !== undefined || this.device.options.hasBuiltIns !== true;
     if (isNews && isWanted) this.#report(call, end, once);
     this.#review();
@@ -193,9 +200,27 @@ export class RoleEffects implements TrackedRole {
     const { step, idempotencyKey } = call;
     const resumes = this.#resumesAfter(roleEnd);
     const orphan = { session, role, step, idempotencyKey, once, resumes, ...end };
-    this.#reports += 1;
-    void andThen(reportOrphan(orphan, { ...options, onOrphan }), () => {
-      this.#reports -= 1;
+    this.#track(
+      andThen(reportOrphan(orphan, { ...options, onOrphan }), (isHandled) => {
+        this.isUnhandled ||= once && !isHandled;
+      }),
+    );
+  }
+
+  /** Journals an answer that came after the role's end, in case it has to be reported again. */
+  #keep({ key }: ActionCall, answer: unknown): void {
+    const { journal } = this.options;
+    const snapshot = snapshotOf(answer);
+    if (typeof snapshot !== "string") return;
+    journal.record(key, snapshot);
+    // Without the entry, a later report says "unknown".
+    this.#track(drive(journal.flush()).catch(() => undefined));
+  }
+
+  #track(work: Awaitable<void>): void {
+    this.#tasks += 1;
+    void andThen(work, () => {
+      this.#tasks -= 1;
       this.#review();
     });
   }

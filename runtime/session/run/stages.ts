@@ -118,7 +118,11 @@ function endEffects({ env, records, abort }: Stages): void {
 
 function roleEnv(options: RoleOptions, secret: RoleSecret, caller: RoleEnv | undefined): RoleEnv {
   const { session, script, scripts = { [script.role]: script }, device, inputs, ledger } = options;
-  const { effects = new Effects({}), onOrphan, backlog } = options;
+  const { effects = new Effects({}), onOrphan, off } = options;
+  // Only another device could have ended the session.
+  const isAlone = Object.values(session.participants)
+    .flat()
+    .every((id) => id === device.id);
   const { journal } = secret;
   return {
     session,
@@ -130,9 +134,9 @@ function roleEnv(options: RoleOptions, secret: RoleSecret, caller: RoleEnv | und
     secret,
     effects:
       caller?.effects ??
-      new RoleEffects(effects, { session, role: script.role, journal, onOrphan }),
+      new RoleEffects(effects, { session, role: script.role, journal, onOrphan, off }),
     ledger,
-    backlog,
+    backlog: isAlone ? undefined : options.backlog,
     past: new CausalPast(ledger),
     monitor: new SessionMonitor({
       session,

@@ -38,6 +38,23 @@ describe.each(KINDS)("a charge (%s)", (kind) => {
     expect(world.errors).toEqual([]);
   });
 
+  it("whose onOrphan throws is reported again, with its late answer, at each open until it is handled", async () => {
+    const onOrphan = () => Promise.reject(new Error("bank down"));
+    const { shop, world, run, orphans, expected, ...working } = await charging(kind, 8, {
+      onOrphan,
+    });
+    run.cancel();
+    await world.pass(20);
+    expect(world.errors.splice(0)).toHaveLength(1);
+    for (const reports of [1, 1]) {
+      await world.close("shop");
+      await shop.reopen("shop", { onOrphan: working.onOrphan });
+      await world.pass(20);
+      expect(orphans).toHaveLength(reports);
+    }
+    expect(orphans).toMatchObject([{ ...expected, answer: "receipt", resumes: false }]);
+  });
+
   it("that is not marked once reaches onOrphan if it answers late", async () => {
     let hasBegun = false;
     const action = () => ((hasBegun = true), shop.world.sleep(8).then(() => "reserved"));

@@ -157,3 +157,15 @@ it.each([
   expect(await stateOf(run)).toMatchObject({ reason: "AbortStep", detail: "too dear" });
   expect(action).toHaveBeenCalledTimes(calls);
 });
+
+it("does not wait for the backlog in a session without another device", async () => {
+  const protocol = protocolOf({
+    shop: scriptOf(
+      "shop",
+      once("Count", () => 7),
+    ),
+  });
+  const world = shopWorld(checkout([]));
+  world.setUnread(true);
+  expect(await stateOf(world.shop.start(protocol, { participants: { shop: "shop" } }))).toBe(7);
+});
