@@ -232,10 +232,13 @@ function doubtsOnResults(
     const record = events.find(
       (each) => each.author === author && each.step === computedStep(step),
     );
-    const exact = isComputedPayload(record?.payload) ? record.payload.hashes["result"] : undefined;
-    return [{ author, hash: toHex(payload.result), exact: exact?.slice(0, TEXT_DIGITS) }];
+    const hashes = isComputedPayload(record?.payload) ? record.payload.hashes : {};
+    const exact = hashes["result"]?.slice(0, TEXT_DIGITS);
+    return [{ author, hash: toHex(payload.result), exact, isTouched: "touched" in hashes }];
   });
-  // As on the devices, exact hashes win.
+  // As on the devices, exact hashes win, unless a role changed its copy and the other hashes agree.
+  const isAlike = commitments.every(({ hash }) => hash === commitments[0]?.hash);
+  if (isAlike && commitments.some(({ isTouched }) => isTouched)) return [];
   const isExact = commitments.every(({ exact }) => exact !== undefined);
   const groups = new Map<string | undefined, Set<string>>();
   for (const { author, hash, exact } of commitments)

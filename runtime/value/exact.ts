@@ -1,6 +1,7 @@
 /**
  * Describes a value as completely as JavaScript allows, for comparison with another device's. Unlike `canonicalText`, it
- * sees the order of Maps and Sets, the sign of zero, getters and all own properties, and it says if something stays hidden.
+ * sees the order of Maps and Sets, the sign of zero and all own properties, and it says if something stays hidden.
+ * Of an instance's getters it runs only those that return a private field: another could change the value, or read a clock.
  *
  * Records on the ledger hash these texts. They must not depend on class names or source code, which bundlers change.
  */
@@ -28,18 +29,27 @@ type Notes = { -readonly [Key in Exclude<keyof Description, "text">]: Descriptio
  */
 type Moment = "recall" | "before" | "after";
 
-/** An instance may be a handle that reaches most of the heap, and a getter may make new instances without end. */
+/** An instance may be a handle that reaches most of the heap. */
 const MAX_INSTANCES = 10_000;
 const MAX_DEPTH = 200;
 
 /** Where an error was thrown, as engines record it. */
 const TRACE = /^(?:stack|fileName|sourceURL|(?:line|column)(?:Number)?)$/;
 
+interface Seen {
+  readonly first: Description;
+  readonly latest: string;
+  /** The role itself has changed it. */
+  readonly isTouched: boolean;
+}
+
 /** Describes one role's values. Instances cannot be copied or frozen, so it remembers how each was first seen. */
 export class Describer {
   /** Whether it has met an instance yet. */
   hasInstances = false;
-  readonly #instances = new WeakMap<object, { readonly first: Description; latest: string }>();
+  /** A shared computation returned an instance that this role had changed, so its own changes may have gone unseen. */
+  hasTouched = false;
+  readonly #instances = new WeakMap<object, Seen>();
   readonly #ancestors: object[] = [];
   #moment: Moment = "recall";
   #left = 0;
@@ -101,30 +111,29 @@ export class Describer {
     const latest = now.text + now.detail;
     const isKept = known !== undefined && (this.#moment === "before" || known.latest === latest);
     const first = isKept ? known.first : now;
-    this.#instances.set(instance, { first, latest });
+    const isTouched = isKept && (known.isTouched || known.latest !== latest);
+    this.hasTouched ||= this.#moment === "after" && known?.isTouched === true;
+    this.#instances.set(instance, { first, latest, isTouched });
     return first;
   }
 
   #instance(instance: object, notes: Notes): string {
     const content = builtInContent(instance);
     if (content !== undefined) return this.#text(content, notes);
-    const own = Object.getOwnPropertyDescriptors(instance);
-    const keys = Reflect.ownKeys(own).filter(
-      (key) => !(instance instanceof Error && TRACE.test(String(key))),
+    const own = Reflect.ownKeys(instance).filter((key) => !isTrace(instance, key));
+    const keys = own.filter(
+      (key) => "value" in (Object.getOwnPropertyDescriptor(instance, key) ?? {}),
     );
     const { getters, hasHiddenState } = classOf(instance);
     const json = attempt(() => invoke(instance, "toJSON"));
     const state = described((inner) => {
       const label = attempt(() => invoke(instance, "toString"));
-      if (hasHiddenState || keys.length + getters.length === 0) hidden(inner);
+      const isEmpty = keys.length + getters.length === 0;
+      if (hasHiddenState || isEmpty || keys.length < own.length) hidden(inner);
       const fields = this.#fields(instance, [...new Set([...keys, ...getters])], inner);
       return this.#text(label, inner) + fields;
     });
     const text = json === undefined ? state.text : this.#text(json, notes);
-    // Undoes caching by getters, which a released device does not run before it commits.
-    for (const key of Reflect.ownKeys(instance))
-      if (!Object.hasOwn(own, key)) Reflect.deleteProperty(instance, key);
-    attempt(() => Object.defineProperties(instance, own));
     notes.detail += json === undefined ? state.detail : state.text + state.detail;
     notes.isComplete &&= json !== undefined || state.isComplete;
     return text;
@@ -155,24 +164,42 @@ function builtInContent(instance: object): unknown {
   return [Reflect.get(instance, Symbol.toStringTag), bytes];
 }
 
-/** Native state, WeakMaps, and the helpers that compilers emit for private fields. */
-const OPAQUE = /\[native code\]|[pP]rivate(?:Add|Get|Field)|\.[gs]et\(this\b/;
+/** An engine's own `line` is not enumerable, unlike one that a parser sets. */
+function isTrace(instance: object, key: string | symbol): boolean {
+  if (!(instance instanceof Error) || !TRACE.test(String(key))) return false;
+  return key === "stack" || !Object.prototype.propertyIsEnumerable.call(instance, key);
+}
 
-/** The getters of an instance's classes, and whether their source shows state that no getter is named after. */
+/** Native state, WeakMaps, and the helpers that compilers emit for private fields. */
+const OPAQUE = /\[native code\]|[pP]rivate(?:Add|Get|Field)|\.[gs]et\(this[,)]/;
+
+/**
+ * A getter that only returns a private field, whose name is captured. The other forms are what compilers make of it, so
+ * that devices with different builds read the same fields.
+ */
+const ACCESSOR =
+  /\{\s*return\s+(?:this\.#([\w$]+)|[\w$.]+\.get\(this\)|(?:\(0,\s*[\w$.]+\)|[\w$.]+)\(this,\s*[\w$]+(?:,\s*["']f["'])?\));?\s*\}$/;
+
+/** The getters of an instance's classes that return a private field, and whether their source shows other private state. */
 function classOf(instance: object): { getters: readonly string[]; hasHiddenState: boolean } {
-  const getters: string[] = [];
+  const [getters, shown]: [string[], (string | undefined)[]] = [[], []];
   let source = "";
   for (let at = Reflect.getPrototypeOf(instance); at !== null; at = Reflect.getPrototypeOf(at)) {
     if (at === Object.prototype) break;
-    const members = Object.entries(Object.getOwnPropertyDescriptors(at));
-    getters.push(...members.flatMap(([name, member]) => ("get" in member ? name : [])));
+    for (const [name, member] of Object.entries(Object.getOwnPropertyDescriptors(at))) {
+      const code = String(Reflect.get(member, "get")).replaceAll(/\/\*[^]*?\*\/|\/\/.*/g, "");
+      const match = ACCESSOR.exec(code.slice(code.indexOf("{")));
+      if (match?.index !== 0) continue;
+      getters.push(name);
+      shown.push(match[1]);
+    }
     const isError = instance instanceof Error && Object.hasOwn(at, "message");
     if (!isError) source += Object.hasOwn(at, "constructor") ? String(at.constructor) : "";
   }
-  const privates = Array.from(source.matchAll(/\.#([\w$]+)\b(?!\()/g), ([, name = ""]) => name);
+  const privates = Array.from(source.matchAll(/\.#([\w$]+)\b(?!\()/g), ([, name]) => name);
   return {
-    getters: getters.filter((name) => !(instance instanceof Error && TRACE.test(name))),
-    hasHiddenState: OPAQUE.test(source) || privates.some((name) => !getters.includes(name)),
+    getters,
+    hasHiddenState: OPAQUE.test(source) || privates.some((name) => !shown.includes(name)),
   };
 }
 

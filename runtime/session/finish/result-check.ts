@@ -94,7 +94,8 @@ export class ResultCheck {
     const env = this.#env;
     if (this.#special.size === 0) return;
     const step = confirmedStep(env.script.role);
-    const hashes = { result: env.computed.hashOf(this.#description()) };
+    const result = env.computed.hashOf(this.#description());
+    const hashes = { result, ...(env.computed.describer.hasTouched && { touched: "" }) };
     const slot = { label: step, step, iteration: 0 };
     if (sealed === undefined) yield* writeComputed(slot, hashes, new Map(), env, writer);
     else yield* writeComputed(slot, {}, toAllOthers(hashes, env), env, writer);
@@ -181,11 +182,14 @@ export class ResultCheck {
     // A record that breaks the protocol is evidence against its author, not against this result.
     if ("violation" in monitor.judge(end)) return "unknown";
     const slot = { step: confirmedStep(role), iteration: 0 };
-    const { result } = yield* settled(committedHashes(slot, device, this.#env));
+    const { result, touched } = yield* settled(committedHashes(slot, device, this.#env));
     const own = { ...this.#description(), isComplete: true };
     const exact = this.#env.computed.compare(own, result);
-    this.#isInexact ||= exact === "unknown";
-    if (typeof result === "string") return exact === "differs" ? exact : "same";
+    // A step that fills a cache changes nothing on a device whose role had filled it. Then the final values decide.
+    const isBlurred =
+      exact === "differs" && (touched !== undefined || this.#env.computed.describer.hasTouched);
+    this.#isInexact ||= exact === "unknown" || isBlurred;
+    if (typeof result === "string" && !isBlurred) return exact === "differs" ? exact : "same";
     const hash = confirmed === undefined ? "none" : yield* committedHash(confirmed, this.#env);
     if (typeof hash !== "string") return equalBytes(hash, this.#hash) ? "same" : "differs";
     // The peer's schema left the payload as it was, and this device's did not.

@@ -48,6 +48,54 @@ class Chain {
   }
 }
 
+const fields = new WeakMap<object, number>();
+const read = (owner: object, field: typeof fields) => field.get(owner);
+
+class Lowered {
+  readonly unit = "EUR";
+  constructor(cents: number) {
+    fields.set(this, cents);
+  }
+  get cents() {
+    return read(this, fields);
+  }
+}
+
+class Summary {
+  readonly #items: number[];
+  readonly unit = "EUR";
+  constructor(item: number) {
+    this.#items = [item];
+  }
+  get items(): number {
+    return this.#items.length;
+  }
+}
+
+class Quote {
+  readonly until = 5;
+  get left(): number {
+    return this.until - performance.now();
+  }
+}
+
+class Prices {
+  readonly unit = "EUR";
+  readonly byUnit = new Map([["EUR", 1]]);
+  price() {
+    return this.byUnit.get(this.unit);
+  }
+}
+
+class Bill {
+  #isReady = false;
+  sum = 0;
+  get total(): number {
+    if (!this.#isReady) [this.sum, this.#isReady] = [200, true];
+    return this.sum;
+  }
+}
+
 const out = (make: () => unknown): ScriptNode => agreed("Out", [], make);
 const pair = (make: (n: number) => unknown, atB: number, ...more: readonly ScriptNode[]) => ({
   a: [say("Hi", "x"), out(() => make(1)), ...more],
@@ -67,7 +115,8 @@ it.each<readonly [string, (n: number) => unknown]>([
   ["AggregateError", (n) => new AggregateError([n], "no")],
   ["Set's order", (n) => new Set([n, 3 - n])],
   ["Map's order", (n) => new Map([n, 3 - n].map((key) => [key, 0]))],
-  ["getter", (n) => Object.defineProperty(new Cart(), "n", { get: () => n })],
+  ["private field that a compiler has lowered", (n) => new Lowered(n)],
+  ["Error's own line", (n) => Object.assign(new SyntaxError("bad CSV"), { line: n })],
   ["non-enumerable property", (n) => Object.defineProperty(new Cart(), "n", { value: n })],
   ["symbol property", (n) => Object.assign(new Cart(), { [Symbol("n")]: n })],
   ["symbol", (n) => Symbol(n)],
@@ -109,6 +158,10 @@ it.each<readonly [string, (n: number) => unknown, boolean]>([
   ["box", (n) => new Box(n), true],
   ["lossy", (n) => new Rounded(n), true],
   ["endless", () => new Chain(), true],
+  ["accessor", (n) => Object.defineProperty(new Cart(), "n", { get: () => n }), true],
+  ["summary", (n) => new Summary(n), true],
+  ["clock", () => new Quote(), false],
+  ["lookup", () => new Prices(), false],
   ["money", () => new Money(1), false],
   ["json", () => new Rounded(1), false],
   ["error", () => new TypeError("no"), false],
@@ -157,4 +210,26 @@ it("a change by a step at everyone is compared", async () => {
   const add = (n: number): ScriptNode =>
     agreed("Added", ["Out"], ({ Out }: { Out: Cart }) => Out.items.push(n) && Out);
   expect(await errorsOf({ a: [...a, add(1)], b: [...b, add(2)] })).toEqual(bothFail);
+});
+
+it("a private field compares alike whether or not a compiler has lowered it", async () => {
+  expect(await errorsOf(pair((n) => (n === 1 ? new Money(7) : new Lowered(7)), 2))).toEqual(
+    bothPass,
+  );
+});
+
+it("comparing runs no getter that could change the value", async () => {
+  const { ends } = await play(pair(() => new Bill(), 1));
+  expect(ends.map(({ result }) => result instanceof Bill && [result.sum, result.total])).toEqual([
+    [0, 200],
+    [0, 200],
+  ]);
+});
+
+it("a role may fill a cache that a step at everyone fills too", async () => {
+  const { a, b } = pair(() => new Cart(1), 1);
+  const fill = agreed("Filled", ["Out"], ({ Out }: { Out: Cart }) => [
+    Object.assign(Out, { cache: 1 }),
+  ]);
+  expect((await both({ a: [...a, caching("Out"), fill], b: [...b, fill] })).doubts).toEqual([]);
 });
