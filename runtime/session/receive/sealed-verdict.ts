@@ -5,7 +5,7 @@ import type { Verdict } from "../../../dsl/action.ts";
 const MIN_WORD = 4;
 
 /**
- * The verdict, with the reason `Rejected` in place of one that may quote the payload. Only a single word that shares
+ * The verdict, with the reason `Rejected` in place of one that may quote the payload. Only a name that shares
  * nothing with the payload stays.
  *
  * @param text the payload as text
@@ -23,6 +23,6 @@ export function withPublicReason(
 function mayQuote(name: string, payload: string): boolean {
   const overlaps = (word: string): boolean =>
     word.toLowerCase().includes(name.toLowerCase()) ||
-    (word.length >= MIN_WORD && name.includes(word));
-  return !/^[A-Za-z]+$/.test(name) || payload.split(/[^A-Za-z]+/).some(overlaps);
+    (word.length >= MIN_WORD && name.toLowerCase().includes(word.toLowerCase()));
+  return !/^[A-Za-z_-]+$/.test(name) || payload.split(/[^A-Za-z]+/).some(overlaps);
 }

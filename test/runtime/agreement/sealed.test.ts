@@ -55,7 +55,7 @@ it.each<readonly [string, Parameters<typeof play>[0]]>([
   expect(played.ends.map(({ error }) => error?.message).join()).toContain(secret);
 });
 
-it("a fixed reason stays in the blame", async () => {
-  const { ends } = await play(heard(open, () => rejected("OverLimit", secret)));
-  expect(ends.flatMap(({ error }) => error?.blamed ?? [])).toMatchObject([{ reason: "OverLimit" }]);
+it.each(["OverLimit", "over_limit"])("the fixed reason %s stays in the blame", async (reason) => {
+  const { ends } = await play(heard(open, () => rejected(reason, secret)));
+  expect(ends.flatMap(({ error }) => error?.blamed ?? [])).toMatchObject([{ reason }]);
 });
