@@ -45,7 +45,7 @@ describe.each(KINDS)("a charge (%s)", (kind) => {
     });
     run.cancel();
     await world.pass(20);
-    expect(world.errors.splice(0)).toHaveLength(1);
+    expect(world.errors).toHaveLength(1);
     for (const reports of [1, 1]) {
       await world.close("shop");
       await shop.reopen("shop", { onOrphan: working.onOrphan });

@@ -61,6 +61,7 @@ export class FuzzedDevice {
       ledger: this.#ledger(tick),
       time,
       off: off.signal,
+      onOrphan: () => undefined,
       observe: (notice: Notice) => void (tick() && program.observe(notice)),
     });
     const save = (result: unknown): void => void (tick() && this.results.push(result));
