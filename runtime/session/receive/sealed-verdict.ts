@@ -23,6 +23,6 @@ export function withPublicReason(
 function mayQuote(name: string, payload: string): boolean {
   const overlaps = (word: string): boolean =>
     word.toLowerCase().includes(name.toLowerCase()) ||
-    (word.length >= MIN_WORD && name.toLowerCase().includes(word.toLowerCase()));
+    (word.length >= MIN_WORD && name.includes(word));
   return !/^[A-Za-z_-]+$/.test(name) || payload.split(/[^A-Za-z]+/).some(overlaps);
 }
