@@ -6,13 +6,12 @@ import { abortWatch } from "./aborts.ts";
 import type { SessionWait } from "./aborts.ts";
 import { waitFor } from "./watch.ts";
 
-/** Epochs that a promise still gets. A check that is about to finish can name the culprit of a peer's abort. */
-const GRACE = 2;
-
 export interface Interruption {
   readonly wait: () => SessionWait;
   /** The error, if the session has ended. */
   readonly end: () => ProtocolError | undefined;
+  /** Epochs that the promise still gets after the end. */
+  readonly grace: () => number;
   /** Whether the promise gets no more time. */
   readonly isUrgent: () => boolean;
   /** Aborts the role, and returns its first error. */
@@ -40,7 +39,10 @@ export function* interruptible<Result>(task: Task<Result>, by: Interruption): Ta
   }
 }
 
-function* awaitPromise({ until }: Pause, { wait, end, isUrgent, abort }: Interruption): Task<void> {
+function* awaitPromise(
+  { until }: Pause,
+  { wait, end, grace, isUrgent, abort }: Interruption,
+): Task<void> {
   let isSettled = false;
   let wake = (): void => undefined;
   until(() => {
@@ -60,7 +62,7 @@ function* awaitPromise({ until }: Pause, { wait, end, isUrgent, abort }: Interru
   const isInTime = yield* waitFor({
     ...watch,
     check: () => isSettled || (isUrgent() ? false : undefined),
-    deadline: nowOf(watch.time) + GRACE,
+    deadline: nowOf(watch.time) + grace(),
     atDeadline: () => false,
   });
   if (!isInTime) throw abort(error);

@@ -12,16 +12,24 @@ import type { Finishing } from "../finish/complete.ts";
 import { placeOf } from "../role/role-env.ts";
 import { expiryError } from "./expiry.ts";
 
+/**
+ * Epochs that a promise still gets after the end. A check that is about to finish can name the culprit of a peer's abort.
+ * It gets longer if the role could complete without that peer.
+ */
+const [GRACE, LONG_GRACE] = [2, 60];
+
 /** Whether the abort of a single-device role stops this role. */
 type Stops = (abort: SignedEvent, role: Finishing) => boolean;
 
+const always: Stops = () => true;
+
 /** A role can complete without another that every step can do without. */
-const stopsWaits: Stops = ({ step }, { confirmation }) =>
+const stopsCompletion: Stops = ({ step }, { confirmation }) =>
   !confirmation.isDispensable(recordStep(step)?.role ?? "");
 
 /** An `abort` step comes after the steps before it, also those of a role that is behind. */
 const stopsActions: Stops = (abort, role) =>
-  stopsWaits(abort, role) && abortCauseOf(abort)?.reason !== "AbortStep";
+  stopsCompletion(abort, role) && abortCauseOf(abort)?.reason !== "AbortStep";
 
 /**
  * Waits until the device has read its backlog. The action must start before the task pauses again.
@@ -37,7 +45,7 @@ export function* mayAct(
   const { backlog, effects } = role.env;
   const check = (): ProtocolError | true | undefined => {
     const isHeld = backlog?.isUnread() === true || (once && effects.device.isHeld);
-    return sessionEnd(role, label, once ? () => true : stopsActions) ?? (isHeld ? undefined : true);
+    return sessionEnd(role, label, once ? always : stopsActions) ?? (isHeld ? undefined : true);
   };
   // A task is dropped at its next pause.
   if (off?.aborted === true) yield* settled(aMoment());
@@ -59,7 +67,8 @@ export function untilSessionEnd<Result>(
   const { abort } = role;
   return interruptible(task, {
     wait: () => abort.waitAt(label),
-    end: () => sessionEnd(role, label, stopsWaits),
+    end: () => sessionEnd(role, label, always),
+    grace: () => (sessionEnd(role, label, stopsCompletion) === undefined ? LONG_GRACE : GRACE),
     isUrgent: () => !isPatient && abort.signals.some(({ aborted }) => aborted),
     abort: (error) => abort.abort(error),
   });
