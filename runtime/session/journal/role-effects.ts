@@ -27,8 +27,11 @@ interface Effect {
   /** A restart would find all that is known of it. */
   readonly isJournalled?: true;
   /** The session that continued with its answer, and that session's callers. */
-  usedBy?: readonly string[] | undefined;
+  usedBy?: readonly string[];
   isAbandoned?: true;
+  isDiscarded?: true;
+  /** A run before a restart had begun it too. */
+  readonly isRepeat?: boolean;
 }
 
 /** How a role stopped: with a result, with an abort, or by a shutdown or a failed `save`. */
@@ -96,12 +99,16 @@ export class RoleEffects implements TrackedRole {
 
   began(call: ActionCall): void {
     this.device.hasBegun = true;
-    this.#effects.set(call.key, { call });
+    this.#effects.set(call.key, { call, isRepeat: this.#effects.has(call.key) });
   }
 
-  /** The action ended while it was awaited. If it threw, the role fails with its error, which is the report. */
+  /**
+   * The action ended while it was awaited. If it threw, the role fails with its error. That is report enough, unless a
+   * run before a restart may have succeeded.
+   */
   ended(call: ActionCall, end: ActionEnd): void {
-    if (end.status === "answered") this.#effects.set(call.key, { call, end });
+    const isEffect = end.status === "answered" || this.#effects.get(call.key)?.isRepeat === true;
+    if (isEffect) this.#effects.set(call.key, { call, end });
     else this.#effects.delete(call.key);
     this.#review();
   }
@@ -116,7 +123,7 @@ export class RoleEffects implements TrackedRole {
   /** The role continues without the result of this nested session. */
   discard(session: string): void {
     for (const effect of this.#effects.values())
-      if (effect.usedBy?.includes(session) === true) effect.usedBy = undefined;
+      if (effect.usedBy?.includes(session) === true) effect.isDiscarded = true;
   }
 
   /** An action ended when it was no longer awaited. */
@@ -183,11 +190,11 @@ export class RoleEffects implements TrackedRole {
     if (this.#end !== undefined && this.#save !== "running") {
       const hasResult = this.#end === "completed" || this.#save === "done";
       const isPaused = this.#end === "interrupted" && this.#resumes;
-      for (const [key, { call, end, usedBy, isJournalled }] of this.#effects) {
+      for (const [key, { call, end, usedBy, isJournalled, isDiscarded }] of this.#effects) {
         if (end === undefined) continue;
         this.#effects.delete(key);
         const isKept = isPaused ? isJournalled === true : hasResult && usedBy !== undefined;
-        if (!isKept) this.#report(call, end, true);
+        if (!isKept || isDiscarded) this.#report(call, end, true);
       }
     }
     if (this.isDone && !this.isFinal) this.device.roles.delete(this);

@@ -17,6 +17,8 @@ export type Waiter = RolePlace & WakeCondition;
 interface Surroundings {
   /** Whether time passes while a user's function keeps the role busy. */
   readonly isSlow: boolean;
+  /** Does what a device does at its start for a role that ended earlier. */
+  readonly cleanUp: () => void;
   readonly hasPower: () => boolean;
   /** Plans the next turn of a role that can go on. */
   readonly resume: (run: () => void) => void;
@@ -62,7 +64,8 @@ export class SimulatedRole {
 
   /** Begins, or begins again after the device was off. */
   begin(): void {
-    if (this.#end !== undefined || this.#task !== undefined) return;
+    if (this.#end !== undefined) return this.#world.cleanUp();
+    if (this.#task !== undefined) return;
     const task = this.#play();
     this.#task = task;
     this.#world.resume(() => this.#step(task));

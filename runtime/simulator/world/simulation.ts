@@ -15,9 +15,10 @@ import type { Session } from "../../event/session.ts";
 import { keepSecret } from "../../membership/voting-memory.ts";
 import type { ScriptsByRole } from "../../monitor/local-types.ts";
 import { withSealingSecret } from "../../parties/sealing.ts";
+import { Effects } from "../../session/journal/effects.ts";
 import type { Orphan } from "../../session/journal/orphan.ts";
 import type { Observer } from "../../session/observe/notices.ts";
-import { scriptTask } from "../../session/run/driver.ts";
+import { eraseRoleSecrets, scriptTask } from "../../session/run/driver.ts";
 import type { RoleOptions } from "../../session/run/options.ts";
 import type { Outcome } from "../../session/run/outcome-type.ts";
 import { isSealed } from "../../session/sealing/offers.ts";
@@ -76,6 +77,8 @@ export interface SimulationOptions {
   /** The script that a device runs for one of its roles: another than the given one where it errs. */
   readonly scriptOf?: (script: Script, device: SimulatedDevice, session: Session) => Script;
 }
+
+type Part = Begun & { readonly script: Script; readonly scripts: ScriptsByRole };
 
 interface Link {
   ends: readonly [SimulatedDevice, SimulatedDevice];
@@ -360,43 +363,43 @@ export class Simulation {
     return new SimulatedDevice({ keys, roster, time, disk });
   }
 
-  #play(
-    device: SimulatedDevice,
-    part: Begun & { readonly script: Script; readonly scripts: ScriptsByRole },
-    group: SimulatedGroup,
-  ): SimulatedRole {
+  /** The options of a role in the device's present process. */
+  #optionsOf(device: SimulatedDevice, part: Part, inputs: unknown): RoleOptions {
+    const { keys, time, ledgers, ledger: account } = device;
+    const { notice: observe, onOrphan, roleOptions } = this.#options;
+    // A restart replaces the ledger: what happens in a process that has crashed reaches nobody.
+    const report = (orphan: Orphan): void => {
+      const isAlive = device.state !== "off" && device.disk?.hasPower !== false;
+      if (isAlive && device.ledger === account) onOrphan?.(orphan, device.id);
+    };
+    const options = {
+      ...part,
+      device: part.between === undefined ? keys : withSealingSecret(keys, sealingSecretOf(keys.id)),
+      inputs,
+      ledger: ledgers.get(part.session.id) ?? account,
+      time,
+      maxVetoStay: 600,
+      effects: new Effects({ onOrphan: report }),
+      ...present({ observe }),
+    };
+    return { ...options, ...roleOptions?.(options) };
+  }
+
+  #play(device: SimulatedDevice, given: Part, group: SimulatedGroup): SimulatedRole {
     const { keys, time } = device;
-    const { notice: observe, scriptOf, onOrphan, roleOptions, slowFunctions } = this.#options;
-    const script = scriptOf?.(part.script, device, part.session) ?? part.script;
+    const { scriptOf, slowFunctions } = this.#options;
+    const script = scriptOf?.(given.script, device, given.session) ?? given.script;
+    const part = { ...given, script };
+    const optionsOf = (inputs?: unknown): RoleOptions => this.#optionsOf(device, part, inputs);
     const play = function* (signal: AbortSignal): Task<Outcome> {
-      const { ledgers, keeper, ledger: account } = device;
-      const ledger = ledgers.get(part.session.id) ?? account;
-      const inputs = part.inputs(keys, time, keeper);
-      const drafts = group.draftsOf(device.id);
-      const world = {
-        ...part,
-        script,
-        device:
-          part.between === undefined ? keys : withSealingSecret(keys, sealingSecretOf(keys.id)),
-        inputs,
-        ledger,
-        time,
-        signal,
-        group,
-        drafts,
-        maxVetoStay: 600,
-        // A restart replaces the ledger: what happens in a process that has crashed reaches nobody.
-        onOrphan: (orphan: Orphan) => {
-          const isAlive = device.state !== "off" && device.disk?.hasPower !== false;
-          if (isAlive && device.ledger === account) onOrphan?.(orphan, device.id);
-        },
-        ...present({ observe }),
-      };
-      return yield* scriptTask({ ...world, ...roleOptions?.(world) });
+      const options = optionsOf(part.inputs(keys, time, device.keeper));
+      return yield* scriptTask({ ...options, signal, group, drafts: group.draftsOf(device.id) });
     };
     const { scheduler } = this;
     const played = new SimulatedRole({ device: device.id, role: script.role }, play, {
       isSlow: slowFunctions === true,
+      // If erasing fails, the next start tries again.
+      cleanUp: () => void drive(eraseRoleSecrets(optionsOf())).catch(() => undefined),
       hasPower: () => device.disk?.hasPower ?? true,
       resume: (run) => {
         scheduler.plan({ kind: "resume", actor: device.id }, () => device.act(run));

@@ -25,3 +25,11 @@ it(
     expect(total.effects).toBeGreaterThan(total.orphans);
   },
 );
+
+it.each([
+  ["a crash while a save outlasts the end", 100_805],
+  ["an action that throws when it runs again after a crash", 102_354],
+  ["a failed call in a role whose save fails", 109_481],
+])("reports the effects after %s", async (_, seed) => {
+  expect(await new SimulatedRun(seed).run()).toEqual([]);
+});

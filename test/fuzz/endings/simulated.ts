@@ -141,7 +141,12 @@ export class SimulatedRun {
       onPoint: () => this.#point(),
     });
     const off = new AbortController();
-    const effects = new Effects({});
+    const effects = new Effects({
+      // A process that was closed is still there to hear of a late answer.
+      onOrphan: (orphan) => {
+        if (!user.isDead) witness.orphaned(keys.id, orphan);
+      },
+    });
     host.process = { off, effects, user };
     return {
       session: { ...session, ...expiring },
@@ -149,10 +154,6 @@ export class SimulatedRun {
       inputs: { user },
       off: off.signal,
       effects,
-      // A process that was closed is still there to hear of a late answer.
-      onOrphan: (orphan) => {
-        if (!user.isDead) witness.orphaned(keys.id, orphan);
-      },
       backlog: { isUnread: () => host.isReading, watch: host.changes.watch },
       save: async () => {
         try {

@@ -143,6 +143,19 @@ describe("across a restart", () => {
     expect(world.orphans).toMatchObject([{ answer: "ch_1", resumes: true }]);
   });
 
+  it("reports an action that throws when it runs again, since its first run may have succeeded", async () => {
+    const runs = [deferred().promise];
+    const world = shopWorld(
+      checkout([once("Charge", () => runs.pop() ?? Promise.reject("duplicate"))]),
+    );
+    world.order();
+    await world.join();
+    await world.close();
+    world.reopen();
+    expect(await stateOf(await world.join())).toMatchObject({ code: "ActionFailed" });
+    expect(world.orphans).toMatchObject([{ status: "threw", error: "duplicate", resumes: false }]);
+  });
+
   it("reports nothing if the role resumes and completes", async () => {
     const { world, charge, contexts } = await charging();
     charge.resolve("ch_1");
