@@ -59,11 +59,20 @@ function* awaitPromise(
   };
   const error = yield* waitFor({ ...watch, check: () => isSettled || end() });
   if (error === true) return;
-  const isInTime = yield* waitFor({
-    ...watch,
-    check: () => isSettled || (isUrgent() ? false : undefined),
-    deadline: nowOf(watch.time) + grace(),
-    atDeadline: () => false,
-  });
-  if (!isInTime) throw abort(error);
+  // A further end, such as this device's own, can shorten the grace.
+  for (let deadline = Infinity; ;) {
+    const epochs = grace();
+    deadline = Math.min(deadline, nowOf(watch.time) + epochs);
+    const state = yield* waitFor({
+      ...watch,
+      check: () => {
+        if (isSettled) return "settled";
+        return isUrgent() ? "over" : grace() < epochs ? "shortened" : undefined;
+      },
+      deadline,
+      atDeadline: () => "over",
+    });
+    if (state === "settled") return;
+    if (state === "over") throw abort(error);
+  }
 }

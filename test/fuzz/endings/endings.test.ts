@@ -33,3 +33,7 @@ it.each([
 ])("reports the effects after %s", async (_, seed) => {
   expect(await new SimulatedRun(seed).run()).toEqual([]);
 });
+
+it("a cancel ends a stalled save soon, also after an optional peer's abort", async () => {
+  expect(await new SimulatedRun(105_988).run()).toEqual([]);
+});
