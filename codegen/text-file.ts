@@ -1,8 +1,9 @@
 /** Reads users' text files the same way whatever their byte order mark, Unicode encoding and line ends. */
-import { readFileSync } from "node:fs";
+import { lstatSync, readFileSync, statSync } from "node:fs";
 import { resolve } from "node:path";
 import { decodeText } from "./decode-text.ts";
 import { ProtocolError } from "../dsl/errors.ts";
+import { fileError, fileFault } from "../dsl/file-error.ts";
 
 interface Unreadable {
   readonly what: string;
@@ -14,6 +15,23 @@ export function readSource(path: string): string {
   return decodeText(readFileSync(path));
 }
 
+/**
+ * Why there is no file at `path`; `undefined` if there is one.
+ *
+ * @param todo the advice if the path names nothing, or a folder
+ */
+export function whyNoFile(path: string, todo: string): Unreadable | undefined {
+  try {
+    const found = statSync(path, { throwIfNoEntry: false });
+    if (found !== undefined)
+      return found.isDirectory() ? { what: "it is a folder", todo } : undefined;
+    const isLink = lstatSync(path, { throwIfNoEntry: false }) !== undefined;
+    return { what: isLink ? "it is a link that leads nowhere" : "there is no such file", todo };
+  } catch (error) {
+    return fileFault(error);
+  }
+}
+
 /** The text of a file, or why it cannot be read. */
 export function readText(path: string): string | Unreadable {
   const todo = "Name a text file that can be read";
@@ -21,7 +39,7 @@ export function readText(path: string): string | Unreadable {
   try {
     bytes = readFileSync(path);
   } catch (error) {
-    return { what: describeFileError(error), todo };
+    return whyNoFile(path, todo) ?? fileFault(error);
   }
   const loose = decodeText(bytes);
   const isBinary = loose.includes("\0") || (bytes.includes(0) && !/^[\s -~]|^$/.test(loose));
@@ -40,34 +58,11 @@ export function requireText(file: string, cwd: string): string {
   throw new ProtocolError({ code: "InvalidInput", what: `${file}: ${text.what}`, todo: text.todo });
 }
 
-const causes: ReadonlyMap<unknown, string> = new Map([
-  ["ENOENT", "there is no such file"],
-  ["EISDIR", "it is a folder"],
-  ["ENOTDIR", "a part of its path is not a folder"],
-  ["EEXIST", "a file is in the way"],
-  ["EACCES", "permission is denied"],
-  ["EPERM", "permission is denied"],
-  ["EROFS", "the file system is read-only"],
-  ["ENOSPC", "the disk is full"],
-  ["ENAMETOOLONG", "its name is too long"],
-]);
-
-function describeFileError(error: unknown): string {
-  if (!(error instanceof Error)) return String(error);
-  return causes.get("code" in error ? error.code : undefined) ?? error.message;
-}
-
 /** Runs a file operation; a failure names `path` and the cause. */
 export function onDisk<T>(path: string, act: () => T): T {
   try {
     return act();
   } catch (cause) {
-    if (cause instanceof ProtocolError) throw cause;
-    throw new ProtocolError({
-      code: "InvalidInput",
-      what: `${path} cannot be read or written: ${describeFileError(cause)}`,
-      todo: "Check the path, and that its folder exists and is writable",
-      cause,
-    });
+    throw fileError("InvalidInput", `${path} cannot be read or written`, cause);
   }
 }

@@ -1,5 +1,6 @@
 /** What fails on a disk, as the errors of this package. */
 import { ProtocolError } from "../../dsl/errors.ts";
+import { fileError } from "../../dsl/file-error.ts";
 import type { Files } from "../../runtime/store/files.ts";
 
 /**
@@ -12,13 +13,7 @@ export function stored<T>(what: string, use: () => T): T {
   try {
     return use();
   } catch (cause) {
-    if (cause instanceof ProtocolError) throw cause;
-    throw new ProtocolError({
-      code: "Storage",
-      what,
-      todo: "Check the free space and the folder's permissions, then try again",
-      cause,
-    });
+    throw fileError("Storage", what, cause);
   }
 }
 

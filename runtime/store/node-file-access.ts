@@ -1,6 +1,6 @@
 /** Node's file operations. A browser can load this module, but its calls throw there. */
 
-import { ProtocolError } from "../../dsl/errors.ts";
+import { fileError } from "../../dsl/file-error.ts";
 import type { FileAccess } from "./files.ts";
 import { OWNER_ONLY, errorCode, fs, needed } from "./node-host.ts";
 
@@ -83,11 +83,6 @@ function makeFolder(path: string): void {
       syncFolder(paths.dirname(folder));
     }
   } catch (cause) {
-    throw new ProtocolError({
-      code: "Storage",
-      what: `${path} is not a folder and cannot be created (${String(cause)})`,
-      todo: "name a folder that this process may write to",
-      cause,
-    });
+    throw fileError("Storage", `${path} is not a folder and cannot be created`, cause);
   }
 }

@@ -164,7 +164,7 @@ describe("bad input", () => {
     bench.write("generated/poll.voter.ts/here.txt", "");
     expect(await bench.aura("generate", "poll.ts")).toEqual(
       refused(
-        "generated/poll.voter.ts cannot be read or written: it is a folder. Check the path, and that its folder exists and is writable.",
+        "generated/poll.voter.ts cannot be read or written: it is a folder. Move it away, or use another path.",
       ),
     );
   });
@@ -174,7 +174,7 @@ describe("bad input", () => {
     bench.write("generated", "");
     expect(await bench.aura("generate", "poll.ts")).toEqual(
       refused(
-        "generated/poll.chair.ts cannot be read or written: a file is in the way. Check the path, and that its folder exists and is writable.",
+        "generated/poll.chair.ts cannot be read or written: a file is in the way. Move it away, or use another path.",
       ),
     );
   });
