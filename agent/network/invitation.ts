@@ -18,7 +18,7 @@ import { bytes, fits, integer, optional, record, text } from "../../runtime/sche
 import type { Schema } from "../../runtime/schema.ts";
 import type { Channel } from "../../runtime/sync/channel.ts";
 import { Inbox } from "../../runtime/sync/inbox.ts";
-import { markClosed, meetAtRelay } from "./relay.ts";
+import { markClosed, meetAtRelay } from "./invitation-meeting.ts";
 import { invitationCode, readInvitationCode } from "./invitation-code.ts";
 import { ROOM_KEY_BYTES, roomFields } from "./place.ts";
 import type { RelayAccess, RoomSecret } from "./place.ts";

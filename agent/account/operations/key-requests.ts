@@ -4,7 +4,7 @@ import { devicesIn, isDeviceList } from "../calls.ts";
 import { KeyGeneration } from "./keygen.ts";
 import type { Rewrap } from "./rewrap.ts";
 import type { KeyChangeOptions, NewKey, RemovalOptions, Sharing, SlowSharing } from "../options.ts";
-import { requireMembers } from "../sharing.ts";
+import { requireMembers } from "../key-change/valid-sharing.ts";
 import { generatesKey } from "../key-change/context.ts";
 import type { KeyContext } from "../key-change/context.ts";
 import { recordOwnPackages } from "../key-change/drafts.ts";

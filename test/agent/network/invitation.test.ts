@@ -10,7 +10,7 @@ import { Home, KeyStore, createAccount, joinAccount, keptDevice } from "../../..
 import type { Policy } from "../../../agent/index.ts";
 import { join } from "../../../agent/network/invitation.ts";
 import { invitationCode } from "../../../agent/network/invitation-code.ts";
-import { meetAtRelay } from "../../../agent/network/relay.ts";
+import { meetAtRelay } from "../../../agent/network/invitation-meeting.ts";
 import type { RelayPlace } from "../../../agent/network/place.ts";
 import { startRelay } from "../../../agent/relay/server.ts";
 import { Room } from "../../../agent/network/room/room.ts";

@@ -1,0 +1,43 @@
+/** Where the two sides of an invitation meet at a relay. */
+import { connectClient } from "./connect.ts";
+import type { ConnectOptions } from "./connect.ts";
+import { Meeting } from "./room/meeting.ts";
+import type { MeetingOptions } from "./room/meeting.ts";
+import type { RelayPlace } from "./place.ts";
+import type { RelayClient } from "./relay-client.ts";
+import { Room } from "./room/room.ts";
+
+/**
+ * Connects two devices that have no account together yet: the one invites the other.
+ *
+ * @returns how to leave
+ */
+export async function meetAtRelay(
+  { url, roomKey }: RelayPlace,
+  options: Omit<MeetingOptions, "relay" | "room"> &
+    ConnectOptions & { readonly onClosed?: (reason: string) => void },
+): Promise<() => Promise<void>> {
+  const relay = await connectClient(url, options);
+  const room = new Room(roomKey, options.random);
+  const meeting = new Meeting({ ...options, relay, room });
+  const { onClosed } = options;
+  if (onClosed !== undefined)
+    relay.log(room.document("closed")).read((messages) => {
+      for (const reason of messages.flatMap((sealed) => room.open(sealed) ?? []))
+        onClosed(new TextDecoder().decode(reason));
+    });
+  return () => {
+    meeting.close();
+    return relay.close();
+  };
+}
+
+/** Leaves a message for the `onClosed` of devices that come to the meeting later. */
+export function markClosed(relay: RelayClient, room: Room, reason: string): void {
+  const [log, sealed] = [
+    relay.log(room.document("closed")),
+    room.seal(new TextEncoder().encode(reason)),
+  ];
+  log.append(sealed);
+  log.flush(sealed);
+}
