@@ -7,7 +7,7 @@ import type { Policy } from "../agent/index.ts";
 import { requireAccountless } from "../runtime/parties/requirements.ts";
 import type { AnyProtocol } from "../runtime/parties/requirements.ts";
 import type { AddCommand, CommandHost } from "../codegen/command.ts";
-import { requireText } from "../codegen/text-file.ts";
+import { onDisk } from "../codegen/text-file.ts";
 import { ProtocolError, rejected } from "../dsl/index.ts";
 import { printable } from "../runtime/event/show.ts";
 import type { SessionRun } from "../runtime/index.ts";
@@ -16,6 +16,7 @@ import { expectCurrent } from "./current.ts";
 import { between, deviceCount } from "./flags.ts";
 import { untilInterrupted } from "./interrupt.ts";
 import { loadProtocol } from "./load.ts";
+import { readJson } from "./run/json.ts";
 import { Lobby } from "./run/lobby.ts";
 import { castOf, invalid } from "./run/seats.ts";
 
@@ -63,8 +64,8 @@ export const addRun: AddCommand = (program, host, exit) => {
     .option("--port <port>", "the local port at which the terminals meet", between(1, 65_535), 4713)
     .action(async (file: string, flags: RunFlags) => {
       const [params, inputs] = [
-        readJson("--params", flags.params, host),
-        readJson("--inputs", flags.inputs, host),
+        readJson("--params", flags.params, host.cwd),
+        readJson("--inputs", flags.inputs, host.cwd),
       ];
       expectCurrent(file, host.cwd);
       const protocol = await loadProtocol(file, flags.protocol, host.cwd);
@@ -92,7 +93,9 @@ export const addRun: AddCommand = (program, host, exit) => {
 };
 
 async function inTemporaryAccount(part: Part, port: number, host: CommandHost): Promise<boolean> {
-  const root = mkdtempSync(join(tmpdir(), "aura-run-"));
+  const root = onDisk(`the temporary folder ${tmpdir()}`, () =>
+    mkdtempSync(join(tmpdir(), "aura-run-")),
+  );
   const folder = join(root, "device");
   const name = /[a-z][a-z0-9]{0,14}/.exec(part.roles.join().toLowerCase())?.[0] ?? "terminal";
   let lobby: Lobby | undefined;
@@ -159,18 +162,4 @@ function jsonValue(_: string, value: unknown): unknown {
   if (value instanceof Uint8Array) return Buffer.from(value).toString("hex");
   if (value instanceof Map || value instanceof Set) return [...value];
   return typeof value === "bigint" ? String(value) : value;
-}
-
-/** Does not quote the text, which may be secret. */
-function readJson(flag: string, given: string | undefined, { cwd }: CommandHost): unknown {
-  if (given === undefined) return undefined;
-  const text = given.startsWith("@") ? requireText(given.slice(1), cwd) : given;
-  try {
-    return JSON.parse(text);
-  } catch {
-    throw invalid(
-      `${flag} is not valid JSON`,
-      `Quote it for the shell, as in ${flag} '{"item":"tea"}', or pass @file`,
-    );
-  }
 }
