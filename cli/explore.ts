@@ -5,7 +5,7 @@ import { Option } from "commander";
 import type { AddCommand, CommandHost } from "../codegen/command.ts";
 import { systemEntropy } from "../runtime/index.ts";
 import type { WantedRuns } from "./explorer/page.ts";
-import { portNumber } from "./flags.ts";
+import { portNumber, replayCode } from "./flags.ts";
 import { followSources } from "./follow.ts";
 import { untilInterrupted } from "./interrupt.ts";
 import { forceFlag, writeOutput } from "./output.ts";
@@ -27,6 +27,7 @@ export const addExplore: AddCommand = (program, host, exit) => {
     .option(
       "--replay <run...>",
       "show a run by the replay code that aura simulate or aura verify printed",
+      (code: string, codes: readonly string[] = []) => [...codes, replayCode(code)],
     )
     .option("--run <from...>", "show a real run from a receipt, or follow a device's folder live")
     .addOption(

@@ -33,3 +33,8 @@ export function secondsUpTo(maxDays: number): NumberParser {
 
 export const deviceCount: NumberParser = between(1, MAX_DEVICES);
 export const portNumber: NumberParser = between(0, 65_535);
+
+/** A replay code without the quotes, line breaks and full stop that pasting adds. */
+export function replayCode(pasted: string): string {
+  return pasted.replaceAll(/[^\w.-]/g, "").replace(/\.+$/, "");
+}

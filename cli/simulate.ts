@@ -7,7 +7,7 @@ import type { BrokenRuns, FaultKind, Report, RunScenario } from "../runtime/simu
 import type { Scenario, Series, SwarmLimits, Trial } from "../runtime/simulator/index.ts";
 import { choreographyFile } from "./explorer/file.ts";
 import { expectCurrent } from "./current.ts";
-import { MAX_RUNS, between, deviceCount, naturalNumber } from "./flags.ts";
+import { MAX_RUNS, between, deviceCount, naturalNumber, replayCode } from "./flags.ts";
 import { loadTrial } from "./load.ts";
 import {
   expectSteps,
@@ -43,7 +43,7 @@ export const addSimulate: AddCommand = (program, host, exit) => {
     .option("--threshold <count>", "signing threshold", deviceCount)
     .option("--faults <kinds>", `none, or some of ${faultKinds.join(",")}`, faultsNamed)
     .addOption(new Option("--strategy <name>", "scheduling strategy").choices(strategyNames))
-    .option("--replay <run>", "repeat a run by its replay code and print its steps")
+    .option("--replay <run>", "repeat a run by its replay code and print its steps", replayCode)
     .option("--check", "run each scenario twice and report nondeterminism")
     .option("--json", "print one JSON object")
     .action(async (protocol: string, options: SimulateOptions) => {

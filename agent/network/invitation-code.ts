@@ -3,7 +3,7 @@ import { ProtocolError } from "../../dsl/errors.ts";
 import { encode, readCbor } from "../../runtime/value/cbor.ts";
 import { refuseNewerMessage } from "../../runtime/value/newer-message.ts";
 import { fits } from "../../runtime/schema.ts";
-import { WRAPPING } from "./pasted.ts";
+import { WRAPPING, codesIn, readWords } from "./pasted.ts";
 import { relayPlace } from "./place.ts";
 import type { RelayPlace } from "./place.ts";
 
@@ -13,27 +13,44 @@ export function invitationCode(meeting: RelayPlace): string {
   return base64.replaceAll("+", "-").replaceAll("/", "_").replaceAll("=", "");
 }
 
+/** How every code begins: a CBOR map of two entries, of which the first is `url`. */
+const START = "omN1cm";
+
 /**
- * Also accepts the whole `aura device join` line.
+ * Also finds the code in a message, or in the whole `aura device join` line.
  *
- * @throws ProtocolError `InvalidInput` for anything but a complete code
+ * @throws ProtocolError `InvalidInput` unless there is exactly one complete code
  */
 export function readInvitationCode(pasted: string): RelayPlace {
-  const base64 = (typeof pasted === "string" ? pasted : "")
-    .replace(/^.*\bdevice\s+join\s+(?:<[^>]*>|\S+)/s, "")
-    .replaceAll(WRAPPING, "")
-    .replaceAll(/[\s"'`<>()[\]“”„‘’«».,;!=]/gu, "")
-    .replaceAll("-", "+")
-    .replaceAll("_", "/");
-  if (/^[A-Za-z0-9+/]+$/.test(base64) && base64.length % 4 !== 1) {
-    const encoded = Uint8Array.from(atob(base64), (letter) => letter.charCodeAt(0));
-    const reading = readCbor(encoded, { maxBytes: 1024, maxDepth: 1 });
-    if (reading.ok && fits(relayPlace, reading.value)) return reading.value;
-    refuseNewerMessage("the invitation code", encoded);
-  }
+  const text = typeof pasted === "string" ? pasted : "";
+  const alone = placeOf(
+    text
+      .replace(/^.*\bdevice\s+join\s+(?:<[^>]*>|\S+)/s, "")
+      .replaceAll(WRAPPING, "")
+      .replaceAll(/[\s"'`<>()[\]“”„‘’«».,;!=]/gu, ""),
+  );
+  if (alone !== undefined) return alone;
+  const found = codesIn(text, START).map((words) =>
+    readWords(words, (rest) => placeOf(START + rest)),
+  );
+  // An incomplete code counts: it may be the one that was meant.
+  const isAmbiguous = new Set(found.map((place) => place && invitationCode(place))).size > 1;
+  if (found[0] !== undefined && !isAmbiguous) return found[0];
   throw new ProtocolError({
     code: "InvalidInput",
-    what: "the invitation code is invalid or incomplete",
-    todo: "Copy the whole code that the inviting device shows",
+    what: isAmbiguous
+      ? "the text holds more than one invitation code"
+      : "the invitation code is invalid or incomplete",
+    todo: "Copy only the code that the inviting device shows, and all of it",
   });
+}
+
+function placeOf(code: string): RelayPlace | undefined {
+  const base64 = code.replaceAll("-", "+").replaceAll("_", "/");
+  if (!/^[A-Za-z0-9+/]+$/.test(base64) || base64.length % 4 === 1) return undefined;
+  const encoded = Uint8Array.from(atob(base64), (letter) => letter.charCodeAt(0));
+  const reading = readCbor(encoded, { maxBytes: 1024, maxDepth: 1 });
+  if (reading.ok && fits(relayPlace, reading.value)) return reading.value;
+  refuseNewerMessage("the invitation code", encoded);
+  return undefined;
 }

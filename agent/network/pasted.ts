@@ -1,10 +1,10 @@
-/** Relay URLs as users paste them from a terminal, a chat or an email. */
+/** Relay URLs and codes as users paste them from a terminal, a chat or an email. */
 import { invalidAddress, requireAddress } from "./place.ts";
 import type { RelayAccess } from "./place.ts";
 
 /** Line wrapping with its indentation or reply marks, and invisible characters such as a BOM. */
 export const WRAPPING = /\\?[^\S\r\n]*[\r\n][\s>]*|\p{Cf}/gu;
-const QUOTED = /^["'`<(“”„‘’«»]+\s*(.*?)\s*["'`>)“”‘’«»]+[.,;]?$/u;
+const QUOTED = /^[\p{QMark}`<(]+\s*(.*?)\s*[\p{QMark}`>)]+[.,;]?$/u;
 
 /**
  * The URL to store. An address for a `relayAdapter` belongs to the application and is left as it is.
@@ -30,4 +30,31 @@ export function readAddress(pasted: string, access: RelayAccess): string {
   if (/^[^?]+(?:ws|http)s?:\/\//i.test(text)) throw invalidAddress("it contains two URLs");
   if (new URL(text).port === "0") throw invalidAddress("its port is 0");
   return text;
+}
+
+/**
+ * Finds the base64url codes in a message that begin with `prefix`. A space may be a wrapped line or the end of the code,
+ * so each code is returned as its words, without the prefix.
+ */
+export function codesIn(message: unknown, prefix: string): readonly (readonly string[])[] {
+  // Also reply marks, Markdown's escapes and the soft line breaks of quoted-printable mail.
+  const spaced = String(message).replaceAll(/[\s\p{Cf}>|\\=]+/gu, " ");
+  const start = new RegExp(`${prefix.split("").join(" ?")}(?=([\\w -]{0,4000}))`, "gi");
+  return [...spaced.matchAll(start)]
+    .map(([, rest = ""]) => rest)
+    .filter((rest) => /^.{0,40}\S{16}/.test(rest))
+    .map((rest) => rest.split(" "));
+}
+
+/** What `read` makes of the fewest of `words` that it accepts. */
+export function readWords<T>(
+  words: readonly string[],
+  read: (code: string) => T | undefined,
+): T | undefined {
+  let code = "";
+  for (const word of words) {
+    const found = read((code += word));
+    if (found !== undefined) return found;
+  }
+  return undefined;
 }

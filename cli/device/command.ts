@@ -51,7 +51,7 @@ export function toText(bytes: Uint8Array): string {
   return Buffer.from(bytes).toString("base64url");
 }
 
-/** Ignores the quotes and spaces that pasting adds. */
+/** Ignores the label that the code was printed with, and the quotes and spaces that pasting adds. */
 export function fromText(text: string): Uint8Array {
-  return new Uint8Array(Buffer.from(text.replaceAll(/[^\w-]/g, ""), "base64url"));
+  return new Uint8Array(Buffer.from(text.replaceAll(/^.*:(?=.*\w)|[^\w-]/g, ""), "base64url"));
 }

@@ -6,6 +6,7 @@ import { SEALING_KEY_BYTES } from "../../../runtime/crypto/hpke.ts";
 import { signatures } from "../../../runtime/crypto/signature.ts";
 import { encode } from "../../../runtime/value/cbor.ts";
 import { DEVICE_ID } from "../../../runtime/event/envelope.ts";
+import { codesIn, readWords } from "../../network/pasted.ts";
 import { VERSION, binary, readAs } from "../encoding.ts";
 
 /** A device of another account, identified by its card. */
@@ -39,6 +40,8 @@ export type Card = Contact & CardBody;
 
 export const CARD_PREFIX = "aura-card:";
 const LABEL = "aura/card/v1";
+/** Bounds the work on a message that repeats a card. */
+const MAX_COPIES = 4;
 const INBOX_URL = /^wss?:\/\/[^\s?#@]{1,500}\/inbox-[0-9a-f]{16}(?:-[0-9a-f]{32}){2}$/;
 const shape = v.object({
   name: v.pipe(v.string(), v.regex(DEVICE_ID)),
@@ -51,17 +54,18 @@ const shape = v.object({
 });
 
 /**
- * Names the card's device as a participant in `Home.start`.
+ * Names the card's device as a participant in `Home.start`. The card may be quoted, wrapped, or inside a message.
  *
- * @throws ProtocolError `InvalidInput` for an incomplete or altered card, `Outdated` for one of a newer release
+ * @throws ProtocolError `InvalidInput` for an incomplete or altered card, or a message with different cards;
+ *   `Outdated` for a card of a newer release
  */
 export function contact(card: string): string {
-  return parseCard(card).card;
+  return findCard(card).card;
 }
 
 /** Verifies a card from `Home.card`, and returns the identity of its device. Throws as `contact` does. */
 export function readCard(card: string): Contact {
-  return contactOf(parseCard(card));
+  return contactOf(findCard(card));
 }
 
 export function contactOf({ id, name, fingerprint, card }: Contact): Contact {
@@ -84,22 +88,43 @@ export function signCard(fields: CardBody, secretKey: Uint8Array): string {
   return CARD_PREFIX + base64.replaceAll("+", "-").replaceAll("/", "_").replaceAll("=", "");
 }
 
-/** Ignores the line breaks and quotes that mail and chat add. */
-export function parseCard(pasted: string): Card {
+/** Reads a card that a device sent or stored. */
+export function parseCard(text: string): Card {
+  return leadingCard(text) ?? refuse();
+}
+
+/** Reads a card that a user pasted. */
+export function findCard(message: string): Card {
+  const leading = leadingCard(message);
+  if (leading !== undefined) return leading;
+  const codes = codesIn(message, CARD_PREFIX);
+  // A card begins with its signature. An altered card counts: it may be the one that was meant.
+  if (new Set(codes.map((words) => words.join("").slice(0, 16))).size > 1)
+    refuse("the text holds more than one card");
+  const found = codes.slice(0, MAX_COPIES).map((words) => readWords(words, cardOf));
+  return found.find(Boolean) ?? refuse();
+}
+
+function leadingCard(pasted: string): Card | undefined {
   const text = typeof pasted === "string" ? pasted.replaceAll(/[\s\p{Cf}"'`<>“”]/gu, "") : "";
-  const [card = "", base64 = ""] = /^aura-card:([\w-]{1,4000})/.exec(text) ?? [];
+  return cardOf(/^aura-card:([\w-]{1,4000})/.exec(text)?.[1] ?? "");
+}
+
+function cardOf(base64: string): Card | undefined {
   const decoded =
     base64.length % 4 === 1 ? "" : atob(base64.replaceAll("-", "+").replaceAll("_", "/"));
   const bytes = Uint8Array.from(decoded, (letter) => letter.charCodeAt(0));
   const fields = readAs(shape, bytes.slice(64), "the card");
-  if (
-    fields !== undefined &&
+  return fields !== undefined &&
     signatures.verify(fields.key, labelled(LABEL, bytes.slice(64)), bytes.slice(0, 64))
-  )
-    return { ...fields, ...identify(fields.name, fields.key), card };
+    ? { ...fields, ...identify(fields.name, fields.key), card: CARD_PREFIX + base64 }
+    : undefined;
+}
+
+function refuse(what = "the card is invalid, incomplete or altered"): never {
   throw new ProtocolError({
     code: "InvalidInput",
-    what: "the card is invalid, incomplete or altered",
-    todo: "Pass the whole string that `await home.card()` returns on the other device",
+    what,
+    todo: "Pass one whole card, as `await home.card()` returns it on the other device",
   });
 }

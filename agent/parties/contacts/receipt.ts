@@ -6,7 +6,7 @@ import { hasCompleted, withAbsences } from "../../../runtime/receipt/absences.ts
 import { checkReceipt } from "../../../runtime/receipt/check.ts";
 import { doesNotHold } from "../../../runtime/receipt/receipt.ts";
 import type { Receipt } from "../../../runtime/receipt/receipt.ts";
-import { parseCard } from "./card.ts";
+import { findCard } from "./card.ts";
 
 /**
  * Verifies a receipt as `checkReceipt` does, and requires that each role was played by exactly the given cards. Check
@@ -22,7 +22,7 @@ export function checkPartyReceipt(text: string, cards: Participants): Receipt {
   for (const role of Object.keys({ ...receipt.participants, ...cards })) {
     const actual = membersOf(receipt.participants, role).map((id) => `${id} ${keys.get(id)}`);
     const expected = membersOf(cards, role)
-      .map(parseCard)
+      .map(findCard)
       .map(({ id, key }) => `${id} ${toHex(key)}`);
     if (actual.toSorted().join() !== expected.toSorted().join())
       throw doesNotHold(`its role '${role}' does not match the cards given for it`);

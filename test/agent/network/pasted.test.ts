@@ -2,6 +2,8 @@ import { expect, it } from "vitest";
 import { invitationCode, readInvitationCode } from "../../../agent/network/invitation-code.ts";
 import { readAddress } from "../../../agent/network/pasted.ts";
 import { webSocketUrl } from "../../../agent/network/listen.ts";
+import { contact, readCard } from "../../../agent/index.ts";
+import { identity } from "../parties/contact-party.ts";
 
 const token = "0123456789abcdef".repeat(2);
 const url = `ws://[::1]:4711/${token}`;
@@ -13,6 +15,9 @@ it.each([
   '"AB"',
   "'AB'.",
   "“AB”",
+  "‚AB‘",
+  "‹AB›",
+  "「AB」",
   "<AB>",
   "`AB`",
   "AB.",
@@ -47,6 +52,54 @@ it("finds the code in a pasted command, and refuses a part of one", () => {
   );
   for (const pasted of ["", code.slice(0, -4), code.slice(4), url])
     expect(() => readInvitationCode(pasted)).toThrow(/invalid or incomplete/);
+});
+
+const messages = [
+  "‘AB’",
+  "„AB“",
+  "«\u202FAB\u202F»",
+  "**AB**",
+  "Here it is: AB",
+  "AB\n\nBest wishes\n-- \nEve",
+  "Use AB and tell me when it works",
+  "這是AB。",
+  "On Monday, Eve wrote:\r\n> > Here: A\r\n> > B\r\n> > Thanks",
+  "| Here: A\n| B\n| Thanks",
+  "Here: A=\r\nB=20",
+  "Once more: AB\n\n> AB",
+];
+const [ann, eve] = [(await identity("ann")).card.card, (await identity("eve")).card.card];
+
+it.each(messages)("finds a card and a code in the message %j", (form) => {
+  for (const cut of [5, 30]) {
+    const paste = (text: string): string =>
+      form.replaceAll(/A|B(?!e)/g, (half) => (half === "A" ? text.slice(0, cut) : text.slice(cut)));
+    expect(contact(paste(ann))).toBe(ann);
+    expect(readInvitationCode(paste(code))).toEqual(place);
+  }
+});
+
+it("finds a card beside a mention of its prefix, and with Markdown's escapes", () => {
+  expect(readCard(`Paste the aura-card: line into the form. ${ann}`).name).toBe("ann");
+  expect(contact(`Here: ${ann.replaceAll(/[_-]/g, "\\$&")}`)).toBe(ann);
+});
+
+it("refuses a message with two cards or two codes, even if one is cut off", () => {
+  for (const other of [eve, eve.slice(0, 500)])
+    expect(() => contact(`Mine: ${other}\n> Mine: ${ann}`)).toThrow(/more than one card/);
+  const another = invitationCode({ url, roomKey: new Uint8Array(32) });
+  for (const other of [another, another.slice(0, -9)])
+    expect(() => readInvitationCode(`${other}, not ${code}`)).toThrow(/more than one invitation/);
+});
+
+it("reads a text that begins with a card and a punctuation mark as that card", () => {
+  expect(contact(`${ann}.\n> ${eve}`)).toBe(ann);
+});
+
+it("refuses an altered card in a message", () => {
+  const changed = ann.slice(0, 900) + (ann[900] === "x" ? "y" : "x") + ann.slice(901);
+  for (const card of [changed, ann.slice(0, -4), `${ann}AAAA`])
+    expect(() => contact(`My card: ${card} Best wishes`)).toThrow(/incomplete or altered/);
 });
 
 it.each(["::1", "[::1]", "::1%lo"])("prints the host %s in brackets", (host) => {

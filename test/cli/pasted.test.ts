@@ -1,0 +1,14 @@
+/** Codes that the command line prints, as users paste them back. */
+import { expect, it } from "vitest";
+import { fromText, toText } from "../../cli/device/command.ts";
+import { replayCode } from "../../cli/flags.ts";
+
+const bytes = new Uint8Array(40).fill(251);
+
+it.each(["‹CODE›", "Ticket: CODE", "> Ciphertext: „CODE“."])("reads bytes pasted as %s", (form) => {
+  expect(fromText(form.replace("CODE", toText(bytes)))).toEqual(bytes);
+});
+
+it.each(["“told.a-b_c”", "‹told.a-\n> b_c›."])("reads the replay code %j", (pasted) => {
+  expect(replayCode(pasted)).toBe("told.a-b_c");
+});
