@@ -1,5 +1,6 @@
 /** Connects to a relay with the log protocol, and falls back to Automerge's if the server speaks only that. */
 import { ProtocolError } from "../../dsl/errors.ts";
+import { equalBytes } from "../../runtime/crypto/hash.ts";
 import { systemEntropy } from "../../runtime/crypto/system-entropy.ts";
 import type { TimeSource } from "../../runtime/time/time-source.ts";
 import { wallClock } from "../../runtime/time/wall-clock.ts";
@@ -65,6 +66,7 @@ export async function connectClient(
   };
 }
 
+/** Logs that the relay keeps for good. If it loses messages that this client has written or read, they are appended again. */
 export function permanentLogs(
   logs: LogClient,
   clock: TimeSource,
@@ -84,12 +86,28 @@ export function permanentLogs(
   return {
     isConnected: () => logs.isConnected(),
     topic: (id, listener) => logs.topic(id, listener),
-    log: (id) => ({
-      read: (onMessages) => logs.read(id, "", ({ messages }) => onMessages(messages)),
-      append: (message) => append(id, message),
-      // `append` sends at once, and `close` waits for the acknowledgement.
-      flush: () => undefined,
-    }),
+    log: (id) => {
+      // A loss of these shows as no gap.
+      let unread: Uint8Array[] = [];
+      logs.onConnect(() => unread.forEach((message) => append(id, message)));
+      return {
+        read: (onMessages) => {
+          const read: Uint8Array[] = [];
+          return logs.read(id, "", ({ messages, isGap }) => {
+            for (const message of isGap ? read.splice(0) : []) append(id, message);
+            read.push(...messages);
+            unread = unread.filter((own) => !messages.some((each) => equalBytes(each, own)));
+            onMessages(messages);
+          });
+        },
+        append: (message) => {
+          unread.push(message);
+          append(id, message);
+        },
+        // `append` sends at once, and `close` waits for the acknowledgement.
+        flush: () => undefined,
+      };
+    },
     close: () => logs.close().finally(() => cancelRetry?.()),
   };
 }

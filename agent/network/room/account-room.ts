@@ -67,6 +67,8 @@ export type ChannelState =
  */
 const MOVES_AFTER = 10;
 const NEXT_AFTER = 3;
+/** Instead of `MOVES_AFTER`, if the relay has lost the announcement of a key that is in use. */
+const REPEATS_AFTER = 2;
 
 /** Everything that uses the current channel key. */
 interface Parts {
@@ -94,8 +96,7 @@ export class AccountRoom {
     const onProgress = (): void => options.onProgress?.();
     const isSuperseded = (): boolean =>
       this.board.hasMovedFrom(this.#kept) || this.board.aheadOfDevice().length > 0;
-    const onLost = (): void => this.board.refill();
-    const stored = { ...options, device: options.device.id, onProgress, onLost, isSuperseded };
+    const stored = { ...options, device: options.device.id, onProgress, isSuperseded };
     this.storedSets = new StoredSets(stored, this.board.room);
     this.#parts = this.#enter();
     const { ledger } = options;
@@ -212,11 +213,12 @@ export class AccountRoom {
       .filter(({ id }) => offeredBy(ledger, id).length > 0)
       .findIndex(({ id }) => id === device.id);
     if (place < 0 || this.#isClosed) return;
-    const epoch = time.epoch() + MOVES_AFTER + place * NEXT_AFTER;
+    const delay = this.board.lacksNotice(this.#kept) ? REPEATS_AFTER : MOVES_AFTER;
+    const epoch = time.epoch() + delay + place * NEXT_AFTER;
     this.#cancelTimer ??= time.at(epoch, () => {
       this.#cancelTimer = undefined;
       // Without the relay, nobody would find it; and there may be one that this device has not heard of.
-      if (!relay.isConnected()) this.#wait();
+      if (!relay.isConnected() || !this.storedSets.isCurrent) this.#wait();
       else this.#inTurn(() => this.#write()).catch(this.#options.onError);
     });
   }

@@ -41,7 +41,6 @@ export class Board {
   readonly #log: RelayLog;
   readonly #lastNotice: BoardOptions["lastNotice"];
   #saved: RoomNotice | undefined;
-  readonly #messages: Uint8Array[] = [];
   readonly #notices: RoomNotice[] = [];
   readonly #requests: KeyRequest[] = [];
   #requested:
@@ -64,7 +63,6 @@ export class Board {
     this.#log = relay.log(this.#reader.room);
     this.close = this.#log.read((letters) => {
       const events: Uint8Array[] = [];
-      for (const sealed of letters) this.#messages.push(sealed);
       for (const opened of letters.flatMap((sealed) => this.room.open(sealed) ?? [])) {
         const notice = readNotice(opened);
         const request = readKeyRequest(opened);
@@ -172,9 +170,10 @@ export class Board {
     this.#post(ledger.events({ session: ledger.account, type: "AdoptConstitution" }));
   }
 
-  /** Call it when the relay has lost what this device has read. */
-  refill(): void {
-    for (const message of this.#messages) this.#log.append(message);
+  /** Whether this device has the current channel key, and the board does not announce it. */
+  lacksNotice(room: RoomSecret): boolean {
+    const { former } = this.#reader.ledger.state.constitution;
+    return room.left === former.length && this.#holding(room) === undefined;
   }
 
   #save(said: RoomNotice): void {

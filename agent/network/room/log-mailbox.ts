@@ -37,7 +37,7 @@ export interface LogMailboxOptions {
 }
 
 /** In epochs. The events of other devices wait, because their authors usually post them. */
-const [OTHERS_AFTER, SAVE_EVERY, REQUEST_EVERY] = [5, 10, 30];
+const [OTHERS_AFTER, REFILL_AFTER, SAVE_EVERY, REQUEST_EVERY] = [5, 3, 10, 30];
 
 export class LogMailbox {
   /** Hashes of own events that are known not to be in the mailbox. */
@@ -134,6 +134,13 @@ export class LogMailbox {
     if (!isReadOnly && this.#logs.isConnected()) this.#outbox.flush(this.fresh);
   }
 
+  /** They are sent again unless a later page has them: the one in flight may predate their commit. */
+  #expectUnread(): void {
+    const epoch = this.#options.time.epoch() + REFILL_AFTER;
+    for (const hash of this.#outbox.unread) this.#outbox.due.set(hash, epoch);
+    this.#outbox.unread.clear();
+  }
+
   #startOver(): void {
     this.#needsRefill = true;
     this.#requestedAt = -Infinity;
@@ -154,7 +161,7 @@ export class LogMailbox {
       })
       .toSorted((a, b) => a.epoch - b.epoch);
     for (const { hash, author } of events)
-      this.#outbox.due.set(hash, now + (author === device ? 1 : OTHERS_AFTER));
+      this.#outbox.due.set(hash, now + (author === device ? 1 : REFILL_AFTER));
   }
 
   #read(): void {
@@ -187,10 +194,12 @@ export class LogMailbox {
     const waiting = new Set(ledger.waiting().map(({ hash }) => hash));
     for (const hash of events.map(eventHash)) {
       this.#outbox.due.delete(hash);
+      this.#outbox.unread.delete(hash);
       this.fresh.delete(hash);
       this.#waiting.add(hash);
     }
     for (const hash of this.#waiting) if (!waiting.has(hash)) this.#waiting.delete(hash);
+    if (isCurrent) this.#expectUnread();
     [this.#cursor, this.#isCurrent, this.#isChecking] = [cursor, isCurrent, false];
     if (!isCurrent && messages.length > 0) this.#options.onPiece?.();
     if (this.#waiting.size === 0 && events.length > 0) this.#safeCursor = cursor;
@@ -251,9 +260,9 @@ export class LogMailbox {
 
   #save(): void {
     const { ledger, time, positions } = this.#options;
-    const { due } = this.#outbox;
+    const unposted = [...this.#outbox.due.keys(), ...this.#outbox.unread];
     [this.#isDirty, this.#savedAt] = [false, time.epoch()];
-    if (this.#safeCursor !== "" && !this.#needsRefill && due.size <= MAX_UNPOSTED)
-      positions?.save(positionOf(ledger, this.#safeCursor, [...due.keys()]));
+    if (this.#safeCursor !== "" && !this.#needsRefill && unposted.length <= MAX_UNPOSTED)
+      positions?.save(positionOf(ledger, this.#safeCursor, unposted));
   }
 }

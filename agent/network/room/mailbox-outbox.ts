@@ -22,6 +22,8 @@ export const RETRY_AFTER = 30;
 export class MailboxOutbox {
   /** The epoch from which each event is to be sent, by hash. */
   readonly due: Map<string, number> = new Map();
+  /** Acknowledged, and not read back yet. They lie beyond the cursor, so no gap would show that the relay has lost them. */
+  readonly unread: Set<string> = new Set();
   readonly #options: OutboxOptions;
   readonly #inFlight = new Set<string>();
   #refusedAt: number | undefined;
@@ -72,7 +74,7 @@ export class MailboxOutbox {
     } finally {
       for (const { hash } of events) this.#inFlight.delete(hash);
     }
-    for (const { hash } of events) this.due.delete(hash);
+    for (const { hash } of events) if (this.due.delete(hash)) this.unread.add(hash);
     this.#refusedAt = undefined;
     this.send();
   }

@@ -59,8 +59,6 @@ export interface StoredSetOptions {
   readonly isSuperseded: () => boolean;
   /** Called when the set has been read to its end, and after each append. */
   readonly onProgress: () => void;
-  /** Called when a permanent log has vanished while this device was running: the relay has lost its database. */
-  readonly onLost: () => void;
   readonly onError: (error: unknown) => void;
 }
 
@@ -88,7 +86,8 @@ export class StoredSet {
   #refusedAt = -Infinity;
   #timer: { readonly epoch: number; readonly cancel: () => void } | undefined;
   #stopReading: (() => void) | undefined;
-  #hasRead = false;
+  /** Whether the log has had a gap since the last look at it. The authors of what it lacks may be offline. */
+  #hasLost = false;
   #isClosed = false;
 
   constructor(logs: LogClient, contents: SetContents, options: StoredSetOptions) {
@@ -153,8 +152,7 @@ export class StoredSet {
     const { ledger, room, onProgress } = this.#options;
     const members = ledger.state.constitution.members.map(({ id }) => id);
     if (isGap) this.#forget();
-    if (isGap && this.#hasRead && this.#contents.isPermanent) this.#options.onLost();
-    this.#hasRead = true;
+    this.#hasLost ||= isGap;
     for (const opened of messages.map((message) => room.open(message))) {
       const events = readBatch(opened);
       if (events === undefined) this.#reportNewer(opened);
@@ -206,13 +204,14 @@ export class StoredSet {
     const events = this.#contents.events();
     const missing = this.#missing(events);
     const dueAt = ({ hash, author }: SignedEvent): number =>
-      this.#due.get(hash) ?? now + (author === device ? 0 : OTHERS_AFTER);
+      this.#hasLost || author === device ? now : (this.#due.get(hash) ?? now + OTHERS_AFTER);
     this.#due = new Map(missing.map((event) => [event.hash, dueAt(event)]));
     const isVoter = ledger.state.constitution.voters.some(({ id }) => id === device);
     const isBloated = !this.#contents.isPermanent && this.#held.size > 2 * events.length + SLACK;
     if (isVoter && isBloated && this.#inFlight.size === 0)
       this.#track(events, this.#replace(events));
     else this.#post(missing.filter((event) => dueAt(event) <= now));
+    this.#hasLost = false;
     if (this.#missing(missing).length > 0) this.#wake(OTHERS_AFTER);
     this.#save();
   }

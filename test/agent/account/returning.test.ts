@@ -53,7 +53,7 @@ it("announces the channel key again if the relay loses it under a running device
   expect(await w.home("second").status()).toMatchObject({ recoverable: true });
 });
 
-it("tells a guardian how to follow a recovery whose proof the relay has lost", async () => {
+it("lets a guardian follow a recovery whose proof the relay has lost under the new device", async () => {
   const w = await entrusted();
   await w.close("di");
   w.crash("phone");
@@ -61,6 +61,19 @@ it("tells a guardian how to follow a recovery whose proof the relay has lost", a
   await w.pass(DAY);
   w.relay.wipe();
   await w.open("di");
+  await w.pass(3600);
+  expect((await w.home("new").status()).guardians).toEqual(GUARDIANS.map((id) => ({ id })));
+});
+
+it("tells a guardian how to follow a recovery whose proof the relay has lost", async () => {
+  const w = await entrusted();
+  await w.close("di");
+  w.crash("phone");
+  await w.run((await w.recover("bob", "new")).recovered);
+  await w.pass(DAY);
+  await w.close("new", "bob", "cy");
+  w.relay.wipe();
+  for (const name of ["new", "bob", "cy", "di"]) await w.open(name);
   await w.pass(3600);
   expect((await w.home("di").status()).pending).toMatchObject([{ kind: "membership" }]);
   await w.run(w.home("di").adopt(w.on("new").agent.ledger.state.roster));

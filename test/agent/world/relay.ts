@@ -101,8 +101,27 @@ export class MemoryRelay {
   /** Restarts a host with an empty database. Its clients reconnect. */
   wipe(host = DEFAULT_HOST): void {
     for (const key of this.#keysOf(host)) this.#logs.delete(key);
+    this.restart(host);
+  }
+
+  /** Makes the clients of a host reconnect. */
+  restart(host = DEFAULT_HOST): void {
     for (const connection of this.#connections)
       if (connection.host === host) connection.wasOnline = false;
+  }
+
+  /** Copies a host's database. Returns how to restart the host with that copy. */
+  backup(host = DEFAULT_HOST): () => void {
+    const copy = this.#keysOf(host).map((key) => [key, [...this.#log(key)]] as const);
+    return () => {
+      this.wipe(host);
+      for (const [key, log] of copy) this.#logs.set(key, [...log]);
+    };
+  }
+
+  /** The number of open connections to a host. */
+  clients(host: string): number {
+    return [...this.#connections].filter((one) => one.host === host).length;
   }
 
   hasClients(host: string): boolean {
