@@ -28,6 +28,7 @@ import { LIMITS } from "../parties/contacts/context.ts";
 import type { ContactsContext } from "../parties/contacts/context.ts";
 import { SessionFiles } from "../parties/contacts/files.ts";
 import { INBOXES_RECORD, partyDevice, partySecret } from "../parties/contacts/identity.ts";
+import { InboxConnections } from "../parties/contacts/inbox-connections.ts";
 import { InboxReader } from "../parties/contacts/inbox.ts";
 import { signCharter, tagOf } from "../parties/contacts/messages.ts";
 import { NewerMessages } from "../parties/contacts/newer-messages.ts";
@@ -63,6 +64,7 @@ export class Contacts {
     this.#relays = v.parse(inboxesShape, record).relays;
     [this.#open, this.#starts] = [open, starts];
     this.#inboxId = toHex(partySecret(device, "inbox").subarray(0, 16));
+    const access = relayAccess(options, disk);
     this.#context = {
       device: withSealingSecret(partyDevice(device), sealingSecret),
       time: inSeconds(open.time),
@@ -79,7 +81,8 @@ export class Contacts {
         device.random,
       ),
       limits: LIMITS,
-      access: relayAccess(options, disk),
+      access,
+      connections: new InboxConnections(access),
       observe: options.observe,
       onOrphan: options.onOrphan ?? ((orphan) => void reportOrphan(orphan, options)),
       onError: options.onError,
@@ -220,6 +223,9 @@ export class Contacts {
       take: (bytes) => this.#sessions.receive(bytes),
       group: this.#backlogs,
       onRead: () => this.#reads.notify(),
+      onCaughtUp: (isReconnection) => {
+        for (const session of this.#sessions.open.values()) session.resynchronise(isReconnection);
+      },
     });
   }
 

@@ -1,19 +1,24 @@
 /**
  * Sends one session's events to one party's inbox, in order. Third parties' events go along with this device's own, so that
  * the receiver has their causal past and can detect equivocation. After a restart, everything is sent again.
+ *
+ * A relay that is restored from a backup loses acknowledged messages, and closes its connections. A party that has joined
+ * the session notices that at its own inbox, and requests what it lacks. One that has not joined cannot, so the sender
+ * keeps a connection to its relay, and repeats its events on each reconnection.
  */
 import { ProtocolError } from "../../../dsl/errors.ts";
 import type { SignedEvent } from "../../../runtime/index.ts";
 import { Notifier } from "../../../runtime/time/notifier.ts";
 import { waitUntil } from "../../../runtime/time/wait-until.ts";
-import { connectClient } from "../../network/connect.ts";
 import { inboxChannel } from "../../network/log/inbox-address.ts";
-import type { LogClient, NegotiatedClient } from "../../network/log/log-client.ts";
+import type { LogClient } from "../../network/log/log-client.ts";
 import { firstBatch } from "../ledger.ts";
+import { inSeconds } from "../seconds.ts";
 import type { Card } from "./card.ts";
 import { RETRY_SECONDS } from "./context.ts";
 import type { ContactsContext } from "./context.ts";
-import { writeMessage } from "./messages.ts";
+import type { InboxUser } from "./inbox-connections.ts";
+import { writeMessage, writeRequest } from "./messages.ts";
 import type { Charter } from "./messages.ts";
 
 interface OutboxOptions extends ContactsContext {
@@ -23,18 +28,33 @@ interface OutboxOptions extends ContactsContext {
   readonly events: readonly SignedEvent[];
   /** The index of the last event that must be delivered. */
   readonly lastDue: () => number;
+  /** Whether to stay connected with nothing to send. */
+  readonly isWatching: () => boolean;
   readonly onSent: () => void;
 }
 
 const IDLE_SECONDS = 5;
+const CLOSE_WAIT_SECONDS = 3;
 
 export class ContactOutbox {
   /** Settles when the current attempt is over. */
   sending: Promise<void> | undefined;
   readonly #options: OutboxOptions;
   readonly #changes = new Notifier();
+  readonly #user: InboxUser = {
+    onConnect: () => {
+      this.#changes.notify();
+      if (this.#options.isWatching()) this.repeat();
+    },
+    onError: (error) => this.#report(error),
+  };
+  /** The number of events that the relay has acknowledged in this pass, and in any pass. */
   #sent = 0;
-  #client: Promise<NegotiatedClient> | undefined;
+  #acknowledged = 0;
+  /** Where the next pass starts. */
+  #repeatFrom = Infinity;
+  #isRequesting = false;
+  #isIdle = false;
   #cancelTimer: (() => void) | undefined;
   #isHurried = false;
   #isClosed = false;
@@ -45,18 +65,38 @@ export class ContactOutbox {
   }
 
   get isEmpty(): boolean {
-    return this.#options.lastDue() < this.#sent;
+    return this.#options.lastDue() < Math.min(this.#sent, this.#repeatFrom);
   }
 
   flush(): void {
-    if (!this.isEmpty && !this.#isClosed) this.sending ??= this.#sendAll();
+    if (this.#hasWork()) this.sending ??= this.#sendAll();
+    else if (this.#isIdle && !this.#options.isWatching()) void this.#disconnect();
   }
 
-  /** Tries now, whatever pause a failure has called for: the device is about to close. */
-  hurry(): void {
-    this.#isHurried = true;
+  /** Sends the events from this index again. By default, those since the receiver's last one. */
+  repeat(from: number = this.#lastOfReceiver() + 1): void {
+    if (from < this.#sent) this.#repeatFrom = Math.min(this.#repeatFrom, from);
+    this.flush();
+  }
+
+  /** Asks the receiver to send its events again, if this device lacks any. */
+  request(): void {
+    this.#isRequesting = true;
+    this.flush();
+  }
+
+  /** Gives unsent events a moment to leave, whatever pause a failure has called for, and closes. */
+  async drain(): Promise<void> {
+    const time = inSeconds(this.#options.clock);
+    [this.#isHurried, this.#isRequesting] = [true, false];
     this.#changes.notify();
     this.flush();
+    if (!this.isEmpty)
+      await new Promise<void>((resolve) => {
+        const cancel = time.at(time.epoch() + CLOSE_WAIT_SECONDS, resolve);
+        void Promise.allSettled([this.sending]).then(cancel).then(resolve);
+      });
+    await this.close();
   }
 
   close(): Promise<void> {
@@ -66,50 +106,74 @@ export class ContactOutbox {
     return this.#disconnect();
   }
 
+  #hasWork(): boolean {
+    return !this.#isClosed && (!this.isEmpty || this.#isRequesting);
+  }
+
+  #lastOfReceiver(): number {
+    const { events, to } = this.#options;
+    return events.findLastIndex(({ author }) => author === to.id);
+  }
+
   async #sendAll(): Promise<void> {
     const { time, onSent } = this.#options;
     this.#cancelTimer?.();
+    this.#isIdle = false;
     try {
-      while (!this.isEmpty && !this.#isClosed) await this.#sendBatch();
+      while (this.#hasWork()) {
+        const logs = await this.#connect();
+        await (this.isEmpty ? this.#sendRequest(logs) : this.#sendBatch(logs));
+      }
     } catch (error) {
       this.#report(error);
     }
     this.sending = undefined;
     if (this.#isClosed) return;
-    this.#cancelTimer = this.isEmpty
-      ? time.at(time.epoch() + IDLE_SECONDS, () => void this.#disconnect())
-      : time.at(time.epoch() + RETRY_SECONDS, () => this.flush());
+    const isDone = !this.#hasWork();
+    this.#cancelTimer = time.at(time.epoch() + (isDone ? IDLE_SECONDS : RETRY_SECONDS), () => {
+      this.#isIdle = isDone;
+      this.flush();
+    });
     onSent();
   }
 
-  async #sendBatch(): Promise<void> {
+  async #sendBatch(logs: LogClient): Promise<void> {
     const { to, charter, events, device } = this.#options;
-    const logs = await this.#connect();
+    [this.#sent, this.#repeatFrom] = [Math.min(this.#sent, this.#repeatFrom), Infinity];
     // The receiver's own events are included: they tell a restored copy that it is behind.
     const batch = firstBatch(events.slice(this.#sent));
-    const hasCharter = this.#sent > 0 || events.some(({ author }) => author === to.id);
-    const message = await writeMessage(
-      charter,
-      batch,
-      hasCharter ? undefined : to.sealingKey,
-      device.random,
+    const hasCharter = this.#sent > 0 || this.#lastOfReceiver() >= 0;
+    await this.#append(
+      logs,
+      await writeMessage(charter, batch, hasCharter ? undefined : to.sealingKey, device),
     );
-    await logs.append(inboxChannel(to.inbox.split("-").at(-2) ?? ""), message, "until-truncated");
     this.#sent += batch.length;
+    this.#acknowledged = Math.max(this.#acknowledged, this.#sent);
+  }
+
+  async #sendRequest(logs: LogClient): Promise<void> {
+    const { to, charter, events, device } = this.#options;
+    const has = events.filter(({ author }) => author === to.id).length;
+    await this.#append(logs, writeRequest(charter, { by: device.id, has }, device));
+    this.#isRequesting = false;
+  }
+
+  #append(logs: LogClient, message: Uint8Array): Promise<void> {
+    const channel = inboxChannel(this.#options.to.inbox.split("-").at(-2) ?? "");
+    return logs.append(channel, message, "until-truncated");
   }
 
   /** A message is composed only once it can leave, so that a cancellation travels with the order that it cancels. */
   async #connect(): Promise<LogClient> {
-    const { to, access } = this.#options;
-    const onError = (error: unknown): void => this.#report(error);
-    const client = await (this.#client ??= connectClient(to.inbox, { ...access, onError }));
+    const { to, connections } = this.#options;
+    const connection = connections.use(to.inbox, this.#user);
+    const client = await connection.client;
     const watch = (wake: () => void): (() => void) => {
-      const stops = [this.#changes.watch, client.logs?.()?.onConnect, client.onFallback].map(
-        (subscribe) => subscribe?.(wake),
-      );
+      const stops = [this.#changes.watch(wake), client.onFallback?.(wake)];
       return () => stops.forEach((stop) => stop?.());
     };
     const isDown = (): boolean => client.logs?.()?.isConnected() === false;
+    if (isDown() && connection.failure !== undefined) this.#report(connection.failure);
     await waitUntil(() => !isDown() || this.#isHurried || this.#isClosed, { watch });
     const logs = client.logs?.();
     if (logs === undefined || this.#isClosed) throw new Error("the server has no inboxes");
@@ -118,14 +182,14 @@ export class ContactOutbox {
   }
 
   async #disconnect(): Promise<void> {
-    const client = this.#client;
-    this.#client = undefined;
-    await client?.then((each) => each.close()).catch((error: unknown) => this.#report(error));
+    const { to, connections } = this.#options;
+    await connections.release(to.inbox, this.#user).catch((error: unknown) => this.#report(error));
   }
 
+  /** A repetition or a request that cannot leave is no news: usually nothing was lost. */
   #report(cause: unknown): void {
-    const { to, onError } = this.#options;
-    if (this.#isClosed || this.#hasReported) return;
+    const { to, lastDue, onError } = this.#options;
+    if (this.#isClosed || this.#hasReported || lastDue() < this.#acknowledged) return;
     this.#hasReported = true;
     const isFull = cause instanceof ProtocolError && cause.code === "Storage";
     onError(

@@ -5,6 +5,7 @@ import type { Backlog } from "../../../runtime/wait/backlog.ts";
 import type { RelayAccess } from "../../network/place.ts";
 import type { FromContact } from "./card.ts";
 import type { SessionFiles } from "./files.ts";
+import type { InboxConnections } from "./inbox-connections.ts";
 
 export interface ContactsContext {
   /** With its name and keys as a party. */
@@ -18,6 +19,7 @@ export interface ContactsContext {
   readonly files: SessionFiles;
   readonly limits: typeof LIMITS;
   readonly access: RelayAccess;
+  readonly connections: InboxConnections;
   readonly observe: Observer | undefined;
   readonly onOrphan: (orphan: Orphan & FromContact) => Awaitable<void>;
   readonly onError: (error: unknown) => void;

@@ -15,6 +15,8 @@ interface InboxReaderOptions extends Pick<
   readonly take: (message: Uint8Array) => Promise<void>;
   /** Called when the backlog may have been read. */
   readonly onRead: () => void;
+  /** Called once per connection, when its backlog is stored. The relay may have lost messages before it. */
+  readonly onCaughtUp: (isReconnection: boolean) => void;
   /** The backlogs of all inboxes, which this one joins. */
   readonly group: Set<RelayBacklog>;
 }
@@ -34,6 +36,7 @@ export class InboxReader {
   #unsubscribe: (() => void) | undefined;
   #cancelRetry: (() => void) | undefined;
   #isClosed = false;
+  #connection: "first" | "later" | "caught-up" = "first";
 
   constructor(options: InboxReaderOptions) {
     this.#options = options;
@@ -60,7 +63,11 @@ export class InboxReader {
     // The account's own connection reports an outage.
     const client = await connectClient(url, { ...access, onError: () => undefined });
     this.#logs = client.logs?.();
-    this.#logs?.onConnect(() => this.#backlog.noteConnection());
+    this.#logs?.onConnect(() => {
+      if (this.#connection === "caught-up") this.#connection = "later";
+      this.#isCurrent = false;
+      this.#backlog.noteConnection();
+    });
     this.#read();
     return client;
   }
@@ -79,10 +86,14 @@ export class InboxReader {
   }
 
   async #takePages(): Promise<void> {
-    const { time, onError } = this.#options;
+    const { time, onCaughtUp, onError } = this.#options;
     try {
       for (; this.#pages[0] !== undefined; this.#pages.shift()) await this.#take(this.#pages[0]);
       this.#backlog.update();
+      const connection = this.#connection;
+      if (!this.#isCurrent || this.#isClosed || connection === "caught-up") return;
+      this.#connection = "caught-up";
+      onCaughtUp(connection === "later");
     } catch (error) {
       if (this.#isClosed) return;
       this.#unsubscribe?.();

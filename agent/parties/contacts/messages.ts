@@ -6,6 +6,7 @@ import * as v from "valibot";
 import type { RandomBytes } from "../../../dsl/action.ts";
 import { labelled, toHex, utf8ToBytes } from "../../../runtime/crypto/hash.ts";
 import { open, seal } from "../../../runtime/crypto/hpke.ts";
+import { hkdf } from "../../../runtime/crypto/kdf.ts";
 import { signatures } from "../../../runtime/crypto/signature.ts";
 import { openAtRest, sealAtRest } from "../../../runtime/crypto/vault.ts";
 import { encode } from "../../../runtime/value/cbor.ts";
@@ -28,6 +29,13 @@ export interface Message {
   readonly tag: string;
   readonly charter?: Uint8Array | undefined;
   readonly events: Uint8Array;
+  readonly request?: Uint8Array | undefined;
+}
+
+/** Asks the receiver to send its events again, if it has written more than the sender has. */
+export interface EventRequest {
+  readonly by: string;
+  readonly has: number;
 }
 
 const LABEL = "aura/party/charter/v1";
@@ -42,7 +50,9 @@ const messageShape = v.object({
   tag: v.pipe(v.string(), v.regex(TAG)),
   charter: v.optional(binary()),
   events: binary(),
+  request: v.optional(binary()),
 });
+const requestShape = v.object({ by: v.string(), has: v.number() });
 
 /** Names a session at relays and on disk. */
 export function tagOf(session: string): string {
@@ -63,24 +73,43 @@ export async function writeMessage(
   charter: Charter,
   events: readonly Uint8Array[],
   recipient: Uint8Array | undefined,
-  random: RandomBytes,
+  sender: Device,
 ): Promise<Uint8Array> {
-  const tag = tagOf(charter.session);
-  const aad = utf8ToBytes(tag);
-  const message = {
-    version: VERSION,
-    tag,
-    events: sealAtRest(encode(events), charter.key, aad, random),
-  };
+  const message = withEvents(charter, events, sender);
   if (recipient === undefined) return encode(message);
   const sealed = await seal({
     recipient,
     info: LABEL,
-    aad,
+    aad: utf8ToBytes(message.tag),
     plaintext: encode(charter),
-    entropy: random(64),
+    entropy: derivedEntropy(sender, "charter", encode(charter), recipient)(64),
   });
   return encode({ ...message, charter: sealed });
+}
+
+/** A release that knows no requests reads it as a message without events. */
+export function writeRequest(charter: Charter, request: EventRequest, sender: Device): Uint8Array {
+  const message = withEvents(charter, [], sender);
+  return encode({ ...message, request: encrypt(charter, request, sender) });
+}
+
+function withEvents(charter: Charter, events: readonly Uint8Array[], sender: Device) {
+  const tag = tagOf(charter.session);
+  return { version: VERSION, tag, events: encrypt(charter, events, sender) };
+}
+
+function encrypt({ session, key }: Charter, value: unknown, sender: Device): Uint8Array {
+  const [plain, aad] = [encode(value), utf8ToBytes(tagOf(session))];
+  return sealAtRest(plain, key, aad, derivedEntropy(sender, "nonce", key, aad, plain));
+}
+
+/**
+ * A secret function of everything that is encrypted, as in SIV (RFC 5297). A repeated message is then the same bytes,
+ * which an inbox stores once, and different plaintexts never share a nonce or an ephemeral key.
+ */
+function derivedEntropy({ signing }: Device, use: string, ...inputs: Uint8Array[]): RandomBytes {
+  const info = labelled(use, ...inputs);
+  return (length) => hkdf(signing.secretKey, "aura/party/message/v1", info, length);
 }
 
 export function readMessage(bytes: Uint8Array): Message | undefined {
@@ -113,5 +142,13 @@ export function eventsIn({ tag, events }: Message, { key }: Charter): readonly S
     );
   } catch {
     return [];
+  }
+}
+
+export function requestIn({ tag, request }: Message, { key }: Charter): EventRequest | undefined {
+  try {
+    return request && readAs(requestShape, openAtRest(request, key, utf8ToBytes(tag)), "a request");
+  } catch {
+    return undefined;
   }
 }

@@ -7,22 +7,21 @@ import { DeviceAgent } from "../../../runtime/session/open/agent.ts";
 import { eraseRole } from "../../../runtime/session/journal/erase.ts";
 import { hasEnded } from "../../../runtime/session/journal/secret.ts";
 import { drive } from "../../../runtime/task.ts";
-import { inSeconds } from "../seconds.ts";
+import type { Card } from "./card.ts";
 import type { ContactsContext } from "./context.ts";
 import { ContactOutbox } from "./contact-outbox.ts";
-import { lastDue } from "./routing.ts";
+import { lastDue, relayOf } from "./routing.ts";
 import type { StoredPartyLedger } from "./stored-party-ledger.ts";
 
-/** How long an invitation waits for an answer, and a finished session for an unreachable inbox. */
+/** How long an invitation waits for an answer, and a finished session for the other parties. */
 const PATIENCE_SECONDS = 30 * 86_400;
-const CLOSE_WAIT_SECONDS = 3;
 
 export class OpenSession {
   readonly stored: StoredPartyLedger;
   readonly agent: DeviceAgent;
   readonly #context: ContactsContext;
   readonly #off = new AbortController();
-  readonly #outboxes: readonly ContactOutbox[];
+  readonly #outboxes = new Map<Card, ContactOutbox>();
   readonly #onArchived: () => void;
   #cancelTimer: (() => void) | undefined;
   #isChecking = false;
@@ -41,18 +40,20 @@ export class OpenSession {
       off: this.signal,
       ...present({ observe }),
     });
-    this.#outboxes = stored.cards
-      .filter(({ id }) => id !== device.id)
-      .map(
-        (to) =>
-          new ContactOutbox({
-            ...context,
-            to,
-            charter: stored.charter,
-            events,
-            lastDue: () => lastDue(stored, device.id, to),
-            onSent: () => this.update(),
-          }),
+    const ownRelay = relayOf(stored.cards.find(({ id }) => id === device.id)?.inbox ?? "");
+    for (const to of stored.cards.filter(({ id }) => id !== device.id))
+      this.#outboxes.set(
+        to,
+        new ContactOutbox({
+          ...context,
+          to,
+          charter: stored.charter,
+          events,
+          lastDue: () => lastDue(stored, device.id, to),
+          // At its own relay, the device has a connection already.
+          isWatching: () => relayOf(to.inbox) !== ownRelay && !this.#hasWritten(to),
+          onSent: () => this.update(),
+        }),
       );
     ledger.subscribe(() => this.update());
   }
@@ -74,8 +75,24 @@ export class OpenSession {
 
   /** Sends new events, and archives the session if it is over. */
   update(): void {
-    for (const outbox of this.#outboxes) outbox.flush();
+    for (const outbox of this.#outboxes.values()) outbox.flush();
     if (!this.#isChecking) this.#check().catch(this.#context.onError);
+  }
+
+  /** Makes up for messages that this device's relay may have lost, in both directions. */
+  resynchronise(isReconnection: boolean): void {
+    if (this.isUnsolicited) return;
+    for (const [to, outbox] of this.#outboxes) {
+      const isGone = this.#hasEnded(to.id);
+      if (isReconnection && !isGone) outbox.repeat();
+      // An end can arrive although earlier events were lost.
+      if (!isGone || !this.#isOver()) outbox.request();
+    }
+  }
+
+  /** Sends all events to this party again. */
+  answer(to: Card): void {
+    this.#outboxes.get(to)?.repeat(0);
   }
 
   /** Ends the session without another event, because it could contradict one that this device has lost. */
@@ -86,14 +103,15 @@ export class OpenSession {
       what: `session ${this.stored.charter.session} with contacts cannot continue: ${why}`,
       todo: "Ask the other parties how it ended, or start a new one",
     });
+    const isOver = this.#isOver();
     this.#off.abort(error);
     this.archive();
-    this.#context.onError(error);
+    if (!isOver) this.#context.onError(error);
   }
 
   archive(): void {
     this.#stop();
-    for (const outbox of this.#outboxes) void outbox.close();
+    for (const outbox of this.#outboxes.values()) void outbox.close();
     this.#eraseRoles().catch(this.#context.onError);
     this.stored.archive();
     this.#onArchived();
@@ -108,16 +126,8 @@ export class OpenSession {
 
   /** Gives unsent events a moment to leave. */
   async close(): Promise<void> {
-    const time = inSeconds(this.#context.clock);
     this.#stop();
-    for (const outbox of this.#outboxes) outbox.hurry();
-    await new Promise<void>((resolve) => {
-      const cancel = time.at(time.epoch() + CLOSE_WAIT_SECONDS, resolve);
-      void Promise.allSettled(this.#outboxes.flatMap(({ sending }) => sending ?? []))
-        .then(cancel)
-        .then(resolve);
-    });
-    await Promise.all(this.#outboxes.map((outbox) => outbox.close()));
+    await Promise.all([...this.#outboxes.values()].map((outbox) => outbox.drain()));
   }
 
   #stop(): void {
@@ -125,8 +135,33 @@ export class OpenSession {
     this.#cancelTimer?.();
   }
 
-  #roles(): readonly string[] {
-    return rolesPlayedBy(this.stored.party.session?.participants ?? {}, this.#context.device.id);
+  #roles(id: string = this.#context.device.id): readonly string[] {
+    return rolesPlayedBy(this.stored.party.session?.participants ?? {}, id);
+  }
+
+  #hasWritten({ id }: Card): boolean {
+    return this.stored.party.events.some(({ author }) => author === id);
+  }
+
+  #hasEnded(device: string): boolean {
+    const [{ ledger }, { session }] = [this.agent, this.stored.charter];
+    return this.#roles(device).every((role) => hasEnded({ ledger, device }, session, role));
+  }
+
+  #isAborted(): boolean {
+    const status = this.agent.ledger.state.session(this.stored.charter.session)?.status;
+    return status === "Aborted" || status === "TimedOut";
+  }
+
+  /**
+   * Whether a finished session stays open for this party, in case a relay loses messages: until the party's own end has
+   * arrived. A starter that gave up first stays for a party that might otherwise find the invitation without the abort.
+   */
+  #staysFor(to: Card): boolean {
+    if (!this.#isAborted()) return !this.#hasEnded(to.id);
+    const [starter, ...others] = this.stored.cards;
+    if (starter?.id !== this.#context.device.id) return false;
+    return !this.#hasWritten(to) && !others.some(({ id }) => this.#hasEnded(id));
   }
 
   /** Reports the orphans in the roles' journals, and erases those. */
@@ -138,12 +173,7 @@ export class OpenSession {
   }
 
   #isOver(): boolean {
-    const { device, ledger } = this.agent;
-    const { session } = this.stored.charter;
-    return (
-      ["Aborted", "TimedOut"].includes(ledger.state.session(session)?.status ?? "") ||
-      this.#roles().every((role) => hasEnded({ ledger, device: device.id }, session, role))
-    );
+    return this.#isAborted() || this.#hasEnded(this.#context.device.id);
   }
 
   async #check(): Promise<void> {
@@ -170,8 +200,9 @@ export class OpenSession {
     if (!isOver && !this.isUnsolicited) return;
     const deadline =
       (events.findLast(({ author }) => author === device.id)?.epoch ?? since) + PATIENCE_SECONDS;
-    if (time.epoch() >= deadline || (isOver && this.#outboxes.every(({ isEmpty }) => isEmpty)))
-      this.archive();
+    const isDone =
+      isOver && [...this.#outboxes].every(([to, { isEmpty }]) => isEmpty && !this.#staysFor(to));
+    if (time.epoch() >= deadline || isDone) this.archive();
     else this.#cancelTimer = time.at(deadline, () => this.update());
   }
 }

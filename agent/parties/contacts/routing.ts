@@ -30,7 +30,7 @@ function receivesDecline(to: Card, own: Card, starter: Card): boolean {
   return [own, starter].some(({ inbox }) => relayOf(inbox) === relayOf(to.inbox));
 }
 
-function relayOf(inbox: string): string {
+export function relayOf(inbox: string): string {
   return inbox.slice(0, inbox.lastIndexOf("/"));
 }
 

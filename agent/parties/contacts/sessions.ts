@@ -3,7 +3,8 @@ import { ProtocolError } from "../../../dsl/errors.ts";
 import { equalBytes } from "../../../runtime/crypto/hash.ts";
 import type { Effects } from "../../../runtime/session/journal/effects.ts";
 import type { ContactsContext } from "./context.ts";
-import { charterIn, eventsIn, readMessage } from "./messages.ts";
+import { LateAnswers } from "./late-answers.ts";
+import { charterIn, eventsIn, readMessage, requestIn } from "./messages.ts";
 import type { Message } from "./messages.ts";
 import type { NewerMessages } from "./newer-messages.ts";
 import { OpenSession } from "./open-session.ts";
@@ -24,6 +25,7 @@ export class Sessions {
   /** Also of archived sessions, while one of their actions is running. */
   readonly effects: Set<Effects> = new Set();
   readonly #options: SessionsOptions;
+  readonly #lateAnswers: LateAnswers;
   /** Open sessions that a newer release wrote, by tag. */
   readonly #newerFiles = new Map<string, unknown>();
   #retrying: Promise<void> | undefined;
@@ -32,6 +34,7 @@ export class Sessions {
 
   constructor(options: SessionsOptions) {
     this.#options = options;
+    this.#lateAnswers = new LateAnswers(options);
   }
 
   load(isRestored: boolean): void {
@@ -94,7 +97,7 @@ export class Sessions {
 
   async close(): Promise<void> {
     this.#isClosed = true;
-    await Promise.all([...this.open.values()].map((session) => session.close()));
+    await Promise.all([...this.open.values(), this.#lateAnswers].map((each) => each.close()));
   }
 
   /** Returns false if the message needs a newer release. */
@@ -125,8 +128,20 @@ export class Sessions {
     if (events.some((event) => stored.hasForgotten(event)))
       this.open.get(stored.tag)?.abandon(RESTORED);
     stored.receive(events);
+    this.#answer(message, stored);
     if (this.open.get(stored.tag)?.isUnsolicited === true) this.#evict();
     return true;
+  }
+
+  #answer(message: Message, stored: StoredPartyLedger): void {
+    const { id: self } = this.#options.device;
+    const request = requestIn(message, stored.charter);
+    const to = stored.cards.find(({ id }) => id === request?.by && id !== self);
+    if (request === undefined || to === undefined) return;
+    if (stored.party.events.filter(({ author }) => author === self).length <= request.has) return;
+    const session = this.open.get(stored.tag);
+    if (session === undefined) this.#lateAnswers.send(stored, to);
+    else session.answer(to);
   }
 
   async #invite(message: Message): Promise<void> {

@@ -2,6 +2,7 @@
 import { describe, expect, it, vi } from "vitest";
 import { parseCard, signCard } from "../../../agent/parties/contacts/card.ts";
 import { ContactOutbox } from "../../../agent/parties/contacts/contact-outbox.ts";
+import { InboxConnections } from "../../../agent/parties/contacts/inbox-connections.ts";
 import { InboxReader } from "../../../agent/parties/contacts/inbox.ts";
 import { readMessage, signCharter } from "../../../agent/parties/contacts/messages.ts";
 import { openWithContacts } from "../../../agent/parties/contacts/opening.ts";
@@ -373,7 +374,7 @@ describe("an outbox", () => {
   function outbox(party: ContactParty, events: readonly SignedEvent[], more = {}): ContactOutbox {
     const [to, last] = [shop.card, () => events.length - 1];
     const options = { ...party.context, to, charter: tea.charter, events, lastDue: last, ...more };
-    return new ContactOutbox({ ...options, onSent: () => undefined });
+    return new ContactOutbox({ ...options, isWatching: () => false, onSent: () => undefined });
   }
   const sent = ({ relay }: ContactParty) => relay.inboxes.get("shop.invalid") ?? [];
 
@@ -431,7 +432,8 @@ describe("an outbox", () => {
         party.relay.connect(() => true, url),
         { logs: () => undefined },
       );
-    const [box, closing] = [1, 2].map(() => outbox(party, [tea.opened()], { access: { connect } }));
+    const connections = new InboxConnections({ connect });
+    const [box, closing] = [1, 2].map(() => outbox(party, [tea.opened()], { connections }));
     closing?.flush();
     await closing?.close();
     box?.flush();
@@ -461,6 +463,7 @@ describe("an inbox", () => {
       group,
       take: (bytes) => take(new TextDecoder().decode(bytes)),
       onRead: () => undefined,
+      onCaughtUp: () => undefined,
     });
     await party.settle();
     const isUnread = () => [...group].some((backlog) => backlog.isUnread());

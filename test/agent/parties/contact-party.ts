@@ -4,6 +4,7 @@ import { LIMITS } from "../../../agent/parties/contacts/context.ts";
 import type { ContactsContext } from "../../../agent/parties/contacts/context.ts";
 import { SessionFiles } from "../../../agent/parties/contacts/files.ts";
 import { partyDevice, partySecret } from "../../../agent/parties/contacts/identity.ts";
+import { InboxConnections } from "../../../agent/parties/contacts/inbox-connections.ts";
 import { signCharter, tagOf, writeMessage } from "../../../agent/parties/contacts/messages.ts";
 import type { Charter } from "../../../agent/parties/contacts/messages.ts";
 import { NewerMessages } from "../../../agent/parties/contacts/newer-messages.ts";
@@ -59,7 +60,7 @@ export function meeting(parties: readonly [Identity, ...Identity[]], topic = "te
 
 export function message(to: Identity, charter: Charter, ...events: readonly SignedEvent[]) {
   const bytes = events.map((event) => event.bytes);
-  return writeMessage(charter, bytes, to.card.sealingKey, to.device.random);
+  return writeMessage(charter, bytes, to.card.sealingKey, to.device);
 }
 
 export class ContactParty {
@@ -85,6 +86,7 @@ export class ContactParty {
   constructor(self: Identity, limits: Partial<typeof LIMITS> = {}) {
     const { device } = self;
     this.#self = self;
+    const access = { connect: (url: string) => this.relay.connect(() => true, url) };
     this.context = {
       device,
       time: this.time,
@@ -92,7 +94,8 @@ export class ContactParty {
       backlog: { isUnread: () => false, watch: () => () => undefined },
       files: new SessionFiles(this.disk, "/parties", new Uint8Array(32), device.random),
       limits: { ...LIMITS, ...limits },
-      access: { connect: (url) => this.relay.connect(() => true, url) },
+      access,
+      connections: new InboxConnections(access),
       observe: undefined,
       onOrphan: () => undefined,
       onError: (error) => this.errors.push(error),

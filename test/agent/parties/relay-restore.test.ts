@@ -1,0 +1,132 @@
+/** Sessions with contacts, when a relay's database goes back to an older copy. */
+import { describe, expect, it } from "vitest";
+import { contact, createAccount } from "../../../agent/index.ts";
+import { checkout } from "../../../examples/42-checkout/generated/checkout.protocol.ts";
+import { DAY, World } from "../world/world.ts";
+
+/** Ann and a shop, which is closed. Whoever is open resumes its sessions. */
+async function market(annHost: string, shopHost: string) {
+  const [world, results, offers] = [new World(), new Set<string>(), new Array<string>()];
+  const joining = (name: string) => ({
+    inputs: { address: "Elm Street", cents: 450 },
+    save: () => void results.add(name),
+  });
+  const open = async (name: string) => {
+    const home = await world.open(name);
+    home.handle(checkout, () => (offers.push(name), joining(name)));
+    return home;
+  };
+  const visit = async (name: string) => {
+    await open(name);
+    await world.pass(60);
+    await world.close(name);
+  };
+  for (const [name, host] of Object.entries({ ann: annHost, shop: shopHost }))
+    await world.run(createAccount(world.device(name).options(), name, `ws://${host}/token`));
+  const shop = contact(await (await open("shop")).card());
+  await world.close("shop");
+  await open("ann");
+  const order = async (item = "tea") => {
+    const participants = { customer: "ann", shop };
+    const terms = { participants, params: { item }, pace: DAY, ...joining("ann") };
+    const run = world.home("ann").start(checkout, terms);
+    await world.pass(60);
+    return run;
+  };
+  const finishes = async () => {
+    expect(await world.within(() => results.size === 2, 5)).toBe(true);
+    await world.pass(60);
+    expect(world.errors).toEqual([]);
+  };
+  return { world, offers, open, visit, order, finishes };
+}
+
+describe.each([
+  ["one relay", "relay.invalid", "relay.invalid"],
+  ["two relays", "ann.invalid", "shop.invalid"],
+])("with %s, a lost", (_, annHost, shopHost) => {
+  it.each(["running", "offline", "closed"])(
+    "invitation comes again from a sender that was %s",
+    async (sender) => {
+      const { world, open, order, finishes } = await market(annHost, shopHost);
+      const restore = world.relay.backup(shopHost);
+      await order();
+      if (sender === "offline") world.offline("ann");
+      if (sender === "closed") await world.close("ann");
+      restore();
+      await world.pass(60);
+      await open("shop");
+      if (sender === "closed") await open("ann");
+      world.online("ann");
+      await finishes();
+    },
+  );
+
+  it("answer comes again, when the receiver has read and deleted the invitation", async () => {
+    const { world, open, order, finishes } = await market(annHost, shopHost);
+    await order();
+    world.offline("ann");
+    await open("shop");
+    await world.pass(60);
+    world.relay.wipe(annHost);
+    world.online("ann");
+    await finishes();
+  });
+
+  it("last event comes again from a party that has archived the session", async () => {
+    const { world, open, visit, order } = await market(annHost, shopHost);
+    const { session } = await order();
+    await world.close("ann");
+    await visit("shop");
+    await visit("ann");
+    // The shop finishes alone, so Ann's completion is the last event.
+    await open("shop");
+    await world.pass(DAY);
+    await world.close("shop");
+    await open("ann");
+    await world.pass(60);
+    world.relay.wipe(shopHost);
+    const shop = await open("shop");
+    const isCompleted = () => shop.receipt(session.id).outcome.status === "completed";
+    expect(await world.within(isCompleted, 5)).toBe(true);
+    expect(world.errors).toEqual([]);
+  });
+
+  it("cancellation comes again, so that the restored order is not carried out", async () => {
+    const { world, offers, visit, order } = await market(annHost, shopHost);
+    const run = await order();
+    const restore = world.relay.backup(shopHost);
+    run.cancel();
+    await world.pass(DAY);
+    restore();
+    await world.pass(5);
+    await visit("shop");
+    expect(offers).not.toContain("shop");
+  });
+});
+
+it("waits on one connection for all sessions with a contact, without sending, until it answers", async () => {
+  const { world, visit, order } = await market("ann.invalid", "shop.invalid");
+  for (const item of ["tea", "milk"]) await order(item);
+  const sent = world.relay.inboxes.get("shop.invalid")?.length;
+  await world.pass(DAY);
+  expect(world.relay.inboxes.get("shop.invalid")).toHaveLength(sent ?? NaN);
+  expect(world.relay.clients("shop.invalid")).toBe(1);
+  await visit("shop");
+  expect(world.relay.clients("shop.invalid")).toBe(0);
+});
+
+it("does not fill an inbox with repetitions", async () => {
+  const { world, open, order } = await market("ann.invalid", "shop.invalid");
+  await order();
+  const restartAll = async () => {
+    world.relay.restart("shop.invalid");
+    await world.pass(60);
+    await world.close("ann");
+    await open("ann");
+    await world.pass(60);
+    return world.relay.storedBytes("shop.invalid");
+  };
+  const bytes = await restartAll();
+  expect(await restartAll()).toBe(bytes);
+});
