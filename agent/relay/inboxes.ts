@@ -1,10 +1,11 @@
 /** Guests: clients without a token, who can append to one inbox and do nothing else. */
 import * as v from "valibot";
 import { equalBytes, utf8ToBytes } from "../../runtime/crypto/hash.ts";
-import { LOG_VERSION, encodeFrame, readClientFrame } from "../network/log/log-frames.ts";
+import { CLOSE, LOG_VERSION, encodeFrame, readClientFrame } from "../network/log/log-frames.ts";
 import type { Outcome } from "../network/log/log-frames.ts";
 import { INBOX_PATH, inboxChannel, inboxPath } from "../network/log/inbox-address.ts";
 import type { Connection, Session } from "./connection.ts";
+import { noteRefusal, roomFor } from "./inbox-room.ts";
 import type { Logs, RelayContext } from "./logs.ts";
 import { newMessage } from "./store/messages.ts";
 
@@ -14,20 +15,12 @@ export interface Inbox {
   readonly channel: string;
 }
 
-const MAX_INBOX_BYTES = 32 * 1024 * 1024;
-const MAX_INBOX_MESSAGES = 10_000;
 const OWNERS = "SELECT name, token_hash FROM aura_accounts WHERE substr(token_hash, 1, 16) = $1";
-/** Guests leave half of the quota to the account's own channels. */
-const HAS_ROOM = `
-  SELECT name FROM aura_accounts,
-    (SELECT count(*) AS messages, coalesce(sum(size), 0) AS bytes FROM aura_messages WHERE account = $1 AND channel = $2) inbox
-  WHERE name = $1 AND token_hash = $3 AND (quota IS NULL OR used + $4 <= quota / 2)
-    AND messages < ${MAX_INBOX_MESSAGES} AND bytes < ${MAX_INBOX_BYTES}`;
 const owners = v.array(v.object({ name: v.string(), token_hash: v.string() }));
 
 export class Inboxes {
   readonly #context: RelayContext & { readonly logs: Logs };
-  /** The last append to each inbox. They take turns, so that each sees the size that the one before has left. */
+  /** The last append to each account's inboxes. They take turns, so that each sees the size that the one before has left. */
   readonly #appending = new Map<string, Promise<Outcome>>();
 
   constructor(context: RelayContext & { readonly logs: Logs }) {
@@ -66,22 +59,23 @@ export class Inboxes {
     body: Uint8Array,
     connection: Connection,
   ): Promise<Outcome> {
-    const { database, logs, report } = this.#context;
+    const { database, logs, metrics, report } = this.#context;
+    const message = newMessage(account, channel, body, "until-truncated");
     const append = async (): Promise<Outcome> => {
       if (!connection.isOpen) return "unavailable";
-      const room = await database
-        .query(HAS_ROOM, [account, channel, tokenHash, body.length])
-        .catch(report);
-      if (room === undefined) return "unavailable";
-      return room.length === 0
-        ? "quota"
-        : logs.append(newMessage(account, channel, body, "until-truncated"));
+      const room = await roomFor(database, message, tokenHash).catch(report);
+      if (room === "revoked") connection.close(CLOSE.revoked, "its token was revoked");
+      if (room === undefined || room === "revoked") return "unavailable";
+      const outcome = room === "fits" ? await logs.append(message) : "quota";
+      if (room !== "fits") metrics.appends.inc({ status: "quota" });
+      if (outcome === "quota")
+        await noteRefusal(this.#context, message, room === "fits" ? "quota" : room).catch(report);
+      return outcome;
     };
-    const key = `${account} ${channel}`;
-    const turn = this.#appending.get(key)?.then(append) ?? append();
-    this.#appending.set(key, turn);
+    const turn = this.#appending.get(account)?.then(append) ?? append();
+    this.#appending.set(account, turn);
     await turn;
-    if (this.#appending.get(key) === turn) this.#appending.delete(key);
+    if (this.#appending.get(account) === turn) this.#appending.delete(account);
     return turn;
   }
 }

@@ -24,3 +24,12 @@ export function inboxUrl(relayUrl: string, id: string): string {
 export function inboxChannel(id: string): string {
   return `inbox-${id}`;
 }
+
+/** Why an inbox refuses a message: its own size, the inboxes' half of the quota, or the whole quota. */
+export type InboxLimit = "inbox" | "half" | "quota";
+export const INBOX_LIMITS: readonly InboxLimit[] = ["inbox", "half", "quota"];
+
+/** The relay names the limit in this channel when it refuses a message. Only the owner can read it, and none has to. */
+export function refusalChannel(inbox: string): string {
+  return `refused-${inbox}`;
+}

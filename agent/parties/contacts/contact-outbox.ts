@@ -125,7 +125,7 @@ export class ContactOutbox {
         await (this.isEmpty ? this.#sendRequest(logs) : this.#sendBatch(logs));
       }
     } catch (error) {
-      this.#report(error);
+      this.#report(error, error instanceof ProtocolError && error.code === "Storage");
     }
     this.sending = undefined;
     if (this.#isClosed) return;
@@ -187,16 +187,18 @@ export class ContactOutbox {
   }
 
   /** A repetition or a request that cannot leave is no news: usually nothing was lost. */
-  #report(cause: unknown): void {
+  #report(cause: unknown, isFull = false): void {
     const { to, lastDue, onError } = this.#options;
     if (this.#isClosed || this.#hasReported || lastDue() < this.#acknowledged) return;
     this.#hasReported = true;
-    const isFull = cause instanceof ProtocolError && cause.code === "Storage";
+    const todo = isFull
+      ? "Ask the contact to open its devices, or to have its relay quota raised"
+      : "If the contact's relay or token has changed, start a new session with its new card";
     onError(
       new ProtocolError({
         code: "InvalidState",
         what: `the inbox of ${to.id} at ${new URL(to.inbox).host} is ${isFull ? "full" : "unreachable"}`,
-        todo: "This device keeps trying. If the contact's relay or token has changed, start a new session with its new card",
+        todo: `This device keeps trying. ${todo}`,
         missing: [to.id],
         cause,
       }),

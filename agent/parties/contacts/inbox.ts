@@ -4,6 +4,7 @@ import { connectClient } from "../../network/connect.ts";
 import type { LogClient, LogPage, NegotiatedClient } from "../../network/log/log-client.ts";
 import { RETRY_SECONDS } from "./context.ts";
 import type { ContactsContext } from "./context.ts";
+import { reportRefusals } from "./refusal-notices.ts";
 
 interface InboxReaderOptions extends Pick<
   ContactsContext,
@@ -69,6 +70,7 @@ export class InboxReader {
       this.#backlog.noteConnection();
     });
     this.#read();
+    if (this.#logs !== undefined && !this.#isClosed) reportRefusals(this.#logs, this.#options);
     return client;
   }
 

@@ -1,5 +1,7 @@
 /** What a device refuses from contacts, from its own disk and from its caller. */
-import { describe, expect, it, vi } from "vitest";
+import { assert, describe, expect, it, vi } from "vitest";
+import { refusalChannel } from "../../../agent/network/log/inbox-address.ts";
+import { relayCannotStore } from "../../../agent/network/relay-errors.ts";
 import { parseCard, signCard } from "../../../agent/parties/contacts/card.ts";
 import { ContactOutbox } from "../../../agent/parties/contacts/contact-outbox.ts";
 import { InboxConnections } from "../../../agent/parties/contacts/inbox-connections.ts";
@@ -425,6 +427,21 @@ describe("an outbox", () => {
     expect(sent(party)).toHaveLength(1);
   });
 
+  it("reports a full inbox once, and delivers when it has room", async () => {
+    const party = new ContactParty(ann);
+    const client = party.relay.connect(() => true, "ws://shop.invalid");
+    const logs = client.logs?.();
+    assert(logs !== undefined);
+    const full = relayCannotStore("ws://shop.invalid", "quota");
+    vi.spyOn(logs, "append").mockRejectedValueOnce(full).mockRejectedValueOnce(full);
+    const connections = new InboxConnections({ connect: () => client });
+    const box = outbox(party, [tea.opened()], { connections });
+    box.flush();
+    while (!box.isEmpty) await party.settle().then(() => party.time.advance(10));
+    expect(sent(party)).toHaveLength(1);
+    expect(party.errors.map(String)).toEqual([expect.stringMatching(/is full.*quota raised/)]);
+  });
+
   it("reports a server without inboxes once, and nothing because of close", async () => {
     const party = new ContactParty(ann);
     const connect = (url: string) =>
@@ -469,6 +486,20 @@ describe("an inbox", () => {
     const isUnread = () => [...group].some((backlog) => backlog.isUnread());
     return { party, reader, isUnread, left: () => party.relay.stored("shop.invalid").length };
   }
+
+  it("reports the relay's notices of refusal once a day, and deletes them", async () => {
+    const { party, left } = await reading(async () => undefined);
+    const logs = party.relay.connect(() => true, "ws://shop.invalid").logs?.();
+    const counts: number[] = [];
+    for (const seconds of [0, 10, 86_400]) {
+      party.time.advance(seconds);
+      void logs?.append(refusalChannel("inbox-1"), new TextEncoder().encode("half"));
+      await party.settle();
+      counts.push(party.errors.length);
+    }
+    expect([counts, left()]).toEqual([[1, 1, 2], 0]);
+    expect(String(party.errors[0])).toMatch(/refused a contact's message.*half.*aura relay quota/);
+  });
 
   it("deletes no message that it could not store, and reads it again", async () => {
     const taken: string[] = [];

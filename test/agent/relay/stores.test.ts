@@ -8,7 +8,11 @@ import { testWith } from "../../tools.ts";
 import { about, visit } from "../network/wire.ts";
 import { bytesOf, clientOf, eventually, follow, readAll, relayWith, textOf } from "./harness.ts";
 import { Postgres, postgresBin } from "./postgres.ts";
-import { inboxChannel, inboxUrl } from "../../../agent/network/log/inbox-address.ts";
+import {
+  inboxChannel,
+  inboxUrl,
+  refusalChannel,
+} from "../../../agent/network/log/inbox-address.ts";
 
 let cluster: Promise<Postgres> | undefined;
 afterAll(async () => (await cluster)?.remove());
@@ -37,6 +41,31 @@ describe.each(stores)("logs on %s", (store, it) => {
     await guest.append(channel, bytesOf("hello"));
     await expect(guest.append(channel, new Uint8Array(60_000))).rejects.toThrow(/quota/);
     expect((await readAll(clientOf(url), channel)).texts).toEqual(["hello"]);
+  });
+
+  it("counts all inboxes against that half, and the account's own channels only against the whole", async () => {
+    const { one } = await deploy(store);
+    const url = await one.issue("shop", 100_000);
+    const owner = clientOf(url);
+    const post = (id: string, size: number) =>
+      clientOf(inboxUrl(url, id)).append(inboxChannel(id), new Uint8Array(size));
+    const notices = async (id: string) => readAll(owner, refusalChannel(inboxChannel(id)));
+    const [first, second] = ["0".repeat(32), "f".repeat(32)];
+    await owner.append("own", new Uint8Array(52_000));
+    await post(first, 30_000);
+    await expect(post(second, 19_000)).rejects.toThrow(/quota/);
+    await one.credentials.setQuota("shop", 80_000);
+    await expect(post(first, 1)).rejects.toThrow(/quota/);
+    await post(first, 30_000); // It is there already.
+    await one.credentials.setQuota("shop", 110_000);
+    await expect(post(second, 26_000)).rejects.toThrow(/quota/);
+    await post(second, 19_000);
+    expect((await notices(first)).texts).toEqual(["quota"]);
+    const { texts, cursor } = await notices(second);
+    expect(texts).toEqual(["quota", "half"]);
+    await owner.truncate(refusalChannel(inboxChannel(second)), cursor);
+    expect((await notices(second)).texts).toEqual([]);
+    expect(await (await one.get("/metrics")).text()).toContain('appends_total{status="quota"} 3');
   });
 
   it("gives every reader the same order, once, across pages and writers", async () => {
