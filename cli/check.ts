@@ -3,7 +3,7 @@ import { statSync } from "node:fs";
 import { relative, resolve } from "node:path";
 import { Option } from "commander";
 import type { Project } from "ts-morph";
-import type { AddCommand } from "../codegen/command.ts";
+import type { AddCommand, CommandHost } from "../codegen/command.ts";
 import { compile, compileScribble, openProject } from "../codegen/compile.ts";
 import {
   extensionProblem,
@@ -15,6 +15,7 @@ import {
 import { withFiles } from "../codegen/problem.ts";
 import type { SourceProblem } from "../codegen/problem.ts";
 import { readText } from "../codegen/text-file.ts";
+import { warningsIn } from "../codegen/warnings.ts";
 import { lengthOf } from "../dsl/length.ts";
 import { followSources } from "./follow.ts";
 
@@ -39,10 +40,13 @@ export const addCheck: AddCommand = (program, host, exit) => {
     .action((files: readonly string[], { format, json, watch }: CheckOptions) => {
       const reports = checkFiles(files, host.cwd);
       for (const line of printed(reports, json === true ? "json" : format)) host.out(line);
+      warn(reports, host);
       if (watch === true) {
         const following = followSources(host.cwd, () => {
-          const found = printed(checkFiles(files, host.cwd), format);
-          for (const line of [looking, ...found, watching]) host.out(line);
+          const found = checkFiles(files, host.cwd);
+          for (const line of [looking, ...printed(found, format)]) host.out(line);
+          warn(found, host);
+          host.out(watching);
         });
         // Only now: what is saved after this line must count as a change.
         host.out(watching);
@@ -55,6 +59,12 @@ export const addCheck: AddCommand = (program, host, exit) => {
     });
 };
 
+/** On stderr, so that the output of every format stays readable to programs. */
+function warn(reports: readonly FileReport[], host: CommandHost): void {
+  for (const warning of new Set(reports.flatMap(({ warnings = [] }) => warnings)))
+    host.error(`warning: ${warning}`);
+}
+
 /** The problem matcher of an editor knows by these lines where the problems of one look begin and end. */
 const [looking, watching] = ["Checking again", "Watching for changes"] as const;
 
@@ -65,6 +75,7 @@ interface FileReport {
   readonly problems: readonly SourceProblem[];
   /** The choreographies in it, where nothing is wrong, and how many epochs each can take. */
   readonly lengths: readonly Length[];
+  readonly warnings?: readonly string[];
 }
 
 interface Length {
@@ -87,10 +98,10 @@ export function checkFiles(files: readonly string[], cwd: string): readonly File
   const given = new Set(files.map((file) => resolve(cwd, file)));
   const taken = new Set<string>();
   return [...named].flatMap(([path, file]) => {
-    const { problems, lengths } = reportOn(path, project, taken);
-    if (!given.has(path) && problems.some(({ code }) => code === noneInside)) return [];
     const nameOf = (each: string) => named.get(each) ?? relative(cwd, each);
-    return [{ file, lengths, problems: problems.map((problem) => withFiles(problem, nameOf)) }];
+    const { problems, ...rest } = reportOn(path, project, taken, nameOf);
+    if (!given.has(path) && problems.some(({ code }) => code === noneInside)) return [];
+    return [{ file, ...rest, problems: problems.map((problem) => withFiles(problem, nameOf)) }];
   });
 }
 
@@ -113,7 +124,12 @@ function namesOf(files: readonly string[], cwd: string): ReadonlyMap<string, str
 /** The rules that a file can be read, and that it holds a choreography. */
 const [noText, noneInside] = ["AURA1804", "AURA1805"] as const;
 
-function reportOn(path: string, project: Project, taken: Set<string>): Omit<FileReport, "file"> {
+function reportOn(
+  path: string,
+  project: Project,
+  taken: Set<string>,
+  nameOf: (path: string) => string,
+): Omit<FileReport, "file"> {
   const places = [{ file: path, line: 1, column: 1 }] as const;
   const text = readText(path);
   const wrong = (problems: readonly SourceProblem[]) => ({ problems, lengths: [] });
@@ -129,7 +145,7 @@ function reportOn(path: string, project: Project, taken: Set<string>): Omit<File
       name: global.name,
       endsWithin: lengthOf(global),
     }));
-    return { problems, lengths };
+    return { problems, lengths, warnings: warningsIn(choreographies, nameOf) };
   }
   const { todo } = noChoreography(path);
   return wrong([{ code: noneInside, what: "the file holds no choreography", todo, places }]);

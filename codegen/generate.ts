@@ -2,8 +2,6 @@
 import { existsSync, mkdirSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { dirname, extname, join, relative, resolve, sep } from "node:path";
 import { ProtocolError } from "../dsl/index.ts";
-import { localTimeWarnings } from "./check-local-time.ts";
-import { schemaWarnings } from "./check-schemas.ts";
 import { compile, openProject } from "./compile.ts";
 import type { Compilation } from "./compile.ts";
 import {
@@ -20,6 +18,7 @@ import { ownModules } from "./read/reach.ts";
 import { generatedFolder } from "./read/source.ts";
 import type { SourceChoreography } from "./read/choreography.ts";
 import { onDisk, readSource } from "./text-file.ts";
+import { warningsIn } from "./warnings.ts";
 import { printEvents } from "./write/events.ts";
 import { printProtocol } from "./write/protocol.ts";
 import { scriptFile } from "./script-names.ts";
@@ -89,13 +88,12 @@ export function generate({ files = [], cwd, check = false }: GenerateOptions): G
   const removed = [...stale]
     .filter((path) => !wanted.has(path))
     .map((path) => removeStray(path, cwd, check));
-  const warnings = new Set(
-    accepted
-      .flatMap(({ choreographies }) => choreographies)
-      .flatMap((each) => [...schemaWarnings(each, named), ...localTimeWarnings(each, named)]),
+  const warnings = warningsIn(
+    accepted.flatMap(({ choreographies }) => choreographies),
+    named,
   );
   return {
-    ...(warnings.size > 0 && { warnings: [...warnings] }),
+    ...(warnings.length > 0 && { warnings }),
     outcomes: [
       ...[...wanted].map(([path, text]) => updateFile(path, text, cwd, check)),
       ...removed,

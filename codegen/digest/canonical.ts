@@ -8,6 +8,8 @@ import { mutationsIn } from "../reach/mutations.ts";
 import { childrenOf, keyOf, unwrapped } from "../reach/syntax.ts";
 import { targetsOf } from "../reach/targets.ts";
 import type { Target } from "../reach/targets.ts";
+import { whyUnread } from "./unread.ts";
+import type { UnreadImport } from "./unread.ts";
 
 export type Tree = string | number | readonly Tree[];
 
@@ -47,6 +49,7 @@ export class CanonicalCode {
   readonly #graph: ModuleGraph;
   /** Numbered in order of first use, so file names and the order of declarations do not matter. */
   readonly #reached = new Map<ts.Node, number>();
+  readonly #unread = new Map<string, UnreadImport>();
 
   constructor(graph: ModuleGraph) {
     this.#graph = graph;
@@ -57,6 +60,9 @@ export class CanonicalCode {
     if (code === undefined) return "";
     const node = unwrapped(code);
     const targets = targetsOf(node, this.#graph);
+    const cause = whyUnread(node, targets);
+    if (cause !== undefined && !this.#unread.has(cause))
+      this.#unread.set(cause, { use: node, cause });
     if (targets.length > 0) return ["ref", ...targets.map((target) => this.#reference(target))];
     const leaf = leafOf(node);
     if (leaf !== undefined) return leaf;
@@ -88,6 +94,11 @@ export class CanonicalCode {
   /** The paths of the files that hold those declarations. */
   files(): readonly string[] {
     return [...this.#reached.keys()].map((node) => node.getSourceFile().fileName);
+  }
+
+  /** The imports that those trees use, and whose code they lack. */
+  unread(): readonly UnreadImport[] {
+    return [...this.#unread.values()];
   }
 
   #reference(target: Target): Tree {

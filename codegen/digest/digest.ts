@@ -9,12 +9,15 @@ import { builtInDigestOf } from "./built-in.ts";
 import { CanonicalCode } from "./canonical.ts";
 import type { Tree } from "./canonical.ts";
 import { hashOf, structureOf } from "./structure.ts";
+import type { UnreadImport } from "./unread.ts";
 
 export interface Digested {
   /** SHA-256, hex. */
   readonly digest: string;
   /** The files with declarations that the digest covers. */
   readonly files: readonly string[];
+  /** The imports whose code it should cover, and does not. */
+  readonly unread: readonly UnreadImport[];
 }
 
 const known = new WeakMap<SourceChoreography, Digested>();
@@ -33,11 +36,12 @@ function computeDigest(
   { global, params, file }: SourceChoreography,
   callers: readonly string[],
 ): Digested {
-  if (isBuiltIn(file)) return { digest: builtInDigestOf(global), files: [] };
+  if (isBuiltIn(file)) return { digest: builtInDigestOf(global), files: [], unread: [] };
   const source = expressionOf(global.abort)?.getSourceFile();
   if (source === undefined) throw new TypeError("a choreography was not read from TypeScript");
   const canonical = new CanonicalCode(graphOf(source));
   const files: string[] = [];
+  const unread: UnreadImport[] = [];
   const treeOf = (code: SourceCode): Tree => canonical.treeOf(expressionOf(code)?.compilerNode);
   const calleeOf = (name: string, path = file): Tree => {
     const place = `${path}#${name}`;
@@ -47,6 +51,7 @@ function computeDigest(
     const callee = found.find((each) => each.global.name === name);
     const digested = callee && computeDigest(callee, [...callers, place]);
     files.push(...(digested?.files ?? []));
+    unread.push(...(digested?.unread ?? []));
     return digested?.digest ?? name;
   };
   const structure = structureOf(global, {
@@ -61,5 +66,9 @@ function computeDigest(
     params && treeOf(params),
     canonical.definitions(),
   ]);
-  return { digest, files: [...files, ...canonical.files()] };
+  return {
+    digest,
+    files: [...files, ...canonical.files()],
+    unread: [...unread, ...canonical.unread()],
+  };
 }

@@ -10,7 +10,12 @@ export type Binding =
   /** A top-level declaration, or a whole file whose exports cannot be told apart (JSON, CommonJS). */
   | { readonly kind: "code"; readonly declaration: ts.Node; readonly name: string }
   | { readonly kind: "namespace"; readonly file: ts.SourceFile }
-  | { readonly kind: "library"; readonly module: string; readonly name: string };
+  | {
+      readonly kind: "library";
+      readonly module: string;
+      readonly name: string;
+      readonly isAbsent: boolean;
+    };
 
 /** Shared by the choreographies of one project. */
 interface Cache {
@@ -59,7 +64,10 @@ export class ModuleGraph {
     trail: readonly string[] = [],
   ): readonly Binding[] {
     const file = this.#load(specifier, from);
-    if (typeof file === "string") return [{ kind: "library", module: file, name }];
+    if (typeof file === "string") {
+      const isAbsent = this.#cache.resolver.isAbsent(specifier, from.fileName);
+      return [{ kind: "library", module: file, name, isAbsent }];
+    }
     if (!ts.isExternalModule(file) || file.statements.some(isExportEquals)) {
       return [{ kind: "code", declaration: file, name }];
     }

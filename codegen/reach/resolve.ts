@@ -1,4 +1,5 @@
 /** Resolves import specifiers as TypeScript does, and tells the user's own files from libraries. */
+import { realpathSync } from "node:fs";
 import { isBuiltin } from "node:module";
 import { posix } from "node:path";
 import { fileURLToPath } from "node:url";
@@ -37,6 +38,13 @@ export class Resolver {
     const resolution = this.#resolved.get(key) ?? this.#resolve(specifier, from);
     this.#resolved.set(key, resolution);
     return resolution;
+  }
+
+  /** Whether the import finds nothing, and may lead to the user's own code after an installation or a build. */
+  isAbsent(specifier: string, from: string): boolean {
+    // A scheme, as in bun:sqlite, belongs to the platform. Yarn's Plug'n'Play has no folders to look in.
+    if (/^[a-z]{2,}:/.test(specifier) || "pnp" in process.versions) return false;
+    return this.resolve(specifier, from).kind === "missing" && !isInstalled(specifier, from);
   }
 
   #resolve(specifier: string, from: string): Resolution {
@@ -110,4 +118,18 @@ function fileOf(specifier: string, from: string, options: ts.CompilerOptions): s
 /** The folder of the installed package that holds `path`; empty outside node_modules. */
 function installRootOf(path: string): string {
   return /^.*\/node_modules\/(?:@[^/]+\/)?[^/]+/.exec(path)?.[0] ?? "";
+}
+
+/** An installed package counts by its name, also if TypeScript finds no file in it. */
+function isInstalled(specifier: string, from: string): boolean {
+  const name = /^(?:@[^/]+\/)?[^./#][^/]*/.exec(specifier)?.[0];
+  if (name === undefined) return false;
+  const manifest = ts.findConfigFile(
+    posix.dirname(from),
+    (file) => ts.sys.fileExists(file),
+    `node_modules/${name}/package.json`,
+  );
+  return (
+    manifest !== undefined && installRootOf(realpathSync(manifest).replaceAll("\\", "/")) !== ""
+  );
 }

@@ -79,6 +79,15 @@ const sourceRules = Object.freeze({
       "values that the role received, and only Agreed ones at everyone. For such a role a " +
       "branch's value may belong to another iteration, so steps at everyone cannot read it.",
   },
+  AURA1809: {
+    rule: "warning",
+    title: "The imports that the digest depends on resolve.",
+    explanation:
+      "The digest covers your schemas and shared computations, also in workspace packages. If " +
+      "one of them is missing or not built, the digest may differ from that of a complete " +
+      "build, and the two would share no session. Install dependencies and build workspace " +
+      "packages before aura generate.",
+  },
 } as const);
 
 /** All rules, by code. */

@@ -45,6 +45,14 @@ export const timeRules = Object.freeze({
       "On a wait step, atLeast is the number of vetoes that abort the session. Name the " +
       "family that can veto in vetoedBy.",
   },
+  AURA1606: {
+    rule: "warning",
+    title: "A number in within or epochs counts epochs, not milliseconds.",
+    explanation:
+      "An epoch is one second by default, so within: 30_000 waits for more than eight hours. " +
+      'Write a duration such as "30s". If the long wait is intended, put /** @epochs */ before ' +
+      "the option or its constant. The comment does not change the digest.",
+  },
   AURA1701: {
     rule: "C6",
     title: "A quorum can be satisfied.",

@@ -202,3 +202,17 @@ export const fileCases: readonly FileCase[] = [
     says: "ask.scr:4:3: step Ask: 'c' is not a role of ask. Name one of: a, b. (AURA1104)",
   },
 ];
+
+/** Choreographies that are accepted with a warning. */
+export const warningCases: readonly Pick<FileCase, "code" | "text" | "says">[] = [
+  {
+    code: "AURA1606",
+    text: edited(["ask, within: 5", "ask, within: 30_000"]),
+    says: 'warning: poll.ts:10:70: within is 30000 epochs, which is about 8 hours at one second each. If you meant milliseconds, write within: "30s". To keep this wait and the digest, write /** @epochs */ before within. (AURA1606)',
+  },
+  {
+    code: "AURA1809",
+    text: edited(['"./parts.ts"', '"@shop/rules"']),
+    says: 'warning: poll.ts:8:10: the import "@shop/rules" does not resolve, so the digest may differ from that of a complete build. Install or build it, or correct the import; then run aura generate. (AURA1809)',
+  },
+];

@@ -58,6 +58,10 @@ describe("a nested choreography's script", () => {
       tripPath,
       bench.read(tripPath).replace("{ AbortTrip,", "{ opLockingMember, AbortTrip,"),
     );
+    bench.write(
+      "trip/parts.ts",
+      `${bench.read("trip/parts.ts")}export const opLockingMember = () => 1;`,
+    );
     expect(await importsOf("member")).toEqual([
       'import { member as opLockingMember2 } from "../../locking/generated/op-locking.member.ts";',
     ]);
@@ -94,7 +98,7 @@ describe("a nested choreography's script", () => {
 
   it("stands beside its caller's where both are of one folder", async () => {
     writeTrip(bench, [imported, imported.replace("../locking/choreography.ts", "./locking.ts")]);
-    bench.write("trip/locking.ts", lockingSource);
+    bench.write("trip/locking.ts", lockingSource.replace("./parts.ts", "../locking/parts.ts"));
     expect(await importsOf("member")).toEqual([
       'import { member as opLockingMember } from "./op-locking.member.ts";',
     ]);
@@ -103,7 +107,10 @@ describe("a nested choreography's script", () => {
   it("stands beside its caller's where both are of one file", async () => {
     const chain = lockingSource.slice(lockingSource.indexOf("export"));
     const inner = chain.replace("locking =", "lockTrip =");
-    writeTrip(bench, [imported, `import { AbortLocking, Bid, bid } from "./bid.ts";\n${inner}`]);
+    writeTrip(bench, [
+      imported,
+      `import { AbortLocking, Bid, bid } from "../locking/parts.ts";\n${inner}`,
+    ]);
     expect(await importsOf("member")).toEqual([
       'import { member as opLockingMember } from "./op-locking.member.ts";',
     ]);

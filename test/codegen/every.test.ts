@@ -243,7 +243,7 @@ describe("the digest of every verb", () => {
       "payload: parts.settle,\n                      within: 5",
       "payload: parts.settle,\n                      within: 6",
     ],
-    ["a nested event", "event: parts.Settle", "event: parts.Other"],
+    ["a nested event", "event: parts.Settle", "event: parts.Ask"],
     ["what a check looks for", 'of: "Ask"', 'of: "Hint"'],
     ["an abort that is not absence", 'onAbort: "absent",', ""],
   ])("changes with %s", async (_, from, to) => {

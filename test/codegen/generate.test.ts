@@ -33,7 +33,10 @@ describe("the generated scripts", () => {
 
   it("of the README's choreography can be made, and match its excerpt and diagram", async () => {
     const bench = workbench();
-    bench.write("poll.ts", readmeSource());
+    bench.write(
+      "poll.ts",
+      readmeSource().replaceAll(/(?:\.\.\/){3}(.+?)(?:\/index)?\.ts/g, "aura-choreography/$1"),
+    );
     const out = ["host", "voter", "protocol", "events"].map(
       (part) => `written generated/poll.${part}.ts`,
     );

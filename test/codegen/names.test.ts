@@ -17,6 +17,10 @@ async function scripts(
   source: string,
 ): Promise<{ readonly chair: string; readonly voter: string }> {
   bench.write("poll.ts", source);
+  for (const file of ["w.ts", "../w.ts"])
+    bench.write(file, "export const one = 1, part = 2;\nexport default class Whole {}");
+  bench.write("w.json", '{ "a": 1 }');
+  bench.write("package.json", '{ "imports": { "#w": "./w.ts" } }');
   expect((await bench.aura("generate", "poll.ts")).errors).toEqual([]);
   return {
     chair: bench.read("generated/poll.chair.ts"),

@@ -7,11 +7,12 @@ import {
   readdirSync,
   rmSync,
   statSync,
+  symlinkSync,
   utimesSync,
   writeFileSync,
 } from "node:fs";
 import { tmpdir } from "node:os";
-import { dirname, join } from "node:path";
+import { dirname, join, resolve } from "node:path";
 import { commands } from "../../cli/commands.ts";
 import { runCommand } from "../../codegen/command.ts";
 
@@ -24,6 +25,7 @@ export interface Run {
 
 export interface Workbench {
   readonly folder: string;
+  /** A source that imports `./parts.ts` gets one, unless the test has written its own. */
   write(path: string, text: string | Uint8Array): void;
   read(path: string): string;
   remove(path: string): void;
@@ -36,14 +38,42 @@ export interface Workbench {
   close(): void;
 }
 
+/** The names that the tests' choreographies import. The generator reads them and runs none. */
+const parts = [
+  "Abort",
+  "AbortPoll",
+  "Answer",
+  "Ask",
+  "Other",
+  "Said",
+  "Tell",
+  "ask",
+  "count",
+  "decide",
+  "least",
+  "longest",
+  "reply",
+  "tell",
+]
+  .map((name) => `export const ${name} = "${name}";\n`)
+  .concat("export class Vote {}\n")
+  .join("");
+
 export function workbench(): Workbench {
-  const folder = mkdtempSync(join(tmpdir(), "aura-codegen-"));
+  const around = mkdtempSync(join(tmpdir(), "aura-codegen-"));
+  const folder = join(around, "project");
+  for (const each of [folder, join(around, "node_modules")]) mkdirSync(each);
+  for (const library of ["node_modules/valibot", "node_modules/zod"])
+    symlinkSync(resolve(library), join(around, library), "junction");
   const at = (path: string) => join(folder, path);
   return {
     folder,
     write: (path, text) => {
       mkdirSync(dirname(at(path)), { recursive: true });
       writeFileSync(at(path), text);
+      const beside = at(join(dirname(path), "parts.ts"));
+      if (String(text).includes('"./parts.ts"') && !existsSync(beside))
+        writeFileSync(beside, parts);
     },
     read: (path) => readFileSync(at(path), "utf8"),
     remove: (path) => rmSync(at(path), { recursive: true }),
@@ -51,7 +81,7 @@ export function workbench(): Workbench {
     written: (path) => statSync(at(path)).mtimeMs,
     age: (path) => utimesSync(at(path), 1, 1),
     aura: (...args) => aura(folder, args),
-    close: () => rmSync(folder, { recursive: true }),
+    close: () => rmSync(around, { recursive: true }),
   };
 }
 

@@ -1,12 +1,12 @@
 /** What `aura explain` shows of each rule: the first program breaks it alone, the second none. */
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { diagnostics } from "../../dsl/check/diagnostics.ts";
+import { diagnostics, isDiagnosticCode } from "../../dsl/check/diagnostics.ts";
 import { workbench } from "../codegen/workbench.ts";
 import type { Workbench } from "../codegen/workbench.ts";
 import { compileErrors, writeExamples } from "./compile.ts";
 import { remedyOf } from "./remedy.ts";
 
-const codes = Object.keys(diagnostics);
+const codes = Object.keys(diagnostics).filter(isDiagnosticCode);
 
 describe("the remedy of", () => {
   let bench: Workbench;
@@ -24,14 +24,16 @@ describe("the remedy of", () => {
     const name = program.startsWith("global") ? "trial.scr" : "trial.ts";
     const [, , named = name] = program.startsWith("aura check") ? program.trim().split(" ") : [];
     if (named === name) bench.write(name, program);
-    const { out } = await bench.aura("check", named, "--format", "tsc");
-    return out;
+    const { out, errors } = await bench.aura("check", named, "--format", "tsc");
+    return [...out, ...errors];
   }
 
   it.each(codes)("%s", async (code) => {
     const { wrong, right } = remedyOf(code);
     expect(await broken(right)).toEqual([]);
-    expect(await broken(wrong)).toEqual([expect.stringContaining(`error ${code}:`)]);
+    const says =
+      diagnostics[code].rule === "warning" ? `^warning: .*\\(${code}\\)$` : `error ${code}:`;
+    expect(await broken(wrong)).toEqual([expect.stringMatching(says)]);
   });
 });
 

@@ -1,0 +1,37 @@
+/** Finds the imports whose code a digest should cover, and cannot read. */
+import { ts } from "ts-morph";
+import { bindingsOf, scopeOf } from "../reach/scope.ts";
+import { accessOn, isReference, specifierOf } from "../reach/syntax.ts";
+import type { Target } from "../reach/targets.ts";
+
+export interface UnreadImport {
+  /** The first use of it. */
+  readonly use: ts.Node;
+  readonly cause: string;
+}
+
+/** Why `node`, which refers to `targets`, does not lead to the code that will run. */
+export function whyUnread(node: ts.Node, targets: readonly Target[]): string | undefined {
+  const absent = targets.find((target) => target.kind === "library" && target.isAbsent);
+  if (absent?.kind === "library") return `the import "${absent.module}" does not resolve`;
+  const specifier = specifierOf(node) ?? importOf(node);
+  if (specifier === undefined) return undefined;
+  const files = targets.flatMap((each) => (each.kind === "code" ? each.part.getSourceFile() : []));
+  // An unfinished or outdated build: only declarations, an empty file, or no such export.
+  const isUnbuilt =
+    files.some(
+      ({ isDeclarationFile, statements }) => isDeclarationFile || statements.length === 0,
+    ) ||
+    (targets.length === 0 && isReference(node));
+  const use = accessOn(node)?.node ?? node;
+  return isUnbuilt ? `the import "${specifier}" has no code for ${use.getText()}` : undefined;
+}
+
+/** The module that a name is imported from. */
+function importOf(node: ts.Node): string | undefined {
+  if (!isReference(node)) return undefined;
+  const file = node.getSourceFile();
+  const [declaration] = bindingsOf(file).get(node.text) ?? [];
+  const statement = ts.findAncestor(declaration, ts.isImportDeclaration);
+  return statement !== undefined && scopeOf(node) === file ? specifierOf(statement) : undefined;
+}
