@@ -1,6 +1,7 @@
 /** Scripts of an earlier choreography: a run of them would say nothing of the one that is there. */
 import { existsSync, statSync } from "node:fs";
 import { dirname, relative, resolve } from "node:path";
+import { hasCurrentFormat1Scripts } from "../codegen/format1-scripts.ts";
 import { generate } from "../codegen/generate.ts";
 import { sourcesIn } from "../codegen/generated.ts";
 import { ProtocolError } from "../dsl/index.ts";
@@ -15,7 +16,9 @@ export function expectCurrent(path: string, cwd: string): void {
   const place = resolve(cwd, path);
   if (!existsSync(place)) return;
   const folder = statSync(place).isDirectory() ? place : dirname(place);
-  const files = sourcesIn(folder).map((file) => relative(cwd, file));
+  const files = sourcesIn(folder)
+    .filter((file) => !hasCurrentFormat1Scripts(file))
+    .map((file) => relative(cwd, file));
   if (files.length === 0) return;
   const { outcomes, refused } = generate({ files, cwd, check: true });
   const [problem] = refused;

@@ -206,9 +206,10 @@ function foldersUnder(folder: string): readonly string[] {
 }
 
 /** The scripts of `locals` and their protocols, beside `source`. */
-function filesOf(
+export function filesOf(
   source: string,
   locals: Compilation["locals"],
+  format: 1 | 2 = 2,
 ): readonly (readonly [path: string, text: string])[] {
   const folder = resolve(source, "..", generatedFolder);
   const named = ({ global }: SourceChoreography, part: string): string =>
@@ -218,7 +219,7 @@ function filesOf(
     ...locals.map((local) => {
       const { name, roles } = local.choreography.global;
       const file = `${scriptFile(name, local.role, Object.keys(roles))}.ts`;
-      return [join(folder, file), printScript(local)] as const;
+      return [join(folder, file), printScript(local, format)] as const;
     }),
     ...[...choreographies].flatMap((one) => {
       const events = printEvents(one);
@@ -240,7 +241,7 @@ function updateFile(file: string, text: string, cwd: string, check: boolean): Ge
   });
 }
 
-function generatedFrom(source: string): readonly string[] {
+export function generatedFrom(source: string): readonly string[] {
   return generatedIn(dirname(source)).flatMap((each) => (each.source === source ? each.path : []));
 }
 

@@ -51,7 +51,7 @@ function generatedDigests({
   };
 }
 
-function legacyDigestOf(global: GlobalType<SourceCode>): string {
+export function legacyDigestOf(global: GlobalType<SourceCode>): string {
   return hashOf(
     structureOf(global, {
       event: (event) => [event.text, ...eventSource(event)],

@@ -116,20 +116,15 @@ export function printImport(names: readonly string[], from: string, typeOnly: bo
 }
 
 /** What the script of a role takes from elsewhere. */
-export function ownNames({
-  choreography,
-  body,
-}: ProjectedRole<SourceChoreography>): readonly ImportedName[] {
+export function ownNames(
+  { choreography, body }: ProjectedRole<SourceChoreography>,
+  params: SourceChoreography["params"],
+): readonly ImportedName[] {
   const { global } = choreography;
   const bounds = recursionsOf(global, body).flatMap(({ atMost }) =>
     typeof atMost === "object" ? atMost.names : [],
   );
-  return [
-    ...global.abort.names,
-    ...namesOf(body),
-    ...bounds,
-    ...(scriptParams(choreography)?.names ?? []),
-  ];
+  return [...global.abort.names, ...namesOf(body), ...bounds, ...(params?.names ?? [])];
 }
 
 /** The schema by which a script parses its params. Built-in protocols only validate theirs. */
@@ -155,7 +150,7 @@ export function refuseClashes(script: ProjectedRole<SourceChoreography>): void {
   if (role === exportName) {
     throw clash(`'${role}' is the name of a role and of the choreography`);
   }
-  const names = ownNames(script);
+  const names = ownNames(script, scriptParams(script.choreography));
   for (const { local, module } of names) {
     if (names.some((other) => other.local === local && other.module !== module)) {
       throw clash(`'${local}' is the event of a pin, and something else in an action`);

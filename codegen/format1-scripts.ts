@@ -1,0 +1,28 @@
+/** Recognises the scripts that version 0.1 generated. They still run, and regenerating them changes their digest. */
+import { existsSync } from "node:fs";
+import { projection } from "../dsl/projection/project.ts";
+import { openProject } from "./compile.ts";
+import { hasLegacyScripts } from "./digest/legacy.ts";
+import { filesOf, generatedFrom } from "./generate.ts";
+import { readChoreographies } from "./read/choreography.ts";
+import { onDisk, readSource } from "./text-file.ts";
+
+/**
+ * Whether version 0.1 would generate this source's scripts as they are. The digest does not tell, because it leaves out
+ * the actions of single roles. The rules are not checked: some are stricter than that version's.
+ */
+export function hasCurrentFormat1Scripts(path: string): boolean {
+  const source = onDisk(path, () => openProject().addSourceFileAtPath(path));
+  const choreographies = readChoreographies(source, []);
+  if (choreographies.length === 0 || !choreographies.every(hasLegacyScripts)) return false;
+  const locals = choreographies.flatMap((choreography) =>
+    Object.keys(choreography.global.roles).flatMap((role) => {
+      const { body } = projection(choreography.global, role);
+      return body === undefined ? [] : [{ choreography, role, body }];
+    }),
+  );
+  const wanted = new Map(filesOf(path, locals, 1));
+  return [...wanted.keys(), ...generatedFrom(path)].every(
+    (file) => existsSync(file) && readSource(file) === wanted.get(file),
+  );
+}
