@@ -9,6 +9,7 @@ import { portNumber, replayCode } from "./flags.ts";
 import { followSources } from "./follow.ts";
 import { untilInterrupted } from "./interrupt.ts";
 import { forceFlag, writeOutput } from "./output.ts";
+import { addPassphraseFlag } from "./passphrase.ts";
 
 interface ExploreFlags extends WantedRuns {
   readonly out?: string;
@@ -19,8 +20,7 @@ interface ExploreFlags extends WantedRuns {
 }
 
 export const addExplore: AddCommand = (program, host, exit) => {
-  program
-    .command("explore")
+  addPassphraseFlag(program.command("explore"), host)
     .argument("<protocol>", "a folder with a protocol, or a file with a choreography")
     .option("--out <file>", "write a self-contained HTML file and exit")
     .option("--watch", "reload the page when the protocol changes")

@@ -7,12 +7,11 @@ import { FORMAT_SESSION } from "../runtime/format.ts";
 import { inspectWith } from "../runtime/inspect.ts";
 import { nodeFiles } from "../runtime/store/node-files.ts";
 import { accessToLedger } from "./ledger-keys.ts";
+import { addPassphraseFlag } from "./passphrase.ts";
 
 /** `inspect` exits with 1 where there is damage or evidence against a device, with 2 where no ledger. */
 export const addLedger: AddCommand = (program, host, exit) => {
-  program
-    .command("ledger")
-    .command("inspect")
+  addPassphraseFlag(program.command("ledger").command("inspect"), host)
     .description("list sessions, events, refused input, evidence against devices, and damage")
     .argument("<folder>", "the ledger folder: .aura/<name>/ledger")
     .option("--json", "print one JSON object")

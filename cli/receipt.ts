@@ -13,6 +13,7 @@ import { readWith } from "../runtime/inspect.ts";
 import { nodeFiles } from "../runtime/store/node-files.ts";
 import { forceFlag, writeOutput } from "./output.ts";
 import { pageOf } from "./page.ts";
+import { addPassphraseFlag } from "./passphrase.ts";
 import { accessToLedger } from "./ledger-keys.ts";
 
 interface ReceiptFlags {
@@ -24,8 +25,7 @@ interface ReceiptFlags {
 
 /** Exits with 1 for a receipt that does not hold, or whose keys are not proved. */
 export const addReceipt: AddCommand = (program, host, exit) => {
-  program
-    .command("receipt")
+  addPassphraseFlag(program.command("receipt"), host)
     .argument("[folder]", "the ledger folder: .aura/<name>/ledger")
     .argument("[session]", "a session id from `aura ledger inspect`, or a prefix of one")
     .option("--out <file>", "output file (default: receipt-<session>.json)")

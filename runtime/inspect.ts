@@ -12,23 +12,8 @@ import { RecordCodec, type LedgerKeys } from "./store/codec.ts";
 import { readFolder, type FolderContents } from "./store/contents.ts";
 import type { Files } from "./store/files.ts";
 import type { Equivocation, LedgerInspection, SessionInspection } from "./store/inspection.ts";
-import { nodeFiles } from "./store/node-files.ts";
 import type { Origin } from "./store/schema.ts";
 import { loadLedger } from "./store/stored-ledger.ts";
-
-/**
- * Describes the ledger in a folder. Signatures are checked against the roster that the folder names, so compare
- * `account` with the id that you expect.
- *
- * @throws ProtocolError `Storage` if the folder cannot be read or holds no ledger; `Outdated` for a newer format
- */
-export function inspectLedger(
-  folder: string,
-  files: Files = nodeFiles,
-  keys?: LedgerKeys,
-): LedgerInspection {
-  return inspectWith(folder, files, { keys });
-}
 
 /** What the key store beside a device's ledger knows about it. */
 export interface LedgerAccess {
@@ -37,7 +22,6 @@ export interface LedgerAccess {
   readonly roster?: AccountRoster | undefined;
 }
 
-/** As {@link inspectLedger}. */
 export function inspectWith(folder: string, files: Files, access: LedgerAccess): LedgerInspection {
   const old = readable(folder, () => format0LedgerIn(folder, files));
   if (old !== undefined) return withFormat0Events(inspectionOf(replayFormat0(old)), old);
@@ -72,16 +56,7 @@ function inspectionOf({
   };
 }
 
-/**
- * An in-memory copy of the ledger in a folder. Events appended to it are not stored.
- *
- * @throws ProtocolError as {@link inspectLedger}
- */
-export function readLedger(folder: string, files: Files = nodeFiles, keys?: LedgerKeys) {
-  return readWith(folder, files, { keys });
-}
-
-/** As {@link readLedger}. */
+/** An in-memory copy of the ledger in a folder. */
 export function readWith(folder: string, files: Files, access: LedgerAccess) {
   const old = readable(folder, () => format0LedgerIn(folder, files));
   return old === undefined ? replay(folder, files, access) : replayFormat0(old);

@@ -1,5 +1,6 @@
 /** What the runtime has for Node alone: files. */
-export { inspectLedger, readLedger } from "./inspect.ts";
+export { inspectLedger, readLedger } from "../agent/disk/ledger-readers.ts";
+export type { ReadLedgerOptions } from "../agent/disk/ledger-readers.ts";
 export type { FileProblem } from "./store/contents.ts";
 export type {
   Equivocation,

@@ -4,7 +4,9 @@ import { ProtocolError } from "../../dsl/errors.ts";
 import { FORMAT, refuseNewer } from "../../runtime/format.ts";
 import { bytes, fits, integer, list, record } from "../../runtime/schema.ts";
 import type { LedgerKeys } from "../../runtime/store/codec.ts";
+import type { FileAccess } from "../../runtime/store/files.ts";
 import type { KeyStore } from "./key-store.ts";
+import { SEALED } from "./vault-key.ts";
 
 interface Stored {
   readonly version: number;
@@ -36,6 +38,15 @@ export function ledgerKeys(
  */
 export function encryptsLedger(store: KeyStore): boolean {
   return store.has(NAME);
+}
+
+/** As {@link encryptsLedger}, for a key store that may be absent or unreadable. It creates no folder. */
+export function hasLedgerKeys(files: FileAccess, folder: string): boolean {
+  try {
+    return files.list(folder).includes(`${NAME}${SEALED}`);
+  } catch {
+    return false;
+  }
 }
 
 export function enableLedgerEncryption(store: KeyStore): void {

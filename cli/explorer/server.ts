@@ -129,7 +129,8 @@ export function openInBrowser(url: string): void {
       : process.platform === "win32"
         ? ["cmd", "/c", "start", url]
         : ["xdg-open", url];
-  spawn(command, args, { stdio: "ignore", detached: true })
+  const env = { ...process.env, AURA_PASSPHRASE: undefined };
+  spawn(command, args, { stdio: "ignore", detached: true, env })
     .on("error", () => undefined)
     .unref();
 }

@@ -7,7 +7,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, expect, test } from "vitest";
-import { inspectLedger } from "../../runtime/inspect.ts";
+import { inspectLedger } from "../../runtime/node.ts";
 import { seedOfRun, sized } from "../seed.ts";
 import { Mortal, buildDevice } from "./killing/fleet.ts";
 import type { News, Report } from "./killing/messages.ts";

@@ -28,8 +28,12 @@ const reaches: ReadonlyMap<string, Reach> = new Map([
   ],
 ] satisfies readonly (readonly [(typeof publishedFolders)[number] | "cli", Reach])[]);
 
-/** Deprecated aliases of code that has moved to a higher layer. */
-export const reachUpwards = new Set(["codegen/deprecated.ts", "runtime/deprecated/node.ts"]);
+/** Files that only re-export names whose code has moved to a higher layer. */
+export const reachUpwards = new Set([
+  "codegen/deprecated.ts",
+  "runtime/deprecated/node.ts",
+  "runtime/node.ts",
+]);
 
 const freeFolders = new Set(["examples", "test", ""]);
 

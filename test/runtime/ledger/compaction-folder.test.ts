@@ -3,7 +3,7 @@ import { expect, test } from "vitest";
 
 import { toHex } from "../../../runtime/crypto/hash.ts";
 import { MemoryLedger } from "../../../runtime/ledger/memory.ts";
-import { inspectLedger } from "../../../runtime/inspect.ts";
+import { inspectLedger } from "../../../runtime/node.ts";
 import { openFolder } from "../../../runtime/store/open.ts";
 import { ROSTER, snapshotVotes, stepEvent } from "../account/fixtures.ts";
 import { SimulatedDisk } from "../../../runtime/simulator/world/disk.ts";

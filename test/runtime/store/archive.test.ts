@@ -8,7 +8,7 @@ import { makeReceipt } from "../../../runtime/receipt/make.ts";
 import { Chance } from "../../../runtime/simulator/world/chance.ts";
 import { SimulatedDisk } from "../../../runtime/simulator/world/disk.ts";
 import type { LedgerKeys } from "../../../runtime/store/codec.ts";
-import { readLedger } from "../../../runtime/inspect.ts";
+import { readLedger } from "../../../runtime/node.ts";
 import { openFolder } from "../../../runtime/store/open.ts";
 import { inProcessChannel } from "../../../runtime/sync/channel.ts";
 import { replicate } from "../../../runtime/sync/replicator.ts";

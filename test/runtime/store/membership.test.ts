@@ -3,7 +3,7 @@ import { expect, it } from "vitest";
 import type { SignedEvent } from "../../../runtime/event/envelope.ts";
 import { changedByHand } from "../../../runtime/index.ts";
 import { SimulatedDisk } from "../../../runtime/simulator/world/disk.ts";
-import { inspectLedger } from "../../../runtime/inspect.ts";
+import { inspectLedger } from "../../../runtime/node.ts";
 import { openFolder } from "../../../runtime/store/open.ts";
 import type { OpenLedger } from "../../../runtime/store/open.ts";
 import { eventOf } from "../ledger/fixtures.ts";

@@ -1,0 +1,85 @@
+/** Reads a device's ledger folder, with the keys from the key store beside it. */
+import { join } from "node:path";
+import { ProtocolError } from "../../dsl/errors.ts";
+import { present } from "../../dsl/present.ts";
+import { systemEntropy } from "../../runtime/crypto/system-entropy.ts";
+import { inspectWith, readWith } from "../../runtime/inspect.ts";
+import type { LedgerKeys } from "../../runtime/store/codec.ts";
+import type { Files } from "../../runtime/store/files.ts";
+import type { LedgerInspection } from "../../runtime/store/inspection.ts";
+import { nodeFiles } from "../../runtime/store/node-files.ts";
+import { KeyStore } from "./key-store.ts";
+import { hasLedgerKeys, ledgerKeys } from "./ledger-keys.ts";
+import { isPassphraseProtected } from "./vault-key.ts";
+
+/** Options of `inspectLedger` and `readLedger`. */
+export interface ReadLedgerOptions {
+  /** The device's passphrase; by default `AURA_PASSPHRASE`. It is ignored if the ledger is not encrypted. */
+  readonly passphrase?: string | undefined;
+}
+
+/**
+ * Describes the ledger in a folder. Signatures are checked against the roster that the folder names, so compare
+ * `account` with the id that you expect.
+ *
+ * @param options or a file system to read from, instead of Node's
+ * @throws ProtocolError `Storage` if the folder cannot be read or holds no ledger, or if the passphrase is missing or
+ *   wrong; `Outdated` for a newer format
+ */
+export function inspectLedger(
+  folder: string,
+  options: ReadLedgerOptions | Files = {},
+  keys?: LedgerKeys,
+): LedgerInspection {
+  return inspectWith(folder, filesOf(options), { keys: keys ?? unlock(folder, options).keys });
+}
+
+/**
+ * An in-memory copy of the ledger in a folder. Events appended to it are not stored.
+ *
+ * @throws ProtocolError as {@link inspectLedger}
+ */
+export function readLedger(
+  folder: string,
+  options: ReadLedgerOptions | Files = {},
+  keys?: LedgerKeys,
+): ReturnType<typeof readWith> {
+  return readWith(folder, filesOf(options), { keys: keys ?? unlock(folder, options).keys });
+}
+
+/** The key store beside a ledger, and the ledger's keys if it has any. Without a passphrase, the reader asks for one. */
+export function unlock(
+  ledger: string,
+  options: ReadLedgerOptions | Files,
+): { readonly store: KeyStore; readonly keys?: LedgerKeys } {
+  const [files, folder] = [filesOf(options), join(ledger, "../keys")];
+  const given = "passphrase" in options ? options.passphrase : undefined;
+  const isEncrypted = hasLedgerKeys(files, folder);
+  const isProtected = isEncrypted && isPassphraseProtected(files, folder);
+  const text = given ?? process.env["AURA_PASSPHRASE"];
+  const passphrase = isProtected && text !== "" ? text : undefined;
+  const store = new KeyStore({ folder, random: systemEntropy, ...present({ passphrase }) }, files);
+  if (!isProtected || passphrase === undefined) return { store };
+  try {
+    return { store, keys: ledgerKeys(store, systemEntropy, false) };
+  } catch (error) {
+    const isStorage = error instanceof ProtocolError && error.code === "Storage";
+    if (!isStorage || given !== undefined) throw error;
+    const { what, todo } = error;
+    throw new ProtocolError({
+      code: "Storage",
+      what,
+      todo: `${todo}. AURA_PASSPHRASE was used`,
+      cause: error,
+    });
+  }
+}
+
+function filesOf(options: ReadLedgerOptions | Files): Files {
+  if (typeof options === "object") return "read" in options ? options : nodeFiles;
+  throw new ProtocolError({
+    code: "InvalidInput",
+    what: "the second argument must be an object of options",
+    todo: "Pass { passphrase }",
+  });
+}
