@@ -117,12 +117,15 @@ interface Arguments {
 
 /** Our names for the roles of a protocol, by theirs. */
 export function rolesOf(root: GlobalProtocol): ReadonlyMap<string, string> {
-  const names = nameGiver(takenRoleNames);
+  const names = nameGiver(takenRoleNames, roleSeparator);
   return new Map(root.roles.map(({ text }) => [text, names.give(camelCaseFrom(text))]));
 }
 
 /** A script's constant has its role's name, which these cannot be. */
 const takenRoleNames = ["everyone", ...reservedWords];
+
+/** A role's name has no underscore. */
+const roleSeparator = "n";
 
 /** The protocol that everything starts from, as if it were called. */
 export function startCall(
@@ -146,7 +149,7 @@ export function startCall(
 
 /** Gives names to undeclared roles too: the checker refuses them where they are used. */
 function withUndeclared(declared: ReadonlyMap<string, string>): Arguments["roleOf"] {
-  const names = nameGiver([...takenRoleNames, ...declared.values()]);
+  const names = nameGiver([...takenRoleNames, ...declared.values()], roleSeparator);
   const undeclared = new Map<string, string>();
   return (name) => {
     const known = declared.get(name) ?? undeclared.get(name) ?? names.give(camelCaseFrom(name));

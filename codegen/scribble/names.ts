@@ -1,4 +1,5 @@
 /** Names of Scribble, made into names and labels of a choreography. */
+import { accountEvents } from "../../dsl/event.ts";
 import { capitalized, typesOfScript } from "../write/imports.ts";
 
 /** What a written choreography imports from the language. */
@@ -19,51 +20,62 @@ export const takenTypes = [
   "Object",
   "Promise",
   ...typesOfScript,
+  ...accountEvents,
 ];
+
+/** The limit of an event's name. It also keeps a script's file name, of protocol and role, within 255 bytes. */
+const maxNameLength = 64;
 
 /** Gives each name at most once: a second `title` is `title2`. */
 export interface NameGiver {
   give(wanted: string): string;
 }
 
-export function nameGiver(taken: Iterable<string>): NameGiver {
+/** @param separator stands between a name that ends in a digit and its number */
+export function nameGiver(taken: Iterable<string>, separator = "_"): NameGiver {
   const given = new Set(taken);
   return {
     give: (wanted) => {
-      const name = firstFree(wanted, (candidate) => !given.has(candidate));
+      const name = firstFree(wanted, (candidate) => !given.has(candidate), separator);
       given.add(name);
       return name;
     },
   };
 }
 
-/** The first of `wanted`, `wanted2`, `wanted3` … that `fits`. */
-export function firstFree(wanted: string, fits: (candidate: string) => boolean): string {
+/** The first of `name`, `name2`, `name3` … that `fits`, each shortened if it is too long. */
+export function firstFree(
+  name: string,
+  fits: (candidate: string) => boolean,
+  separator = "_",
+): string {
+  const wanted = name.slice(0, maxNameLength);
   if (fits(wanted)) return wanted;
-  // After a digit, the number would read as one with it.
-  const stem = /\d$/.test(wanted) ? `${wanted}_` : wanted;
   for (let number = 2; ; number += 1) {
-    if (fits(`${stem}${number}`)) return `${stem}${number}`;
+    // After a digit, the number would read as one with it.
+    const suffix = `${/\d$/.test(wanted) ? separator : ""}${number}`;
+    const candidate = wanted.slice(0, maxNameLength - suffix.length) + suffix;
+    if (fits(candidate)) return candidate;
   }
 }
 
 /** A step's label: `title` is `Title`, `250` is `M250`. */
 export function labelFrom(name: string): string {
   const word = lastSegment(name);
-  return /^[A-Za-z]/.test(word) ? capitalized(word) : `M${word}`;
+  return (/^[A-Za-z]/.test(word) ? capitalized(word) : `M${word}`).slice(0, maxNameLength);
 }
 
 /** A name in camel case: `Buyer_1` is `buyer1`, `SELLER` is `seller`, `2` is `r2`. */
 export function camelCaseFrom(name: string): string {
   const [first = "", ...others] = wordsOf(name).map((word) => word.toLowerCase());
   const joined = [first, ...others.map(capitalized)].join("");
-  return /^[a-z]/.test(joined) ? joined : `r${joined}`;
+  return (/^[a-z]/.test(joined) ? joined : `r${joined}`).slice(0, maxNameLength);
 }
 
 /** Words of lower case, joined by dashes: `TwoBuyer` is `two-buyer`. */
 export function protocolNameFrom(name: string): string {
   const dashed = wordsOf(name).join("-").toLowerCase();
-  return /^[a-z]/.test(dashed) ? dashed : `p${dashed}`;
+  return (/^[a-z]/.test(dashed) ? dashed : `p${dashed}`).slice(0, maxNameLength).replace(/-$/, "");
 }
 
 /** `TwoBuyer_v2` is "Two", "Buyer", "v2"; `HTTPServer` is "HTTP", "Server". */

@@ -43,7 +43,7 @@ export function writeChoreography(
 
 /** Whether some event's schema, or a schema with a name of its own, is made with `name`. */
 function isUsed(name: string, declarations: readonly string[]): boolean {
-  return declarations.some((text) => new RegExp(`\\b${name}(?:[(<]|, "device")`).test(text));
+  return declarations.some((text) => new RegExp(`\\b${name}(?:[(<]|,\\s+"device")`).test(text));
 }
 
 function writeChain({ exportName, global, events, choices }: ImportedChoreography): string {

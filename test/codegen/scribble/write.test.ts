@@ -3,6 +3,9 @@ import { fileURLToPath } from "node:url";
 import { Project } from "ts-morph";
 import { describe, expect, it } from "vitest";
 import { readScribble } from "../../../codegen/scribble/read-scribble.ts";
+import { compileScribble } from "../../../codegen/compile.ts";
+import { event } from "../../../dsl/index.ts";
+import { nothing } from "../../../runtime/schema.ts";
 import { writeChoreography } from "../../../codegen/scribble/write-choreography.ts";
 import { file, read } from "./reading.ts";
 
@@ -86,6 +89,22 @@ describe("a written choreography", () => {
     expect(text).toContain('/** The Scribble type T, "a * / evil() /*": fill in its fields');
   });
 
+  it.each(["Long".repeat(14), "Long".repeat(80), "CommitSnapshot", "S1"])(
+    "makes distinct and legal names of %s",
+    (name) => {
+      const source = `protocol ${name}(role ${name}, role ${name}_) {
+        ${name}() from ${name} to ${name}_; ${name}() from ${name}_ to ${name};
+      }`;
+      const { problems } = compileScribble(source, "p.scr");
+      expect(problems).toEqual([]);
+      const { global, events } = read(source);
+      const names = [global.abort.text, ...events.map((each) => each.name)];
+      expect(new Set(names.map((each) => event(each, nothing, "device").name)).size).toBe(3);
+      for (const role of Object.keys(global.roles))
+        expect(`${global.name}.${role}.ts`.length).toBeLessThan(255);
+    },
+  );
+
   it("type-checks as it is", () => {
     const project = new Project({
       tsConfigFilePath: `${root}/tsconfig.json`,
@@ -99,6 +118,7 @@ describe("a written choreography", () => {
       payloads,
       "protocol Straight(role A, role B, role C) { m(Int) from A to B, C; n() from C to A; }",
       twoBuyer,
+      "protocol OrderFulfilmentProtocol(role A, role B) { AcknowledgeReceiptOfTheWholeOrder() from A to B; }",
       `protocol Every(role A, role B, role C) {
         rec Loop {
           ask(Int) from A to B;
