@@ -50,7 +50,9 @@ export class Clients {
     const inbox = await this.#inboxes.find(url).catch(report);
     if (inbox !== null) {
       if (inbox === undefined || this.isStopping) return refuse(503);
-      if ((this.#guests.get(url)?.size ?? 0) >= maxConnections) return refuse(429);
+      const guests = this.#guests.get(url);
+      if ((guests?.size ?? 0) >= maxConnections && !this.#inboxes.closeIdle(guests))
+        return refuse(429);
       return this.#server.handleUpgrade(request, stream, head, (socket) =>
         this.#acceptGuest(socket, request, inbox),
       );

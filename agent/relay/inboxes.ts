@@ -15,6 +15,8 @@ export interface Inbox {
   readonly channel: string;
 }
 
+/** A guest that has sent nothing for this long is only waiting to notice a restore. */
+const IDLE_SECONDS = 10;
 const OWNERS = "SELECT name, token_hash FROM aura_accounts WHERE substr(token_hash, 1, 16) = $1";
 const owners = v.array(v.object({ name: v.string(), token_hash: v.string() }));
 
@@ -22,6 +24,8 @@ export class Inboxes {
   readonly #context: RelayContext & { readonly logs: Logs };
   /** The last append to each account's inboxes. They take turns, so that each sees the size that the one before has left. */
   readonly #appending = new Map<string, Promise<Outcome>>();
+  /** When each guest's last message was answered. */
+  readonly #answeredAt = new WeakMap<Connection, number>();
 
   constructor(context: RelayContext & { readonly logs: Logs }) {
     this.#context = context;
@@ -39,6 +43,16 @@ export class Inboxes {
       : { tokenHash: owner.token_hash, account: owner.name, channel: inboxChannel(id) };
   }
 
+  /** Closes one idle connection, so that waiting senders cannot keep a new one out. Returns whether there was one. */
+  closeIdle(guests: Iterable<Connection> = []): boolean {
+    const before = this.#context.time.epoch() - IDLE_SECONDS;
+    const idle = [...guests].find(
+      (guest) => guest.isOpen && (this.#answeredAt.get(guest) ?? Infinity) <= before,
+    );
+    idle?.close(CLOSE.stopping, "the inbox has too many connections");
+    return idle !== undefined;
+  }
+
   session(inbox: Inbox, connection: Connection): Session {
     const heartbeat = (): void => connection.send(encodeFrame({ type: "pong" }));
     const receive = (bytes: Uint8Array): void => {
@@ -47,8 +61,11 @@ export class Inboxes {
         return connection.send(encodeFrame({ type: "welcome", version: LOG_VERSION }));
       if (frame?.type === "ping") return heartbeat();
       if (frame?.type !== "append" || frame.channel !== inbox.channel) return connection.close();
-      const answer = (outcome: Outcome): void =>
+      const answer = (outcome: Outcome): void => {
+        this.#answeredAt.set(connection, this.#context.time.epoch());
         connection.send(encodeFrame({ type: "result", id: frame.id, outcome }));
+      };
+      this.#answeredAt.delete(connection);
       connection.track(bytes.length, this.#append(inbox, frame.message, connection).then(answer));
     };
     return { receive, heartbeat, close: () => undefined };

@@ -4,6 +4,7 @@ import { WebSocket } from "ws";
 import { CLOSE, encodeFrame } from "../../../agent/network/log/log-frames.ts";
 import type { ClientFrame } from "../../../agent/network/log/log-frames.ts";
 import { inboxChannel, inboxUrl } from "../../../agent/network/log/inbox-address.ts";
+import { virtualClock } from "../../../runtime/index.ts";
 import { bytesOf, clientOf, readAll, relayWith } from "../relay/harness.ts";
 
 const id = "ab".repeat(16);
@@ -36,4 +37,13 @@ it("an inbox address allows appending to that inbox, within half of the quota, a
   );
   await relay.credentials.revoke("shop");
   await expect(once(new WebSocket(address), "open")).rejects.toThrow(/401/);
+});
+
+it("senders that only wait give way to a new one when the inbox has no connection left", async () => {
+  const time = virtualClock();
+  const address = inboxUrl((await relayWith({ maxConnections: 1, time })).url, id);
+  await clientOf(address).append(channel, bytesOf("first"));
+  await expect(once(new WebSocket(address), "open")).rejects.toThrow(/429/);
+  time.advance(10);
+  await expect(clientOf(address).append(channel, bytesOf("second"))).resolves.toBeUndefined();
 });
