@@ -1,5 +1,5 @@
 /** The command `aura check`: choreographies in TypeScript, and global protocols in Scribble. */
-import { statSync } from "node:fs";
+import { existsSync } from "node:fs";
 import { relative, resolve } from "node:path";
 import { Option } from "commander";
 import type { Project } from "ts-morph";
@@ -14,7 +14,7 @@ import {
 } from "../codegen/generate.ts";
 import { withFiles } from "../codegen/problem.ts";
 import type { SourceProblem } from "../codegen/problem.ts";
-import { readText } from "../codegen/text-file.ts";
+import { lookUp, readText } from "../codegen/text-file.ts";
 import { warningsIn } from "../codegen/warnings.ts";
 import { lengthOf } from "../dsl/length.ts";
 import { followSources } from "./follow.ts";
@@ -93,7 +93,8 @@ export function checkFiles(files: readonly string[], cwd: string): readonly File
   const project = openProject();
   // All at once, for every file that is added later makes the compiler begin anew.
   for (const path of named.keys())
-    if (extensionProblem(path) === undefined) project.addSourceFileAtPathIfExists(path);
+    if (extensionProblem(path) === undefined && typeof readText(path) === "string")
+      project.addSourceFileAtPathIfExists(path);
   // A file that was found and not named may be of the language without holding a choreography.
   const given = new Set(files.map((file) => resolve(cwd, file)));
   const taken = new Set<string>();
@@ -115,7 +116,8 @@ function namesOf(files: readonly string[], cwd: string): ReadonlyMap<string, str
   if (files.length === 0) addFolder(cwd);
   for (const file of files) {
     const path = resolve(cwd, file);
-    if (statSync(path, { throwIfNoEntry: false })?.isDirectory() === true) addFolder(path);
+    // Anything else is read as a file, and its report says why that fails.
+    if (existsSync(`${path}/`) && lookUp(file, cwd) === "folder") addFolder(path);
     else add(path, file);
   }
   return named;

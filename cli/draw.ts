@@ -1,5 +1,5 @@
 /** The command `aura draw`: choreographies as Mermaid diagrams. */
-import { mkdirSync, writeFileSync } from "node:fs";
+import { writeFileSync } from "node:fs";
 import { dirname, join, relative, resolve } from "node:path";
 import type { AddCommand } from "../codegen/command.ts";
 import { compile, openProject } from "../codegen/compile.ts";
@@ -7,7 +7,7 @@ import type { Compilation } from "../codegen/compile.ts";
 import { drawSequence } from "../codegen/draw/sequence.ts";
 import { drawStates } from "../codegen/draw/states.ts";
 import { existing, noChoreography } from "../codegen/generate.ts";
-import { onDisk } from "../codegen/text-file.ts";
+import { makeFolder, onDisk } from "../codegen/text-file.ts";
 import { errorOf, withFiles } from "../codegen/problem.ts";
 import { ProtocolError } from "../dsl/index.ts";
 
@@ -35,7 +35,7 @@ export const addDraw: AddCommand = (program, host, exit) => {
       for (const [name, text] of diagramsOf(compiled, file, role)) {
         const target = relative(cwd, join(folder, name));
         onDisk(target, () => {
-          mkdirSync(folder, { recursive: true });
+          makeFolder(folder);
           writeFileSync(join(folder, name), text);
         });
         host.out(`written ${target}`);

@@ -1,10 +1,12 @@
 /** Finds what to run of a user's protocol: its trial, or its generated scripts alone. */
-import { existsSync, readdirSync, statSync } from "node:fs";
+import { existsSync, readdirSync } from "node:fs";
 import loader from "node:module";
 import { dirname, join, relative, resolve } from "node:path";
 import { pathToFileURL } from "node:url";
 import * as v from "valibot";
 import { isTypeScript } from "../codegen/generated.ts";
+import { isFileError, lookUp } from "../codegen/text-file.ts";
+import { fileError } from "../dsl/file-error.ts";
 import { ProtocolError } from "../dsl/index.ts";
 import { byName } from "../runtime/event/by-name.ts";
 import type { Trial } from "../runtime/simulator/trial.ts";
@@ -33,14 +35,14 @@ export async function loadTrial(path: string, cwd: string): Promise<Trial> {
  */
 export async function findTrial(path: string, cwd: string): Promise<FoundTrial> {
   const place = resolve(cwd, path);
-  const found = statSync(place, { throwIfNoEntry: false });
+  const found = lookUp(path, cwd);
   if (found === undefined) {
     throw unusable(
       `${path} does not exist`,
       "Name the folder of a protocol, or a file with a trial",
     );
   }
-  const isFolder = found.isDirectory();
+  const isFolder = found === "folder";
   if (!isFolder) {
     const exported = await importFile(place, cwd);
     const named = trialIn(exported);
@@ -63,9 +65,10 @@ export async function loadProtocol(
   cwd: string,
 ): Promise<AnyProtocol> {
   const place = resolve(cwd, path);
-  if (!existsSync(place))
+  const kind = lookUp(path, cwd);
+  if (kind === undefined)
     throw unusable(`${path} does not exist`, "Name a file with a choreography");
-  const isFolder = statSync(place).isDirectory();
+  const isFolder = kind === "folder";
   const exported = isFolder ? [] : Object.values(await importFile(place, cwd));
   const declared = new Set(
     exported.flatMap((each) => (v.is(choreographyShape, each) ? [each.name] : [])),
@@ -154,6 +157,8 @@ async function importFile(path: string, cwd: string): Promise<Exports> {
   try {
     return v.parse(exportsShape, await import(pathToFileURL(path).href));
   } catch (cause) {
+    if (isFileError(cause))
+      throw fileError("InvalidInput", `${relative(cwd, path)} cannot be loaded`, cause);
     const why = cause instanceof Error ? cause.message : String(cause);
     throw unusable(
       `${relative(cwd, path)} cannot be loaded: ${why.replace(/\.$/, "")}`,

@@ -1,9 +1,14 @@
 #!/usr/bin/env node
 import { runCommand } from "../codegen/command.ts";
+import { fileError } from "../dsl/file-error.ts";
 import { commands } from "./commands.ts";
 
 // A reader such as `head` may close the pipe early.
 process.stdout.on("error", (error: NodeJS.ErrnoException) => {
-  if (error.code !== "EPIPE") throw error;
+  if (error.code === "EPIPE") return;
+  process.stderr.write(
+    `${fileError("InvalidInput", "the output cannot be written", error).message}\n`,
+  );
+  process.exit(2);
 });
 process.exitCode = await runCommand(process.argv.slice(2), commands);

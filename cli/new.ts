@@ -1,10 +1,10 @@
 /** The command `aura new`: a folder with a protocol, its test and a runner, to begin one's own from. */
-import { existsSync, mkdirSync, writeFileSync } from "node:fs";
+import { existsSync, writeFileSync } from "node:fs";
 import { basename, join, relative, resolve, sep } from "node:path";
 import type { AddCommand } from "../codegen/command.ts";
 import { generate, skippedFolders } from "../codegen/generate.ts";
 import { moduleExtension } from "../codegen/read/extension.ts";
-import { onDisk } from "../codegen/text-file.ts";
+import { makeFolder, onDisk } from "../codegen/text-file.ts";
 import { languageNames, schemaNames } from "../codegen/scribble/names.ts";
 import { reservedWords } from "../codegen/write/imports.ts";
 import { commonJsNames } from "../codegen/script-names.ts";
@@ -37,7 +37,7 @@ export const addNew: AddCommand = (program, host) => {
       // A project without a tsconfig.json gets one that compiles to JavaScript.
       const extension = moduleExtension(join(host.cwd, folder, source).replaceAll(sep, "/"), ".js");
       onDisk(folder, () => {
-        mkdirSync(join(host.cwd, folder), { recursive: true });
+        makeFolder(join(host.cwd, folder));
         for (const [file, text] of Object.entries(files)) {
           const own = text
             .replace(".protocol.js", `.protocol${extension}`)

@@ -1,7 +1,7 @@
 /** Writes the file that a flag names, without destroying the user's work. */
-import { mkdirSync, statSync, writeFileSync } from "node:fs";
+import { statSync, writeFileSync } from "node:fs";
 import { dirname, resolve } from "node:path";
-import { onDisk, readSource } from "../codegen/text-file.ts";
+import { makeFolder, onDisk, readSource } from "../codegen/text-file.ts";
 import { ProtocolError } from "../dsl/errors.ts";
 
 export const forceFlag = ["--force", "overwrite the output file whatever it contains"] as const;
@@ -20,7 +20,7 @@ export function writeOutput(
   { cwd, force, replaces }: OutputOptions,
 ): void {
   const path = resolve(cwd, file);
-  onDisk(file, () => {
+  onDisk(file || ".", () => {
     const isFile = statSync(path, { throwIfNoEntry: false })?.isFile() === true;
     const before = isFile && force !== true ? readSource(path) : "";
     if (before !== "" && before !== text && replaces?.test(before) !== true) {
@@ -30,7 +30,7 @@ export function writeOutput(
         todo: "Choose another file, or pass --force to overwrite it",
       });
     }
-    mkdirSync(dirname(path), { recursive: true });
+    makeFolder(dirname(path));
     writeFileSync(path, text);
   });
 }

@@ -89,7 +89,7 @@ function check(file: string, host: CommandHost): boolean {
     return true;
   } catch (error) {
     if (!(error instanceof ProtocolError)) throw error;
-    host.error(error.message);
+    host.error(`${file}: ${error.message}`);
     return false;
   }
 }

@@ -1,10 +1,9 @@
 /** Scenarios as text: files in TOML for people, and one word for a command line. */
-import { existsSync } from "node:fs";
-import { dirname, isAbsolute, join, resolve } from "node:path";
+import { dirname, isAbsolute, join } from "node:path";
 import { deflateRawSync, inflateRawSync } from "node:zlib";
 import { TomlError, parse } from "smol-toml";
 import * as v from "valibot";
-import { requireText } from "../codegen/text-file.ts";
+import { lookUp, requireText } from "../codegen/text-file.ts";
 import { ProtocolError } from "../dsl/index.ts";
 import { allNodes } from "../dsl/projection/script.ts";
 import { DEVICE_ID } from "../runtime/event/envelope.ts";
@@ -107,7 +106,7 @@ function misfitIn(scenario: Scenario, blamed: readonly string[] = []): string {
  * @throws ProtocolError `InvalidInput` with the line, or the field, that is wrong
  */
 export function readScenario(path: string, cwd: string): ScenarioFile {
-  if (!existsSync(resolve(cwd, path))) throw malformed(`${path} does not exist`, "Name a scenario");
+  if (lookUp(path, cwd) === undefined) throw malformed(`${path} does not exist`, "Name a scenario");
   const text = requireText(path, cwd);
   const read = parsed(file, parseToml(text, path), path);
   const misfit = misfitIn(read, read.expect.blamed);

@@ -6,6 +6,7 @@ import { createRequire } from "node:module";
 import { Command, CommanderError } from "commander";
 import { ProtocolError } from "../dsl/errors.ts";
 import type { GenerateReport } from "./generate.ts";
+import { explainedFileError } from "./text-file.ts";
 
 /** Where the command line runs and prints; injected, so that tests can watch it. */
 export interface CommandHost {
@@ -47,7 +48,8 @@ export async function runCommand(
   try {
     await program.parseAsync(args, { from: "user" });
     return exitCode;
-  } catch (error) {
+  } catch (thrown) {
+    const error = explainedFileError(thrown, host.cwd);
     if (error instanceof CommanderError) return error.exitCode === 0 ? 0 : 2;
     if (!(error instanceof ProtocolError)) throw error;
     host.error(error.message);

@@ -1,5 +1,5 @@
 /** Choreographies in, local scripts out: one file a role, in a folder beside the choreography. */
-import { existsSync, mkdirSync, rmSync, statSync, writeFileSync } from "node:fs";
+import { existsSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, extname, join, relative, resolve, sep } from "node:path";
 import { ProtocolError } from "../dsl/index.ts";
 import { compile, openProject } from "./compile.ts";
@@ -17,7 +17,7 @@ import type { SourceProblem } from "./problem.ts";
 import { ownModules } from "./read/reach.ts";
 import { generatedFolder } from "./read/source.ts";
 import type { SourceChoreography } from "./read/choreography.ts";
-import { onDisk, readSource } from "./text-file.ts";
+import { explainedFileError, lookUp, makeFolder, onDisk, readSource } from "./text-file.ts";
 import { warningsIn } from "./warnings.ts";
 import { printEvents } from "./write/events.ts";
 import { printProtocol } from "./write/protocol.ts";
@@ -55,7 +55,15 @@ export interface GenerateReport {
  * @throws ProtocolError `InvalidInput` for a file that is not there, holds no choreography, or
  *   cannot be read or written
  */
-export function generate({ files = [], cwd, check = false }: GenerateOptions): GenerateReport {
+export function generate(options: GenerateOptions): GenerateReport {
+  try {
+    return generateAll(options);
+  } catch (error) {
+    throw explainedFileError(error, options.cwd);
+  }
+}
+
+function generateAll({ files = [], cwd, check = false }: GenerateOptions): GenerateReport {
   const paths = existing(files.length === 0 ? findChoreographies(resolve(cwd)) : files, cwd);
   const project = openProject();
   // All at once, for every file that is added later makes the compiler begin anew.
@@ -144,7 +152,8 @@ export function noneFound(command: string): ProtocolError {
 export function existing(files: readonly string[], cwd: string): readonly string[] {
   return files.map((file) => {
     const path = resolve(cwd, file);
-    if (existsSync(path) && statSync(path).isFile()) {
+    const kind = lookUp(file, cwd);
+    if (kind === "file") {
       const problem = extensionProblem(path);
       if (problem === undefined) return path;
       throw new ProtocolError({
@@ -155,7 +164,7 @@ export function existing(files: readonly string[], cwd: string): readonly string
     }
     throw new ProtocolError({
       code: "InvalidInput",
-      what: existsSync(path) ? `${file} is a folder` : `there is no file ${file}`,
+      what: kind === "folder" ? `${file || "."} is a folder` : `there is no file ${file}`,
       todo: "Name a TypeScript file that holds a choreography",
     });
   });
@@ -235,7 +244,7 @@ function updateFile(file: string, text: string, cwd: string, check: boolean): Ge
     const isCurrent = existsSync(file) && readSource(file) === text;
     if (isCurrent) return { path, status: "current" };
     if (check) return { path, status: "outdated" };
-    mkdirSync(dirname(file), { recursive: true });
+    makeFolder(dirname(file));
     writeFileSync(file, text);
     return { path, status: "written" };
   });

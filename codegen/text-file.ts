@@ -1,14 +1,16 @@
-/** Reads users' text files the same way whatever their byte order mark, Unicode encoding and line ends. */
-import { lstatSync, readFileSync, statSync } from "node:fs";
-import { resolve } from "node:path";
+/** Users' files: read alike in any Unicode encoding and with any line ends, and refused with the real cause. */
+import { accessSync, constants, lstatSync, mkdirSync, readFileSync, statSync } from "node:fs";
+import { relative, resolve } from "node:path";
 import { decodeText } from "./decode-text.ts";
 import { ProtocolError } from "../dsl/errors.ts";
-import { fileError, fileFault } from "../dsl/file-error.ts";
+import { fileError, fileFault, makeFolders } from "../dsl/file-error.ts";
 
 interface Unreadable {
   readonly what: string;
   readonly todo: string;
 }
+
+const BROKEN_LINK = "it is a link that leads nowhere";
 
 /** TypeScript source. As in the compiler, a malformed byte becomes U+FFFD. */
 export function readSource(path: string): string {
@@ -20,13 +22,13 @@ export function readSource(path: string): string {
  *
  * @param todo the advice if the path names nothing, or a folder
  */
-export function whyNoFile(path: string, todo: string): Unreadable | undefined {
+function whyNoFile(path: string, todo: string): Unreadable | undefined {
   try {
     const found = statSync(path, { throwIfNoEntry: false });
     if (found !== undefined)
       return found.isDirectory() ? { what: "it is a folder", todo } : undefined;
     const isLink = lstatSync(path, { throwIfNoEntry: false }) !== undefined;
-    return { what: isLink ? "it is a link that leads nowhere" : "there is no such file", todo };
+    return { what: isLink ? BROKEN_LINK : "there is no such file", todo };
   } catch (error) {
     return fileFault(error);
   }
@@ -55,7 +57,11 @@ export function readText(path: string): string | Unreadable {
 export function requireText(file: string, cwd: string): string {
   const text = readText(resolve(cwd, file));
   if (typeof text === "string") return text;
-  throw new ProtocolError({ code: "InvalidInput", what: `${file}: ${text.what}`, todo: text.todo });
+  throw new ProtocolError({
+    code: "InvalidInput",
+    what: `${file || "."}: ${text.what}`,
+    todo: text.todo,
+  });
 }
 
 /** Runs a file operation; a failure names `path` and the cause. */
@@ -65,4 +71,48 @@ export function onDisk<T>(path: string, act: () => T): T {
   } catch (cause) {
     throw fileError("InvalidInput", `${path} cannot be read or written`, cause);
   }
+}
+
+/**
+ * What a path that the user gave names; `undefined` if nothing is there.
+ *
+ * @throws ProtocolError `InvalidInput` if it cannot be read, with the cause
+ */
+export function lookUp(name: string, cwd: string): "file" | "folder" | undefined {
+  const path = resolve(cwd, name);
+  try {
+    const found = statSync(path, { throwIfNoEntry: false });
+    if (found !== undefined) {
+      accessSync(path, constants.R_OK | (found.isDirectory() ? constants.X_OK : 0));
+      return found.isDirectory() ? "folder" : "file";
+    }
+    if (lstatSync(path, { throwIfNoEntry: false }) === undefined) return undefined;
+  } catch (cause) {
+    throw fileError("InvalidInput", `${name} cannot be read`, cause);
+  }
+  const what = `${name} cannot be read: ${BROKEN_LINK}`;
+  throw new ProtocolError({ code: "InvalidInput", what, todo: "Correct the link or the path" });
+}
+
+export function makeFolder(path: string): void {
+  makeFolders(mkdirSync, path, 0o777);
+}
+
+export function isFileError(error: unknown): error is Error & { readonly path: string } {
+  return (
+    error instanceof Error &&
+    "syscall" in error &&
+    "path" in error &&
+    typeof error.path === "string"
+  );
+}
+
+/** Explains a failure at a file that was found along the way, such as an import. Other errors stay as they are. */
+export function explainedFileError(error: unknown, cwd: string): unknown {
+  if (!isFileError(error)) return error;
+  return fileError(
+    "InvalidInput",
+    `${relative(cwd, error.path) || "."} cannot be read or written`,
+    error,
+  );
 }

@@ -47,5 +47,33 @@ export function fileError(
 ): ProtocolError {
   if (cause instanceof ProtocolError) return cause;
   const { what, todo } = fileFault(cause);
-  return new ProtocolError({ code, what: `${failed}: ${what}`, todo, cause });
+  // The fault may be at a file inside the folder that `failed` names.
+  const { path = "", dest = path }: Record<string, unknown> = Object(cause);
+  const at = failed.includes(String(dest).replace(/.*[\\/]/, "")) ? "" : `${String(dest)}: `;
+  return new ProtocolError({ code, what: `${failed}: ${at}${what}`, todo, cause });
+}
+
+/**
+ * Creates a folder and its parents. Node's recursive `mkdir` reports a read-only or full disk as ENOENT, so the real
+ * error is found by repeating it folder by folder.
+ *
+ * @returns the first folder that was created
+ */
+export function makeFolders(
+  mkdir: (path: string, options: { recursive: boolean; mode: number }) => string | undefined,
+  path: string,
+  mode: number,
+): string | undefined {
+  try {
+    return mkdir(path, { recursive: true, mode });
+  } catch (error) {
+    for (const { index } of path.matchAll(/(?<=[^\\/:])(?:[\\/]|$)/g)) {
+      try {
+        mkdir(path.slice(0, index), { recursive: false, mode });
+      } catch (cause) {
+        if (Object(cause).code !== "EEXIST") throw cause;
+      }
+    }
+    throw error;
+  }
 }

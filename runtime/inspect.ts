@@ -1,6 +1,7 @@
 /** Reads a ledger folder of any format, without changing it. */
 
 import { ProtocolError } from "../dsl/errors.ts";
+import { fileError } from "../dsl/file-error.ts";
 import type { AccountRoster } from "./account/authority.ts";
 import { constitutionOf } from "./account/constitution.ts";
 import { withFormat0Events } from "./compat/format0/inspection.ts";
@@ -105,13 +106,7 @@ function readable<Value>(folder: string, read: () => Value): Value {
   try {
     return read();
   } catch (error) {
-    if (error instanceof ProtocolError) throw error;
-    throw new ProtocolError({
-      code: "Storage",
-      what: `${folder} cannot be read (${error instanceof Error ? error.message : "unknown"})`,
-      todo: "name the folder that a ledger was opened in",
-      cause: error,
-    });
+    throw fileError("Storage", `${folder} cannot be read`, error);
   }
 }
 

@@ -198,7 +198,7 @@ export class KeyStore {
 
   #vaultKey(): Uint8Array {
     const { folder } = this.#options;
-    return (this.#key ??= this.#do(`${folder} has no key`, () =>
+    return (this.#key ??= this.#do(`cannot read or create the key in ${folder}`, () =>
       vaultKey(this.#files, this.#options),
     ));
   }

@@ -10,6 +10,7 @@ import type { LedgerInspection } from "../../runtime/store/inspection.ts";
 import { nodeFiles } from "../../runtime/store/node-files.ts";
 import { KeyStore } from "./key-store.ts";
 import { hasLedgerKeys, ledgerKeys } from "./ledger-keys.ts";
+import { stored } from "./storage.ts";
 import { isPassphraseProtected } from "./vault-key.ts";
 
 /** Options of `inspectLedger` and `readLedger`. */
@@ -55,7 +56,8 @@ export function unlock(
   const [files, folder] = [filesOf(options), join(ledger, "../keys")];
   const given = "passphrase" in options ? options.passphrase : undefined;
   const isEncrypted = hasLedgerKeys(files, folder);
-  const isProtected = isEncrypted && isPassphraseProtected(files, folder);
+  const isProtected =
+    isEncrypted && stored(`${folder} cannot be read`, () => isPassphraseProtected(files, folder));
   const text = given ?? process.env["AURA_PASSPHRASE"];
   const passphrase = isProtected && text !== "" ? text : undefined;
   const store = new KeyStore({ folder, random: systemEntropy, ...present({ passphrase }) }, files);

@@ -8,6 +8,7 @@ import { refuseMissingRecords } from "../disk/damage.ts";
 import { keptDevice, renameDevice } from "../disk/kept-device.ts";
 import type { KeyStore } from "../disk/key-store.ts";
 import { enableLedgerEncryption } from "../disk/ledger-keys.ts";
+import { stored } from "../disk/storage.ts";
 import { isPassphraseProtected } from "../disk/vault-key.ts";
 import { readAddress } from "../network/pasted.ts";
 import { ROOM_KEY_BYTES } from "../network/place.ts";
@@ -75,7 +76,10 @@ export function needsPassphrase(home: HomeFolder): Promise<boolean> {
   return withDisk(
     home,
     async ({ files }, store) =>
-      store.has("device") && isPassphraseProtected(files, `${home.folder}/keys`),
+      store.has("device") &&
+      stored(`${home.folder} cannot be read`, () =>
+        isPassphraseProtected(files, `${home.folder}/keys`),
+      ),
   );
 }
 

@@ -61,7 +61,7 @@ export function readAccount(store: KeyStore, folder: string): Belonging & { read
     throw new ProtocolError({
       code: "Storage",
       what: `${folder} holds no account`,
-      todo: "Check the folder, or call createAccount or joinAccount first",
+      todo: "Check the folder, or call createAccount or joinAccount first (aura device create, or join)",
     });
   }
   const kept = store.load(NAME);

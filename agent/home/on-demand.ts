@@ -1,5 +1,5 @@
 /** Code that a page does not need in order to open a device. It is one module because each further one fragments a page's bundle. */
-export { nodeFiles } from "../../runtime/store/node-files.ts";
+export { nodeDisk } from "../../runtime/store/node-files.ts";
 export { KeyRequests, Links, PlanRunner, Sponsor } from "../account/operations/initiator.ts";
 export { openDataChannel } from "../network/data-channel.ts";
 export { listenForDevices } from "../network/listen.ts";

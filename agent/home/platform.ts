@@ -2,7 +2,6 @@
 import type { RandomBytes } from "../../dsl/action.ts";
 import { systemEntropy } from "../../runtime/crypto/system-entropy.ts";
 import { nodeModule } from "../../runtime/node-module.ts";
-import { atOnce } from "../../runtime/store/files.ts";
 import type { Disk } from "../../runtime/store/files.ts";
 import { openTab } from "../../runtime/store/tab-files.ts";
 import type { TimeSource } from "../../runtime/time/time-source.ts";
@@ -52,9 +51,7 @@ export function platformOf(options: PlatformOptions): Platform {
  */
 async function openDisk(folder: string, onError: (error: unknown) => void): Promise<Disk> {
   if (nodeModule("node:fs") === undefined) return openTab(folder, onError);
-  const { nodeFiles } = await loadNodeParts();
-  const settle = async (): Promise<void> => undefined;
-  return { files: nodeFiles, afterWriting: atOnce, settle, close: settle };
+  return (await loadNodeParts()).nodeDisk(folder);
 }
 
 function changeTime(path: string): string {

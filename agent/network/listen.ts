@@ -29,14 +29,14 @@ export async function listenForDevices(
   // Those that never become WebSockets count, too.
   http.maxConnections = MOST_CONNECTIONS;
   http.timeout = OPEN_WITHIN_MS;
-  const server = new WebSocket.Server({
-    server: http.listen(port, bareHost(host)),
-    ...SOCKET_OPTIONS,
-  });
+  const server = new WebSocket.Server({ server: http, ...SOCKET_OPTIONS });
   server.on("connection", (socket) => found(channelOf(socket)));
   await new Promise<void>((resolve, reject) => {
     server.once("listening", resolve);
-    server.once("error", (cause) => reject(unreachable(`cannot listen at ${host}:${port}`, cause)));
+    server.once("error", reject);
+    http.listen(port, bareHost(host));
+  }).catch((cause: unknown) => {
+    throw unreachable(`cannot listen at ${host}:${port}`, cause);
   });
   server.on("error", () => undefined);
   const address = server.address();

@@ -61,7 +61,9 @@ export function requireAddress(url: string, { relayAdapter }: RelayAccess): void
   throw invalidAddress(
     /^wss?:\/\/[^[/]*:[^/]*:/.test(url)
       ? "an IPv6 address needs brackets, as in ws://[::1]:4711"
-      : undefined,
+      : /^wss?:/i.test(url)
+        ? "its host or port is malformed"
+        : "it does not begin with ws:// or wss://",
   );
 }
 

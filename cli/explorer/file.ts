@@ -1,17 +1,16 @@
 /** The file that holds the choreography of a protocol. */
-import { statSync } from "node:fs";
 import { dirname } from "node:path";
 import { findChoreographies } from "../../codegen/generate.ts";
-import { readSource } from "../../codegen/text-file.ts";
+import { lookUp, readSource } from "../../codegen/text-file.ts";
 
 /**
  * @param place a folder, a file with a choreography, or one with a trial, which stands for what is beside it
  * @returns nothing where there is none
  */
 export function choreographyFile(place: string): string | undefined {
-  const found = statSync(place, { throwIfNoEntry: false });
+  const found = lookUp(place, ".");
   if (found === undefined) return undefined;
-  if (found.isDirectory()) return findChoreographies(place)[0];
+  if (found === "folder") return findChoreographies(place)[0];
   const isOne = /\bchoreography\(/.test(readSource(place));
   return isOne
     ? place

@@ -1,7 +1,6 @@
 /** What devices signed in a session: read from a device's ledger, or from a receipt. */
-import { statSync } from "node:fs";
 import { join } from "node:path";
-import { requireText } from "../../codegen/text-file.ts";
+import { lookUp, requireText } from "../../codegen/text-file.ts";
 import { ProtocolError } from "../../dsl/index.ts";
 import { checkReceipt, makeReceipt } from "../../runtime/index.ts";
 import type { Receipt } from "../../runtime/index.ts";
@@ -13,8 +12,7 @@ import { accessToLedger } from "../ledger-keys.ts";
 
 /** The folder of the ledger, where `path` is that or its device's. */
 export function ledgerFolder(path: string): string | undefined {
-  const isFolder = (place: string) =>
-    statSync(place, { throwIfNoEntry: false })?.isDirectory() === true;
+  const isFolder = (place: string) => lookUp(place, ".") === "folder";
   return isFolder(path) ? [join(path, "ledger"), path].find(isFolder) : undefined;
 }
 

@@ -1,5 +1,5 @@
 /** Writes a self-contained copy of a protocol's current version, so that its sessions can finish after an upgrade. */
-import { existsSync, mkdirSync, realpathSync, renameSync, rmSync, writeFileSync } from "node:fs";
+import { existsSync, realpathSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { posix, relative, resolve, sep } from "node:path";
 import { ProtocolError } from "../../dsl/index.ts";
 import { compile, openProject } from "../compile.ts";
@@ -12,7 +12,7 @@ import { Resolver } from "../reach/resolve.ts";
 import type { SourceChoreography } from "../read/choreography.ts";
 import { moduleExtension } from "../read/extension.ts";
 import { generatedFolder } from "../read/source.ts";
-import { onDisk } from "../text-file.ts";
+import { makeFolder, onDisk } from "../text-file.ts";
 import { Copies } from "./copy.ts";
 import { isWithin, sourcesFrom } from "./sources.ts";
 import type { Source } from "./sources.ts";
@@ -172,7 +172,7 @@ function writeAtomically(folder: string, files: ReadonlyMap<string, string>): vo
   rmSync(partial, { recursive: true, force: true });
   for (const [path, text] of files) {
     const place = posix.join(partial, posix.relative(folder, path));
-    mkdirSync(posix.dirname(place), { recursive: true });
+    makeFolder(posix.dirname(place));
     writeFileSync(place, text);
   }
   renameSync(partial, folder);

@@ -333,6 +333,7 @@ function select(session: SessionIndex, filter: EventFilter): readonly SignedEven
 }
 
 function unstored(cause: unknown): ProtocolError {
+  if (cause instanceof ProtocolError && cause.code === "Storage") return cause;
   return new ProtocolError({
     code: "Storage",
     what: `the event could not be stored (${cause instanceof Error ? cause.message : "unknown"})`,

@@ -1,5 +1,6 @@
 /** Reads what a folder holds, changing nothing. */
 
+import { fileFault } from "../../dsl/file-error.ts";
 import type { ClosedSession } from "../ledger/snapshot.ts";
 import { EVENT_LIMITS, readEvent } from "../event/envelope.ts";
 import { beginsDocument, readDocument } from "../sync/document.ts";
@@ -143,8 +144,7 @@ function readFile(
   try {
     bytes = files.read(`${folder}/${file}`).subarray(0, most);
   } catch (error) {
-    const detail = error instanceof Error ? error.message : "cannot be read";
-    return { problem: { fault: "Unreadable", detail } };
+    return { problem: { fault: "Unreadable", detail: fileFault(error).what } };
   }
   const isDocument = kind === "document" ? !beginsRecord(bytes) : beginsDocument(bytes);
   if (isDocument && codec.keyId !== "") codec.hasReadStale = true;

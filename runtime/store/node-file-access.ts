@@ -1,6 +1,6 @@
 /** Node's file operations. A browser can load this module, but its calls throw there. */
 
-import { fileError } from "../../dsl/file-error.ts";
+import { fileError, makeFolders } from "../../dsl/file-error.ts";
 import type { FileAccess } from "./files.ts";
 import { OWNER_ONLY, errorCode, fs, needed } from "./node-host.ts";
 
@@ -74,7 +74,7 @@ function syncFolder(folder: string): void {
 function makeFolder(path: string): void {
   const paths = needed("node:path");
   try {
-    const first = fs().mkdirSync(path, { recursive: true, mode: 0o700 });
+    const first = makeFolders(fs().mkdirSync, path, 0o700);
     if (first === undefined) return;
     // On Windows, `first` can come back with a namespace prefix.
     const absolute = (name: string): string => paths.toNamespacedPath(paths.resolve(name));

@@ -1,11 +1,25 @@
 /** Node's file system with its folder lock, which a page never needs. */
-import type { Files } from "./files.ts";
+import { ProtocolError } from "../../dsl/errors.ts";
+import { atOnce } from "./files.ts";
+import type { Disk, Files } from "./files.ts";
 import { lockFolder } from "./folder-lock.ts";
 import { nodeFileAccess } from "./node-file-access.ts";
 import { openFolder } from "./open.ts";
 import type { OpenLedger, OpenLedgerOptions } from "./open.ts";
 
 export const nodeFiles: Files = Object.freeze({ ...nodeFileAccess, lock: lockFolder });
+
+/** @throws ProtocolError `Storage` for an empty `folder`, whose subfolders would be at the root of the file system */
+export function nodeDisk(folder: string): Disk {
+  if (typeof folder !== "string" || folder === "")
+    throw new ProtocolError({
+      code: "Storage",
+      what: "the device's folder is not given as a path",
+      todo: 'Pass folder as a string that is not empty, such as ".aura/laptop"',
+    });
+  const settle = async (): Promise<void> => undefined;
+  return { files: nodeFiles, afterWriting: atOnce, settle, close: settle };
+}
 
 /**
  * Opens the ledger in a folder of the disk, as {@link openFolder} does.

@@ -1,6 +1,7 @@
 /** A ledger that is kept in a folder. */
 
 import { ProtocolError } from "../../dsl/errors.ts";
+import { fileError } from "../../dsl/file-error.ts";
 import { DEVICE_ID, eventHash } from "../event/envelope.ts";
 import type { AccountRoster } from "../account/authority.ts";
 import type { KeepPolicy } from "../ledger/archive/finished.ts";
@@ -106,32 +107,35 @@ export function openFolder(
     });
   }
   files.makeFolder(folder);
-  const unlock = files.lock(folder);
+  let unlock: (() => void) | undefined;
   try {
+    unlock = files.lock(folder);
     const opened = new FolderLedger(folder, options, files, unlock, upkeep);
     const { ledger, report } = opened;
+    const saving = (save: () => void) => () => {
+      try {
+        save();
+      } catch (error) {
+        throw failed(folder, "cannot be saved", error);
+      }
+    };
     // Its functions can be taken out of it.
     return Object.freeze({
       ledger,
       report,
-      flush: () => opened.flush(),
+      flush: saving(() => opened.flush()),
       compact: () => ledger.compact(),
       rekey: (keys: LedgerKeys) => opened.rekey(keys),
-      close: () => opened.close(),
+      close: saving(() => opened.close()),
     });
   } catch (error) {
-    unlock();
-    throw error instanceof ProtocolError ? error : unopened(folder, error);
+    unlock?.();
+    throw failed(folder, "cannot be opened", error);
   }
 }
 
-function unopened(folder: string, cause: unknown): ProtocolError {
-  return new ProtocolError({
-    code: "Storage",
-    what: `the ledger in ${folder} cannot be opened (${cause instanceof Error ? cause.message : "unknown"})`,
-    todo: "free space or repair the disk, and open it again: nothing is lost",
-    cause,
-  });
+function failed(folder: string, what: string, cause: unknown): ProtocolError {
+  return fileError("Storage", `the ledger in ${folder} ${what}, but nothing is lost`, cause);
 }
 
 class FolderLedger {
@@ -179,7 +183,11 @@ class FolderLedger {
       roster,
       checkpoint: archive.checkpoint(),
       store: (events) => {
-        this.#log.append(events.map(({ bytes }) => bytes));
+        try {
+          this.#log.append(events.map(({ bytes }) => bytes));
+        } catch (error) {
+          throw fileError("Storage", `the event could not be stored in ${folder}`, error);
+        }
         for (const { session } of events) this.#uncopied.add(session);
         if (upkeep !== undefined) this.#later(() => this.#checkpointIfDue(false));
       },
@@ -293,14 +301,7 @@ class FolderLedger {
       if (this.#archive.damage !== undefined) throw this.#archive.damage;
       this.#replaceLog();
     } catch (cause) {
-      throw cause instanceof ProtocolError
-        ? cause
-        : new ProtocolError({
-            code: "Storage",
-            what: `the ledger in ${this.#folder} could not be rewritten (${cause instanceof Error ? cause.message : "unknown"})`,
-            todo: "Free space or repair the disk, then reopen the device: nothing is lost",
-            cause,
-          });
+      throw failed(this.#folder, "could not be rewritten", cause);
     } finally {
       this.#schedule.reset();
     }
@@ -431,7 +432,7 @@ function checkReadable(folder: string, { problems }: FolderContents): void {
   if (unread === undefined) return;
   throw new ProtocolError({
     code: "Storage",
-    what: `${folder}/${unread.file} cannot be read (${unread.detail})`,
+    what: `${folder}/${unread.file} cannot be read: ${unread.detail}`,
     todo: "repair the disk or the file's permissions, and open the ledger again",
   });
 }

@@ -165,7 +165,11 @@ describe("aura ledger inspect", () => {
   });
 
   test.each([
-    ["a folder that is not there", "nowhere", /nowhere cannot be read \(.*ENOENT.*\)\./],
+    [
+      "a folder that is not there",
+      "nowhere",
+      /nowhere cannot be read: there is no such file or folder\./,
+    ],
     ["a folder without a ledger", ".", /holds no ledger, or its account record is missing/],
   ])("exits with 2 for %s", async (_, where, says) => {
     const { code, out, errors } = await aura("ledger", "inspect", where);

@@ -105,11 +105,11 @@ function checked(protocol: AnyProtocol, options: Given, cancel: AbortSignal): Cl
   if (![protocol, options].every(Boolean))
     throw invalid("an argument is missing", "Call connect(protocol, { url, role })");
   const { credential = "", signal = cancel } = options;
-  const url = String(options.url).trim().replace(/^http/, "ws").replace(/#.*/, "");
+  const url = String(options.url).trim().replace(/^http/i, "ws").replace(/#.*/, "");
   requireAccountless(protocol);
   otherRoles(protocol, options.role);
   requireParams(protocol, options.params ?? {});
-  if (!/^wss?:/.test(url) || !URL.canParse(url))
+  if (!/^wss?:/i.test(url) || !URL.canParse(url))
     throw invalid(
       "invalid server URL",
       "Pass a whole URL, such as wss://shop.example or location.origin",

@@ -1,5 +1,6 @@
 /** Reads a format 0 ledger folder. Its membership events are returned as data and never applied. */
 import { ProtocolError } from "../../../dsl/errors.ts";
+import { fileError } from "../../../dsl/file-error.ts";
 import { accountRoster } from "../../account/authority.ts";
 import { eventHash } from "../../event/envelope.ts";
 import { MemoryLedger } from "../../ledger/memory.ts";
@@ -42,22 +43,18 @@ const ORIGIN_BYTES = 16 * 1024;
  * @throws ProtocolError `Storage` if the folder cannot be read or holds no such ledger
  */
 export function readFormat0Ledger(folder: string, files: Files = nodeFiles): Format0Ledger {
-  const failure = {
-    code: "Storage",
-    todo: "Name a folder that openLedger wrote. Use readLedger for later formats",
-  } as const;
   let ledger: Format0Ledger | undefined;
   try {
     ledger = format0LedgerIn(folder, files);
   } catch (cause) {
-    throw new ProtocolError({
-      ...failure,
-      what: `${folder} cannot be read (${String(cause)})`,
-      cause,
-    });
+    throw fileError("Storage", `${folder} cannot be read`, cause);
   }
   if (ledger !== undefined) return ledger;
-  throw new ProtocolError({ ...failure, what: `${folder} holds no format 0 ledger` });
+  throw new ProtocolError({
+    code: "Storage",
+    what: `${folder} holds no format 0 ledger`,
+    todo: "Name a folder that openLedger wrote. Use readLedger for later formats",
+  });
 }
 
 /** `undefined` if the folder is of another format. */
