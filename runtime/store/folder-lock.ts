@@ -17,13 +17,17 @@ type Attempt = Unlock | "busy" | Error;
 const LOCKED_OPEN: Partial<Record<NodeJS.Platform, number>> = { darwin: 0x24, win32: 0x1000_0000 };
 
 /** The file `lock` stays, and names the last process that held it. */
-export function lockFolder(folder: string): Unlock {
+export function lockFolder(
+  folder: string,
+  refusal = (holder: string): Error => ledgerInUse(holder, folder),
+): Unlock {
   const flag = LOCKED_OPEN[process.platform];
-  const file = openLockFile(folder, flag ?? 0);
+  const inUse = (): Error => refusal(holderOf(folder));
+  const file = openLockFile(folder, flag ?? 0, inUse);
   const held: Unlock[] = [() => fs().closeSync(file)];
   const unlock = (): void => held.splice(0).forEach((release) => release());
   try {
-    if (flag === undefined) held.unshift(lockOpened(folder, file));
+    if (flag === undefined) held.unshift(lockOpened(folder, file, inUse));
     fs().ftruncateSync(file);
     fs().writeSync(file, `process ${process.pid} on ${needed("node:os").hostname()}`);
     return unlock;
@@ -33,12 +37,12 @@ export function lockFolder(folder: string): Unlock {
   }
 }
 
-function openLockFile(folder: string, flag: number): number {
+function openLockFile(folder: string, flag: number, inUse: () => Error): number {
   const { O_RDWR, O_CREAT } = fs().constants;
   try {
     return fs().openSync(`${folder}/lock`, O_RDWR | O_CREAT | flag, OWNER_ONLY);
   } catch (error) {
-    throw ["EAGAIN", "EBUSY"].includes(errorCode(error)) ? inUse(folder) : error;
+    throw ["EAGAIN", "EBUSY"].includes(errorCode(error)) ? inUse() : error;
   }
 }
 
@@ -47,13 +51,13 @@ function openLockFile(folder: string, flag: number): number {
  * image lacks the program, and a bundled application lacks the addon. Both are taken where both exist, since
  * the other process may have only one.
  */
-function lockOpened(folder: string, file: number): Unlock {
+function lockOpened(folder: string, file: number, inUse: () => Error): Unlock {
   const program = lockWithProgram(file);
   if (program === "busy" || (program instanceof Error && holderHasItOpen(folder, file))) {
-    throw inUse(folder);
+    throw inUse();
   }
   const sqlite = lockWithSqlite(`${folder}/lock.db`);
-  if (sqlite === "busy") throw inUse(folder);
+  if (sqlite === "busy") throw inUse();
   if (!(sqlite instanceof Error)) return sqlite;
   if (!(program instanceof Error)) return program;
   throw new ProtocolError({
@@ -116,10 +120,10 @@ function holderHasItOpen(folder: string, file: number): boolean {
   }
 }
 
-function inUse(folder: string): ProtocolError {
+function ledgerInUse(holder: string, folder: string): ProtocolError {
   return new ProtocolError({
     code: "Storage",
-    what: `${holderOf(folder)} has the ledger in ${folder} open`,
+    what: `${holder} has the ledger in ${folder} open`,
     todo: "end that process, or open another folder; deleting files does not help",
   });
 }
