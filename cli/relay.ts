@@ -10,6 +10,7 @@ import { SQLITE_FILE, openDatabase } from "../agent/relay/store/open.ts";
 import type { AddCommand, CommandHost } from "../codegen/command.ts";
 import { secondsOf } from "../dsl/duration.ts";
 import { ProtocolError } from "../dsl/errors.ts";
+import { fileError } from "../dsl/file-error.ts";
 import { wallClock } from "../runtime/time/wall-clock.ts";
 import { between, portNumber } from "./flags.ts";
 import { untilInterrupted } from "./interrupt.ts";
@@ -81,9 +82,10 @@ function addCredentialCommands(relay: Command, host: CommandHost): void {
         `${folder} has no relay database`,
         "Pass the relay's --folder or --database, or run `aura relay` first",
       );
-    const database = await openDatabase(folder, flags.database, wallClock({ epochMs: 1000 }));
+    const clock = wallClock({ epochMs: 1 });
+    const database = await openDatabase(folder, flags.database, clock);
     try {
-      return await work(credentialsIn(database));
+      return await work(credentialsIn(database, clock));
     } finally {
       await database.close();
     }
@@ -135,12 +137,13 @@ function tlsOf(
     try {
       return readFileSync(resolve(cwd, file));
     } catch (error) {
-      // The argument is not quoted: it may be the key itself.
-      const code = error instanceof Error && "code" in error ? String(error.code) : "unknown";
-      throw invalid(
-        `cannot read the file of ${flag} (${code})`,
-        "Pass the path of a readable PEM file",
-      );
+      // The argument may be the key itself, as PEM or in base64.
+      if (/-----|\n|^[A-Za-z\d+/=]{60,}$/.test(file))
+        throw invalid(
+          `${flag} does not name a file`,
+          "Pass the path of a PEM file, not its contents",
+        );
+      throw fileError("InvalidInput", `the ${flag} file ${file} cannot be read`, error);
     }
   };
   return (tlsCert ?? tlsKey) === undefined

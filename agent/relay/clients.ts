@@ -9,6 +9,7 @@ import { Channels } from "./channels.ts";
 import type { Services } from "./channels.ts";
 import { Connection } from "./connection.ts";
 import { authenticate, hashToken } from "./credentials.ts";
+import type { DatabaseWatch } from "./database-watch.ts";
 import { DEFAULT_ACCOUNT } from "./default-token.ts";
 import { LogSession } from "./log-session.ts";
 import type { RelayContext } from "./logs.ts";
@@ -16,6 +17,7 @@ import { Inboxes } from "./inboxes.ts";
 import type { Inbox } from "./inboxes.ts";
 
 interface ClientsOptions extends RelayContext, Services {
+  readonly watch: DatabaseWatch;
   readonly maxConnections: number;
   readonly onError: (error: unknown) => void;
 }
@@ -38,7 +40,7 @@ export class Clients {
   }
 
   async upgrade(request: IncomingMessage, head: Buffer): Promise<void> {
-    const { database, metrics, report, maxConnections } = this.#options;
+    const { database, metrics, report, watch, maxConnections } = this.#options;
     const { socket: stream, url = "" } = request;
     const refuse = (status: number): void => {
       metrics.refused.inc({ status });
@@ -58,6 +60,8 @@ export class Clients {
       );
     }
     const hash = hashToken(url.slice(1));
+    // The token may be new, or revoked in a database that has just been restored.
+    if (!watch.knows(hash) && !(await watch.check())) return refuse(503);
     const valid = await authenticate(database, [hash]).catch(report);
     if (valid === undefined || this.isStopping) return refuse(503);
     const account = valid.get(hash);
@@ -80,6 +84,12 @@ export class Clients {
     for (const hash of hashes.filter((each) => valid?.has(each) === false))
       for (const connection of this.#connections.get(hash) ?? [])
         connection.close(CLOSE.revoked, "its token was revoked");
+  }
+
+  /** Makes every client check its cursors against the database, and send again what that lacks. */
+  reconnectAll(): void {
+    for (const connection of this.#all())
+      connection.close(CLOSE.stopping, "the relay's database has changed");
   }
 
   /** Commits and acknowledges the appends in progress, then tells the clients to reconnect. */

@@ -1,12 +1,20 @@
 /** A credential is a token in the relay URL. Each has its own channels and quota. Issued tokens are stored as hashes. */
 import { createHash } from "node:crypto";
-import * as v from "valibot";
 import { ProtocolError } from "../../dsl/errors.ts";
 import { toHex } from "../../runtime/crypto/hash.ts";
 import { systemEntropy } from "../../runtime/crypto/system-entropy.ts";
+import type { TimeSource } from "../../runtime/time/time-source.ts";
 import { requirePositive } from "./options.ts";
-import { databaseError } from "./store/database.ts";
+import {
+  CHANGE_STEP,
+  allAccounts,
+  queryAccounts,
+  recordChange,
+  stampOf,
+} from "./store/accounts.ts";
+import type { AccountRow } from "./store/accounts.ts";
 import type { Database } from "./store/database.ts";
+import { purge } from "./store/messages.ts";
 
 export interface RelayCredential {
   readonly name: string;
@@ -27,7 +35,10 @@ export interface RelayCredentials {
     name: string,
     options?: { readonly quotaBytes?: number | undefined },
   ) => Promise<string>;
-  /** Refuses the token. Every process closes its connections within ten seconds. `purge` also deletes its messages. */
+  /**
+   * Refuses the token. Every process closes its connections within ten seconds. `purge` also deletes its messages, and
+   * gives their space back.
+   */
   readonly revoke: (
     name: string,
     options?: { readonly purge?: boolean | undefined },
@@ -38,68 +49,79 @@ export interface RelayCredentials {
 
 const DEFAULT_QUOTA_BYTES = 1e9;
 const ISSUE = `
-  INSERT INTO aura_accounts (name, token_hash, quota) VALUES ($1, $2, $3)
-  ON CONFLICT (name) DO UPDATE SET token_hash = $2, quota = CASE WHEN $4 = 1 THEN $3 ELSE aura_accounts.quota END
+  INSERT INTO aura_accounts (name, token_hash, quota, last_seq) VALUES ($1, $2, $3, $5)
+  ON CONFLICT (name) DO UPDATE SET token_hash = $2, quota = CASE WHEN $4 = 1 THEN $3 ELSE aura_accounts.quota END,
+    ${recordChange("$5")}
   WHERE aura_accounts.token_hash IS NULL RETURNING name`;
-const count = v.pipe(v.union([v.number(), v.string()]), v.transform(Number));
-const accounts = v.array(
-  v.object({
-    name: v.string(),
-    token_hash: v.nullable(v.string()),
-    quota: v.nullable(count),
-    used: count,
-  }),
-);
 
+/** `clock` counts milliseconds. */
 export function credentialsIn(
   database: Database,
-  onRevoke?: () => Promise<void>,
+  clock: TimeSource,
+  onChange?: () => Promise<unknown>,
 ): RelayCredentials {
-  const query: Database["query"] = (sql, parameters) =>
-    database.query(sql, parameters).catch((error: unknown) => Promise.reject(databaseError(error)));
   const update = async (
     name: string,
     column: "quota" | "token_hash",
     value: number | null,
-  ): Promise<void> => {
-    const changed = await query(
-      `UPDATE aura_accounts SET ${column} = $2 WHERE name = $1 RETURNING name`,
-      [validName(name), value],
+  ): Promise<AccountRow> => {
+    const [changed] = await queryAccounts(
+      database,
+      `UPDATE aura_accounts SET ${column} = $2, ${recordChange("$3")} WHERE name = $1 RETURNING *`,
+      [validName(name), value, stampOf(clock)],
     );
-    if (changed.length === 0)
+    if (changed === undefined)
       throw invalid(`there is no credential named ${name}`, "See `aura relay list` for the names");
+    await onChange?.();
+    return changed;
   };
   return {
     issue: async (name, { quotaBytes } = {}) => {
       const token = newToken();
       const quota = storedQuota(quotaBytes ?? DEFAULT_QUOTA_BYTES);
-      const issued = await query(ISSUE, [
+      const issued = await database.query(ISSUE, [
         validName(name),
         hashToken(token),
         quota,
         Number(quotaBytes !== undefined),
+        stampOf(clock),
       ]);
       if (issued.length === 0)
         throw invalid(
           `the credential ${name} exists already`,
           "Choose another name, or revoke it first",
         );
+      await onChange?.();
       return token;
     },
-    revoke: async (name, { purge } = {}) => {
-      await update(name, "token_hash", null);
-      await onRevoke?.();
-      if (purge === true) await query("DELETE FROM aura_messages WHERE account = $1", [name]);
+    revoke: async (name, options = {}) => {
+      const { last_seq } = await update(name, "token_hash", null);
+      if (options.purge !== true) return;
+      // The messages of a token that is issued meanwhile have higher numbers.
+      await purge(database, name, last_seq + CHANGE_STEP).catch((error: unknown) =>
+        Promise.reject(purgeStopped(name, error)),
+      );
+      await onChange?.();
     },
-    setQuota: async (name, quotaBytes) => update(name, "quota", storedQuota(quotaBytes)),
+    setQuota: async (name, quotaBytes) =>
+      void (await update(name, "quota", storedQuota(quotaBytes))),
     list: async () =>
-      v.parse(accounts, await query("SELECT * FROM aura_accounts ORDER BY name")).map((row) => ({
+      (await allAccounts(database)).map((row) => ({
         name: row.name,
         revoked: row.token_hash === null,
         usedBytes: row.used,
         quotaBytes: row.quota ?? Infinity,
       })),
   };
+}
+
+function purgeStopped(name: string, error: unknown): unknown {
+  if (!(error instanceof ProtocolError)) return error;
+  return new ProtocolError({
+    code: "Storage",
+    what: `${name} is revoked, but the purge has stopped: ${error.what}`,
+    todo: `${error.todo}. Repeating the purge continues it`,
+  });
 }
 
 /** The names of the valid credentials among these token hashes, by hash. */
@@ -109,7 +131,7 @@ export async function authenticate(
 ): Promise<ReadonlyMap<string | null, string>> {
   const elements = database.isShared ? "json_array_elements_text" : "json_each";
   const sql = `SELECT * FROM aura_accounts WHERE token_hash IN (SELECT value FROM ${elements}($1))`;
-  const rows = v.parse(accounts, await database.query(sql, [JSON.stringify(hashes)]));
+  const rows = await queryAccounts(database, sql, [JSON.stringify(hashes)]);
   return new Map(rows.map((row) => [row.token_hash, row.name]));
 }
 

@@ -2,6 +2,7 @@
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { ProtocolError } from "../../dsl/errors.ts";
+import { fileError } from "../../dsl/file-error.ts";
 import { utf8ToBytes } from "../../runtime/crypto/hash.ts";
 import { writeWhole } from "../../runtime/store/files.ts";
 import { nodeFiles } from "../../runtime/store/node-files.ts";
@@ -22,10 +23,7 @@ export async function defaultToken(
   onError: (error: Error) => void,
 ): Promise<string | undefined> {
   const file = join(folder, "token");
-  const inFile = existsSync(file) ? readFileSync(file, "utf8").trim() : "";
-  const local = inFile || newToken();
-  if (inFile === "" && !database.isShared)
-    writeWhole(nodeFiles, folder, "token", utf8ToBytes(local));
+  const [inFile, local] = localToken(folder, !database.isShared);
   const stored = await initSetting(database, "token", local);
   const token = database.isShared ? stored : local;
   const account = [DEFAULT_ACCOUNT, hashToken(token)];
@@ -50,4 +48,17 @@ export async function defaultToken(
     );
   }
   return (await authenticate(database, [hashToken(token)])).size > 0 ? token : undefined;
+}
+
+/** The token in the folder, or an empty text, and the token to use. */
+function localToken(folder: string, mayWrite: boolean): readonly [inFile: string, local: string] {
+  const file = join(folder, "token");
+  try {
+    const inFile = existsSync(file) ? readFileSync(file, "utf8").trim() : "";
+    const local = inFile || newToken();
+    if (inFile === "" && mayWrite) writeWhole(nodeFiles, folder, "token", utf8ToBytes(local));
+    return [inFile, local];
+  } catch (error) {
+    throw fileError("Storage", `the relay cannot use ${file}`, error);
+  }
 }

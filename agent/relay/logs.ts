@@ -24,6 +24,17 @@ interface Queued {
 
 const GROUP_MESSAGES = 256;
 const GROUP_BYTES = 4 * 1024 * 1024;
+/** Devices try again every second. */
+const FAILING_SECONDS = 4;
+
+/** How many of the first messages make one commit. */
+export function groupLength<T>(queue: readonly T[], messageOf: (item: T) => NewMessage): number {
+  let bytes = 0;
+  const end = queue.findIndex(
+    (item, at) => at === GROUP_MESSAGES || (bytes += messageOf(item).body.length) > GROUP_BYTES,
+  );
+  return end < 0 ? GROUP_MESSAGES : end;
+}
 
 export class Logs {
   readonly readers: Subscribers<ChannelReader> = new Subscribers();
@@ -31,14 +42,15 @@ export class Logs {
   readonly #queue: Queued[] = [];
   #committing: Promise<void> | undefined;
   #failedAt = -Infinity;
+  #isRetrying = false;
 
   constructor(context: RelayContext) {
     this.#context = context;
   }
 
-  /** Whether the last commit failed, within the last ten seconds. */
+  /** Whether the last commit failed, and is recent or being tried again. */
   get isFailing(): boolean {
-    return this.#context.time.epoch() < this.#failedAt + 10;
+    return this.#context.time.epoch() < this.#failedAt + FAILING_SECONDS || this.#isRetrying;
   }
 
   /** Resolves with `done` only after the commit. */
@@ -78,12 +90,11 @@ export class Logs {
 
   /** Sorted, so that all processes lock accounts in the same order. */
   #nextGroup(): readonly Queued[] {
-    let bytes = 0;
-    const end = this.#queue.findIndex(
-      ({ message }, at) => at === GROUP_MESSAGES || (bytes += message.body.length) > GROUP_BYTES,
-    );
     return this.#queue
-      .splice(0, end < 0 ? GROUP_MESSAGES : end)
+      .splice(
+        0,
+        groupLength(this.#queue, ({ message }) => message),
+      )
       .toSorted(
         ({ message: a }, { message: b }) =>
           Number(a.account > b.account) - Number(a.account < b.account),
@@ -93,6 +104,7 @@ export class Logs {
   async #commit(group: readonly Queued[]): Promise<void> {
     const { database, metrics, time, report } = this.#context;
     const stopTimer = metrics.commits.startTimer();
+    this.#isRetrying = this.isFailing;
     const results = await database
       .append(
         group.map(({ message }) => message),
@@ -100,15 +112,22 @@ export class Logs {
       )
       .catch(report);
     stopTimer();
+    this.#isRetrying = false;
     this.#failedAt = results === undefined ? time.epoch() : -Infinity;
     for (const [at, { message, resolve }] of group.entries())
       resolve(this.#announce(message, results?.[at]));
+    // Otherwise each waiting group would take its own deadline to fail.
+    if (results === undefined)
+      for (const { message, resolve } of this.#queue.splice(0))
+        resolve(this.#announce(message, undefined));
   }
 
   #announce(message: NewMessage, result: Appended | undefined): Outcome {
     const { metrics } = this.#context;
     metrics.appends.inc({ status: result?.status ?? "failed" });
     if (result?.status === "quota") return "quota";
+    // Its connection is about to be closed with the reason.
+    if (result?.status === "revoked") return "unavailable";
     if (result?.status === "stored") metrics.storedBytes.inc(message.body.length);
     for (const reader of this.readers.of(message.account, message.channel)) {
       if (result?.status === "stored") reader.offer(message, result);

@@ -1,17 +1,21 @@
-/** A relay's periodic work: liveness checks, revocations by other processes, and retention. */
-import { soon } from "../../runtime/time/wall-clock.ts";
+/** A relay's periodic work: liveness checks, changes by other processes, and retention. */
 import type { Clients } from "./clients.ts";
 import { CHECK_SECONDS } from "./connection.ts";
+import type { DatabaseWatch } from "./database-watch.ts";
 import type { RelayContext } from "./logs.ts";
 import { expireSome } from "./store/messages.ts";
 
-/** Returns how to stop. */
+const WATCH_SECONDS = 2;
+
+/** Returns how to stop. Work in progress ends when the database is closed. */
 export function maintain(
   { database, metrics, time, report }: RelayContext,
   clients: Clients,
+  watch: DatabaseWatch,
   retentionSeconds: number,
-): () => Promise<void> {
+): () => void {
   let expiring: Promise<void> | undefined;
+  let shrinking: Promise<void> | undefined;
   let checks = 0;
   const expire = async (): Promise<void> => {
     while (!clients.isStopping) {
@@ -20,22 +24,31 @@ export function maintain(
       // A check that fell due during the query has a later cutoff, and relies on this loop.
       if (count === 0 && checks === checksBefore) return;
       metrics.expired.inc(count);
-      await new Promise<void>(soon);
     }
   };
-  const run = (): void => {
-    cancel = time.at(time.epoch() + CHECK_SECONDS, run);
-    checks += 1;
-    clients.checkLiveness();
-    void clients.disconnectRevoked();
-    if (retentionSeconds !== Infinity)
-      expiring ??= expire()
+  const every = (seconds: number, task: () => unknown): (() => void) => {
+    const run = (): void => {
+      cancel = time.at(time.epoch() + seconds, run);
+      task();
+    };
+    let cancel = time.at(time.epoch() + seconds, run);
+    return () => cancel();
+  };
+  const timers = [
+    every(WATCH_SECONDS, () => watch.check()),
+    every(CHECK_SECONDS, () => {
+      checks += 1;
+      clients.checkLiveness();
+      void clients.disconnectRevoked();
+      if (retentionSeconds !== Infinity)
+        expiring ??= expire()
+          .catch(report)
+          .finally(() => (expiring = undefined));
+      shrinking ??= database
+        .shrink(false)
         .catch(report)
-        .finally(() => (expiring = undefined));
-  };
-  let cancel = time.at(time.epoch() + CHECK_SECONDS, run);
-  return async () => {
-    cancel();
-    await expiring;
-  };
+        .finally(() => (shrinking = undefined));
+    }),
+  ];
+  return () => timers.forEach((cancel) => cancel());
 }

@@ -1,12 +1,15 @@
 /** A relay stores and forwards encrypted messages. It acknowledges after the commit, and all its state is in the database. */
 import { existsSync } from "node:fs";
 import { join } from "node:path";
+import { fileError } from "../../dsl/file-error.ts";
 import type { TimeSource } from "../../runtime/time/time-source.ts";
 import { wallClock } from "../../runtime/time/wall-clock.ts";
 import { Clients } from "./clients.ts";
 import { credentialsIn } from "./credentials.ts";
 import type { RelayCredentials } from "./credentials.ts";
+import { DatabaseWatch } from "./database-watch.ts";
 import { defaultToken } from "./default-token.ts";
+import { databaseProbe } from "./health.ts";
 import { httpServer, listen, respond } from "./http.ts";
 import { Logs } from "./logs.ts";
 import type { RelayContext } from "./logs.ts";
@@ -14,7 +17,7 @@ import { maintain } from "./maintenance.ts";
 import { Metrics } from "./metrics.ts";
 import { requirePositive, retentionOf } from "./options.ts";
 import type { RelayServerOptions } from "./options.ts";
-import { databaseError } from "./store/database.ts";
+import { DEADLINE_MS } from "./store/database.ts";
 import type { Database } from "./store/database.ts";
 import { openDatabase } from "./store/open.ts";
 import { initSetting, readSetting } from "./store/settings.ts";
@@ -24,7 +27,7 @@ export interface RelayServer {
   /** The URL for devices. Its path is the default token, or empty if that has been revoked. */
   readonly url: string;
   readonly credentials: RelayCredentials;
-  /** Finishes the writes in progress, and closes the connections and the database. */
+  /** Finishes the writes in progress, and closes the connections and the database. It takes at most eight seconds. */
   readonly close: () => Promise<void>;
 }
 
@@ -33,8 +36,8 @@ const REPORT_EVERY_SECONDS = 60;
 /**
  * Starts a relay in this process.
  *
- * @throws ProtocolError `InvalidInput` for an invalid option or a port in use, `Storage` if the database cannot be
- *   opened, `Outdated` if a newer release wrote it
+ * @throws ProtocolError `InvalidInput` for an invalid option or a port or SQLite folder in use, `Storage` if the
+ *   database cannot be opened, `Outdated` if a newer release wrote it
  */
 export async function startRelay(options: RelayServerOptions = {}): Promise<RelayServer> {
   const {
@@ -48,18 +51,26 @@ export async function startRelay(options: RelayServerOptions = {}): Promise<Rela
   const retention = retentionOf(options, time);
   requirePositive("maxConnections", maxConnections);
   const http = httpServer(options);
-  const database = await openDatabase(folder, options.database, time);
+  // Deadlines on the database are in real time, whatever clock the retention follows.
+  const clock = wallClock({ epochMs: 1 });
+  const database = await openDatabase(folder, options.database, clock, "serve");
+  let isClosed = false;
   try {
-    const context = contextOf(database, time, onError);
+    const context = contextOf(database, time, (error) => isClosed || onError(error));
     const token = await defaultToken(database, folder, onError);
     await importOnce(join(folder, "documents"), context, onError);
     const [logs, topics] = [new Logs(context), new Topics(database, context.metrics)];
     await followPeers(database, logs, topics);
-    const clients = new Clients({ ...context, logs, topics, maxConnections, onError });
+    const watch: DatabaseWatch = new DatabaseWatch(database, {
+      onChange: () => clients.disconnectRevoked(),
+      onRestore: () => clients.reconnectAll(),
+      report: context.report,
+    });
+    const clients = new Clients({ ...context, logs, topics, watch, maxConnections, onError });
+    await watch.start();
+    const answers = databaseProbe(context, clock);
     const isHealthy = async (): Promise<boolean> =>
-      !clients.isStopping &&
-      !logs.isFailing &&
-      (await readSetting(database, "version").catch(context.report)) !== undefined;
+      !clients.isStopping && !logs.isFailing && (await answers());
     http.on(
       "request",
       (request, response) =>
@@ -68,29 +79,33 @@ export async function startRelay(options: RelayServerOptions = {}): Promise<Rela
     http.on("upgrade", (request, _, head) => void clients.upgrade(request, head).catch(onError));
     const origin = await listen(http, options);
     http.on("error", onError);
-    const stopMaintenance = maintain(context, clients, retention);
+    const stopMaintenance = maintain(context, clients, watch, retention);
+    const closeDatabase = (): Promise<void> => ((isClosed = true), database.close());
     const close = async (): Promise<void> => {
       http.close();
-      await Promise.all([clients.close(), stopMaintenance()]);
+      stopMaintenance();
+      const cancel = clock.at(clock.epoch() + DEADLINE_MS, () => void closeDatabase());
+      await clients.close();
+      cancel();
       http.closeAllConnections();
-      await database.close().catch(context.report);
+      await closeDatabase();
     };
     let closing: Promise<void> | undefined;
     return {
       url: `${origin}/${token ?? ""}`,
-      credentials: credentialsIn(database, () => clients.disconnectRevoked()),
+      credentials: credentialsIn(database, clock, () => watch.check()),
       close: () => (closing ??= close()),
     };
   } catch (error) {
-    await database.close().catch(() => undefined);
-    throw databaseError(error);
+    await database.close();
+    throw error;
   }
 }
 
 function contextOf(
   database: Database,
   time: TimeSource,
-  onError: (error: Error) => void,
+  onError: (error: unknown) => void,
 ): RelayContext {
   const metrics = new Metrics();
   let reportedAt = -Infinity;
@@ -98,7 +113,7 @@ function contextOf(
     metrics.databaseErrors.inc();
     if (time.epoch() < reportedAt + REPORT_EVERY_SECONDS) return;
     reportedAt = time.epoch();
-    onError(databaseError(error));
+    onError(error);
   };
   return { database, metrics, time, report };
 }
@@ -123,6 +138,8 @@ async function importOnce(
   if (!existsSync(documents) || (await readSetting(context.database, "imported")) !== undefined)
     return;
   const { importDocuments } = await import("./automerge/format1-folder.ts");
-  await importDocuments(documents, context, onError);
-  await initSetting(context.database, "imported", "format 1");
+  const isComplete = await importDocuments(documents, context, onError).catch((error: unknown) =>
+    Promise.reject(fileError("Storage", `the relay cannot import ${documents}`, error)),
+  );
+  if (isComplete) await initSetting(context.database, "imported", "format 1");
 }

@@ -1,5 +1,5 @@
 /** `aura relay` as real processes: kills, a graceful stop, TLS and the credential commands. */
-import { execFile, spawn } from "node:child_process";
+import { execFile } from "node:child_process";
 import { once } from "node:events";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
@@ -18,23 +18,13 @@ import {
   readAll,
   temporaryFolder,
 } from "../agent/relay/harness.ts";
+import { selfSigned } from "../agent/relay/certificate.ts";
 import { Postgres, postgresBin } from "../agent/relay/postgres.ts";
+import { relayProcess } from "../agent/relay/process.ts";
 import { sized } from "../seed.ts";
 import { findProgram, testWith } from "../tools.ts";
 
 const run = promisify(execFile);
-
-async function relayProcess(args: readonly string[], port = "0") {
-  const child = spawn(process.execPath, ["aura.js", "relay", "--port", port, ...args]);
-  const exit = once(child, "exit");
-  const kill = (signal: NodeJS.Signals = "SIGKILL") => (child.kill(signal), exit);
-  onTestFinished(async () => void (await kill()));
-  const output = String(
-    await Promise.race([once(child.stdout, "data"), once(child.stderr, "data")]),
-  );
-  expect(output).toContain("Devices reach");
-  return { url: /wss?:\S+/.exec(output)?.[0] ?? "", kill };
-}
 
 /** Opens a device at each URL, and returns how to run a session between them. */
 async function twoDevices([first, second]: readonly string[]) {
@@ -139,22 +129,7 @@ testWith(findProgram("openssl"))(
   "serves an issued token over TLS, and stops gracefully",
   async () => {
     const folder = temporaryFolder();
-    const [cert, key] = [join(folder, "cert.pem"), join(folder, "key.pem")];
-    await run("openssl", [
-      "req",
-      "-x509",
-      "-newkey",
-      "ed25519",
-      "-nodes",
-      "-subj",
-      "/CN=test",
-      "-addext",
-      "subjectAltName=IP:127.0.0.1",
-      "-keyout",
-      key,
-      "-out",
-      cert,
-    ]);
+    const { cert, key } = await selfSigned(folder);
     const { url, kill } = await relayProcess([
       "--folder",
       folder,

@@ -8,15 +8,18 @@ import { readDocument } from "../../../runtime/sync/document.ts";
 import { loadAutomerge } from "../../network/automerge-wasm.ts";
 import { MAX_MESSAGE_BYTES } from "../../network/log/log-frames.ts";
 import { DEFAULT_ACCOUNT } from "../default-token.ts";
+import { groupLength } from "../logs.ts";
 import type { RelayContext } from "../logs.ts";
+import type { NewMessage } from "../store/database.ts";
 import { newMessage } from "../store/messages.ts";
 import { automergeMarker } from "../../network/log/log-client.ts";
 
+/** Returns whether all were taken: a revoked default credential stores nothing. */
 export async function importDocuments(
   folder: string,
   { database, time }: RelayContext,
   onError: (error: Error) => void,
-): Promise<void> {
+): Promise<boolean> {
   await loadAutomerge();
   // A file is at <first two characters of the id>/<rest of the id>/<kind>/<hash>.
   for (const prefix of entries(folder, "isDirectory")) {
@@ -36,9 +39,22 @@ export async function importDocuments(
         new Uint8Array(),
         "until-truncated",
       );
-      await database.append([...messages, marker], time.epoch());
+      for (const group of groupsOf([...messages, marker])) {
+        const results = await database.append(group, time.epoch());
+        if (results.some(({ status }) => status === "revoked")) return false;
+      }
     }
   }
+  return true;
+}
+
+/** A whole document could miss the deadline of a call. */
+function* groupsOf(messages: NewMessage[]): Iterable<readonly NewMessage[]> {
+  while (messages.length > 0)
+    yield messages.splice(
+      0,
+      groupLength(messages, (message) => message),
+    );
 }
 
 function entries(folder: string, kind: "isDirectory" | "isFile"): readonly string[] {

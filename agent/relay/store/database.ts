@@ -1,5 +1,7 @@
 /** What differs between SQLite and PostgreSQL. All other queries are shared. */
 import { ProtocolError } from "../../../dsl/errors.ts";
+import type { ProtocolErrorInit } from "../../../dsl/errors.ts";
+import type { TimeSource } from "../../../runtime/time/time-source.ts";
 import type { Lifetime } from "../../network/log/log-client.ts";
 
 export const SCHEMA_VERSION = 2;
@@ -7,6 +9,9 @@ export const SCHEMA_VERSION = 2;
 export const ROW_BYTES = 200;
 /** Permanent messages may exceed the quota by this much, so that a full account can still rotate its key or move. */
 export const RESERVE_BYTES = 1_000_000;
+
+/** How long one call may take, including its wait for a lock. */
+export const DEADLINE_MS = 5000;
 
 export interface NewMessage {
   readonly account: string;
@@ -17,7 +22,7 @@ export interface NewMessage {
 }
 
 export interface Appended {
-  readonly status: "stored" | "duplicate" | "quota";
+  readonly status: "stored" | "duplicate" | "quota" | "revoked";
   /** Of a stored message: its sequence number, and that of the channel's previous message or 0. */
   readonly seq: number;
   readonly previous: number;
@@ -31,6 +36,7 @@ export interface PeerListener {
   readonly onReconnect: () => void;
 }
 
+/** Every call has a deadline, and fails with a `ProtocolError`. A write is durable when its call resolves. */
 export interface Database {
   /** Whether other relay processes may be serving the same accounts. */
   readonly isShared: boolean;
@@ -41,11 +47,18 @@ export interface Database {
   ) => Promise<readonly unknown[]>;
   /** One durable transaction. `messages` are sorted by account. An account's sequence numbers become visible in order. */
   readonly append: (messages: readonly NewMessage[], now: number) => Promise<readonly Appended[]>;
+  /** Lets other writers in, and returns how many rows the next statement of a bulk deletion may take. */
+  readonly nextBatch: () => Promise<number>;
+  /** Gives back the space of deleted messages: all of it, or only if it is much. */
+  readonly shrink: (isThorough: boolean) => Promise<void>;
+  /** A text that changes whenever the data may have been replaced, as by a restore or a failover. */
+  readonly incarnation: () => Promise<string>;
   readonly listen: (listener: PeerListener) => Promise<void>;
   /** Wakes the readers of a channel in the other processes. `append` does so by itself. */
   readonly wake: (account: string, channel: string) => Promise<void>;
   /** Sends ASCII text to the other processes, in order and at most once. */
   readonly broadcast: (text: string) => void;
+  /** Calls in progress fail. It can be called again. */
   readonly close: () => Promise<void>;
 }
 
@@ -68,13 +81,18 @@ export function tables(bytesType: string): string {
     INSERT INTO aura_settings VALUES ('version', '${SCHEMA_VERSION}');`;
 }
 
-/** Never quotes the database URL, which may contain a password. */
-export function databaseError(cause: unknown): ProtocolError {
-  if (cause instanceof ProtocolError) return cause;
-  const first: unknown = cause instanceof AggregateError ? cause.errors[0] : cause;
+export type Fault = Pick<ProtocolErrorInit, "what" | "todo">;
+
+export const CLOSED: Fault = { what: "the relay has been closed", todo: "Start it again" };
+
+export function unusable(database: string, { what, todo }: Fault): ProtocolError {
   return new ProtocolError({
     code: "Storage",
-    what: `the relay cannot use its database (${first instanceof Error ? first.message : "unknown"})`,
-    todo: "Check that the database is reachable, writable and has free space. Devices resend unacknowledged messages",
+    what: `the relay cannot use its database ${database}: ${what}`,
+    todo,
   });
+}
+
+export function pause(clock: TimeSource, milliseconds: number): Promise<void> {
+  return new Promise((resolve) => clock.at(clock.epoch() + milliseconds, resolve));
 }

@@ -10,7 +10,8 @@ import type { Database, NewMessage } from "./database.ts";
 /** Four seconds at 128 kbit/s. A page ends with the message that reaches this size. */
 const PAGE_BYTES = 64 * 1024;
 const PAGE_MESSAGES = 64;
-const EXPIRY_BATCH = 1000;
+/** Large messages take longer to delete. A batch ends with the message that reaches this size. */
+const BATCH_BYTES = 8 * 1024 * 1024;
 
 /** One statement, so that the cursor's check and the page see the same snapshot. Bodies beyond the page are not read. */
 const READ = `
@@ -21,15 +22,14 @@ const READ = `
     FROM (SELECT seq, digest, size FROM aura_messages
       WHERE account = $1 AND channel = $2 AND seq >= $3 ORDER BY seq LIMIT ${PAGE_MESSAGES}) candidates
   ) sized ORDER BY seq`;
-const TRUNCATE = `
-  DELETE FROM aura_messages WHERE account = $1 AND channel = $2 AND lifetime <> 'permanent'
-    AND seq <= (SELECT seq FROM aura_messages WHERE digest = $4 AND seq = $3 AND account = $1 AND channel = $2)`;
-/** One account per statement: locking several could deadlock with an append. */
-const EXPIRE = `
-  WITH oldest AS (SELECT account, digest FROM aura_messages
-    WHERE lifetime = 'retention' AND stored_at < $1 ORDER BY stored_at LIMIT ${EXPIRY_BATCH})
-  DELETE FROM aura_messages
-  WHERE digest IN (SELECT digest FROM oldest WHERE account = (SELECT min(account) FROM oldest)) RETURNING seq`;
+/** The cursor's own message goes last, so each batch can still check it. */
+const TRUNCATE = deleteBatch(
+  `account = $2 AND channel = $3 AND lifetime <> 'permanent'
+    AND seq <= (SELECT seq FROM aura_messages WHERE digest = $5 AND seq = $4 AND account = $2 AND channel = $3)`,
+  "seq",
+);
+const PURGE = deleteBatch("account = $2 AND seq < $3", "channel, seq");
+const EXPIRE = deleteBatch("lifetime = 'retention' AND stored_at < $2", "stored_at");
 
 const rows = v.array(
   v.object({
@@ -99,10 +99,45 @@ export async function truncate(
   channel: string,
   cursor: string,
 ): Promise<void> {
-  await database.query(TRUNCATE, [account, channel, seqOf(cursor), cursor.split(":")[1] ?? ""]);
+  await deleteAll(database, TRUNCATE, [
+    account,
+    channel,
+    seqOf(cursor),
+    cursor.split(":")[1] ?? "",
+  ]);
+}
+
+/** Deletes an account's messages below a sequence number, and gives their space back. */
+export async function purge(database: Database, account: string, below: number): Promise<void> {
+  await deleteAll(database, PURGE, [account, below]);
+  await database.shrink(true);
 }
 
 /** Deletes some of the messages stored before that second, and returns how many. */
 export async function expireSome(database: Database, before: number): Promise<number> {
-  return (await database.query(EXPIRE, [before])).length;
+  return (await database.query(EXPIRE, [await database.nextBatch(), before])).length;
+}
+
+/** In batches: one long statement would miss its deadline, and hold up every append. */
+async function deleteAll(
+  database: Database,
+  sql: string,
+  parameters: readonly (string | number)[],
+): Promise<void> {
+  for (;;) {
+    const deleted = await database.query(sql, [await database.nextBatch(), ...parameters]);
+    if (deleted.length === 0) return;
+  }
+}
+
+/** Deletes up to `$1` messages, all of one account: locking several could deadlock with an append. */
+function deleteBatch(condition: string, order: string): string {
+  return `
+    WITH batch AS (SELECT account, channel, seq, stored_at, size, digest FROM aura_messages
+      WHERE ${condition} ORDER BY ${order} LIMIT $1)
+    DELETE FROM aura_messages WHERE digest IN (
+      SELECT digest FROM (
+        SELECT digest, sum(size) OVER (ORDER BY ${order} ROWS UNBOUNDED PRECEDING) - size AS earlier
+        FROM batch WHERE account = (SELECT min(account) FROM batch)
+      ) sized WHERE earlier < ${BATCH_BYTES}) RETURNING seq`;
 }

@@ -1,88 +1,114 @@
 /** LISTEN and NOTIFY between relay processes: wake-ups for stored messages, and messages that are never stored. */
-import { Client } from "pg";
-import type { ClientConfig, Notification } from "pg";
+import type { Notification } from "pg";
 import { toHex } from "../../../runtime/crypto/hash.ts";
 import { systemEntropy } from "../../../runtime/crypto/system-entropy.ts";
+import { Notifier } from "../../../runtime/time/notifier.ts";
 import type { TimeSource } from "../../../runtime/time/time-source.ts";
+import { waitUntil } from "../../../runtime/time/wait-until.ts";
 import type { PeerListener } from "./database.ts";
+import type { PostgresPool, PostgresSession } from "./postgres-pool.ts";
 
 /** A payload must be shorter than 8,000 bytes. */
 const PIECE = 7900;
 const MAX_QUEUED_PIECES = 4096;
-const CHECK_SECONDS = 10;
+/** Keeps a statement well within its deadline. */
+const SENT_PIECES = 256;
+const [CHECK_MS, RETRY_MS] = [2000, 500];
 const NOTIFY = `
   SELECT set_config('synchronous_commit', 'off', true), count(pg_notify('aura_broadcast', piece))
   FROM unnest($1::text[]) AS piece`;
 
 export class Notifications {
   readonly process: string = toHex(systemEntropy(6));
-  readonly #config: ClientConfig;
-  readonly #time: TimeSource;
-  readonly #queue: string[] = [];
-  #client: Client | undefined;
-  /** The pieces of a broadcast share a transaction, so they arrive together and in order. */
+  readonly #pool: PostgresPool;
+  readonly #clock: TimeSource;
+  readonly #changes = new Notifier();
+  /** The pieces of each broadcast. They share a transaction, so they arrive together and in order. */
+  readonly #queue: (readonly string[])[] = [];
+  #queuedPieces = 0;
+  #numbered = 0;
   #partial = "";
-  #isSending = false;
-  #cancelTimer: () => void = () => undefined;
+  /** `down`: there is no connection, and broadcasts are dropped. */
+  #state: "down" | "listening" | "closed" = "down";
 
-  constructor(config: ClientConfig, time: TimeSource) {
-    this.#config = config;
-    this.#time = time;
+  constructor(pool: PostgresPool, clock: TimeSource) {
+    this.#pool = pool;
+    this.#clock = clock;
   }
 
-  /** Rejects if this attempt fails, and reconnects until `close` in any case. */
+  /** Rejects if the first attempt fails. Otherwise it reconnects until `close`. */
   async listen(listener: PeerListener): Promise<void> {
-    const client = new Client(this.#config);
-    const retry = (): void => {
-      if (this.#client !== client) return;
-      void this.close();
-      this.#after(1, () => void this.listen(listener).catch(() => undefined));
-    };
-    // A connection that only listens would never notice that it is half-open.
-    const check = (): void => {
-      if (this.#client === client)
-        this.#after(CHECK_SECONDS, () => void client.query("SELECT 1").then(check, retry));
-    };
-    this.#client = client;
-    this.#partial = "";
-    client
-      .on("error", retry)
-      .on("notification", (notification) => this.#receive(notification, listener));
-    try {
-      await client.connect();
-      await client.query("LISTEN aura_append; LISTEN aura_broadcast");
-    } catch (error) {
-      retry();
-      throw error;
-    }
-    check();
-    listener.onReconnect();
+    void this.#stayConnected(await this.#connect(listener), listener);
   }
 
   broadcast(text: string): void {
-    if (this.#queue.length > MAX_QUEUED_PIECES) return;
+    if (this.#state !== "listening" || this.#queuedPieces > MAX_QUEUED_PIECES) return;
+    const pieces: string[] = [];
     for (let at = 0; at < text.length; at += PIECE) {
       const end = at + PIECE < text.length ? "more" : "last";
       // The number keeps PostgreSQL from merging equal payloads.
-      this.#queue.push(`${this.process} ${end}${this.#queue.length} ${text.slice(at, at + PIECE)}`);
+      pieces.push(`${this.process} ${end}${(this.#numbered += 1)} ${text.slice(at, at + PIECE)}`);
     }
-    if (!this.#isSending) void this.#send();
+    this.#queue.push(pieces);
+    this.#queuedPieces += pieces.length;
+    this.#changes.notify();
   }
 
-  async close(): Promise<void> {
-    const client = this.#client;
-    this.#client = undefined;
-    this.#cancelTimer();
-    await client?.end().catch(() => undefined);
+  close(): void {
+    this.#state = "closed";
+    this.#changes.notify();
   }
 
-  async #send(): Promise<void> {
-    this.#isSending = true;
-    while (this.#queue.length > 0) {
-      const values = [this.#queue.splice(0)];
-      await this.#client?.query({ name: "notify", text: NOTIFY, values }).catch(() => undefined);
+  async #connect(listener: PeerListener): Promise<PostgresSession> {
+    const session = await this.#pool.session();
+    this.#partial = "";
+    session.client.on("notification", (notification) => this.#receive(notification, listener));
+    try {
+      await session.query({ text: "LISTEN aura_append; LISTEN aura_broadcast" });
+    } catch (error) {
+      session.discard();
+      throw error;
     }
-    this.#isSending = false;
+    if (this.#state === "down") this.#state = "listening";
+    listener.onReconnect();
+    return session;
+  }
+
+  async #stayConnected(first: PostgresSession, listener: PeerListener): Promise<void> {
+    await this.#send(first);
+    while (!(await this.#wait(RETRY_MS, () => this.#state === "closed")))
+      await this.#connect(listener).then(
+        (session) => this.#send(session),
+        () => undefined,
+      );
+  }
+
+  /** Returns when the connection is lost. An idle one sends empty batches, or it would never notice that it is half-open. */
+  async #send(session: PostgresSession): Promise<void> {
+    let isLost = false;
+    const isOver = (): boolean => isLost || this.#state === "closed";
+    session.client.once("end", () => {
+      isLost = true;
+      this.#changes.notify();
+    });
+    while (!isOver()) {
+      await this.#wait(CHECK_MS, () => isOver() || this.#queue.length > 0);
+      if (!isOver())
+        await session
+          .query({ name: "notify", text: NOTIFY, values: [this.#nextBatch()] })
+          .catch(() => (isLost = true));
+    }
+    session.discard();
+    if (this.#state === "listening") this.#state = "down";
+    this.#queuedPieces = this.#queue.length = 0;
+  }
+
+  #nextBatch(): readonly string[] {
+    const batch: string[] = [];
+    while (batch.length < SENT_PIECES && this.#queue.length > 0)
+      batch.push(...(this.#queue.shift() ?? []));
+    this.#queuedPieces -= batch.length;
+    return batch;
   }
 
   #receive({ channel, payload = "" }: Notification, listener: PeerListener): void {
@@ -95,7 +121,8 @@ export class Notifications {
     if (this.#partial === "") listener.onBroadcast(text);
   }
 
-  #after(seconds: number, task: () => void): void {
-    this.#cancelTimer = this.#time.at(this.#time.epoch() + seconds, task);
+  #wait(milliseconds: number, condition: () => boolean): Promise<boolean> {
+    const deadline = { time: this.#clock, epoch: this.#clock.epoch() + milliseconds };
+    return waitUntil(condition, { watch: this.#changes.watch, deadline });
   }
 }

@@ -1,5 +1,4 @@
 /** PostgreSQL, shared by any number of relay processes. */
-import { Pool } from "pg";
 import { getOrMake } from "../../../runtime/get-or-make.ts";
 import { refuseNewer } from "../../../runtime/format.ts";
 import type { TimeSource } from "../../../runtime/time/time-source.ts";
@@ -13,6 +12,7 @@ import {
 } from "./database.ts";
 import type { Appended, Database, NewMessage } from "./database.ts";
 import { Notifications } from "./postgres-notifications.ts";
+import { PostgresPool } from "./postgres-pool.ts";
 
 /** The lock on the account's row lasts until the commit, so no reader sees a sequence number before a lower one. */
 const FUNCTIONS = `
@@ -43,64 +43,79 @@ const FUNCTIONS = `
   END $$;
   CREATE TRIGGER aura_refund AFTER DELETE ON aura_messages REFERENCING OLD TABLE AS deleted
     FOR EACH STATEMENT EXECUTE FUNCTION aura_refund();`;
+/** Returns no row for a revoked account's message. `OFFSET 0` keeps that filter ahead of the function. */
 const APPEND = `
-  SELECT status, coalesce(seq, 0)::float8 AS seq, coalesce(previous, 0)::float8 AS previous
-  FROM unnest($1::text[], $2::text[], $3::text[], $4::text[], $5::bytea[])
-      WITH ORDINALITY AS m(account, channel, digest, lifetime, body, position),
-    LATERAL aura_append(account, channel, digest, lifetime, body, $6, $7)
-  ORDER BY position`;
+  SELECT position::int, status, coalesce(seq, 0)::float8 AS seq, coalesce(previous, 0)::float8 AS previous
+  FROM (
+    SELECT * FROM unnest($1::text[], $2::text[], $3::text[], $4::text[], $5::bytea[])
+      WITH ORDINALITY AS m(account, channel, digest, lifetime, body, position)
+    WHERE (SELECT token_hash IS NOT NULL FROM aura_accounts WHERE name = account) OFFSET 0
+  ) allowed, LATERAL aura_append(account, channel, digest, lifetime, body, $6, $7)`;
+const REVOKED: Appended = { status: "revoked", seq: 0, previous: 0 };
+/** Restoring a dump makes a new table file or database. A restored data folder, or a standby, has another server process. */
+const INCARNATION = `
+  SELECT pg_postmaster_start_time()::text, pg_relation_filenode('aura_messages'::text::regclass), oid
+  FROM pg_database WHERE datname = current_database()`;
+const BATCH_ROWS = 1000;
 const COLUMNS: readonly (keyof NewMessage)[] = ["account", "channel", "digest", "lifetime", "body"];
 /** "aura" in ASCII. */
 const SCHEMA_LOCK = 0x61757261;
 
-export async function openPostgres(connectionString: string, time: TimeSource): Promise<Database> {
-  const config = {
-    connectionString,
-    application_name: "aura-relay",
-    keepAlive: true,
-    connectionTimeoutMillis: 10_000,
-    query_timeout: 30_000,
-  };
-  const pool = new Pool({ ...config, max: 6 });
-  // The pool replaces a broken connection, and the query that needed it reports the failure.
-  pool.on("error", () => undefined).on("connect", (client) => client.on("error", () => undefined));
+export async function openPostgres(url: string, clock: TimeSource): Promise<Database> {
+  const pool = new PostgresPool(url, clock);
   await createSchema(pool).catch(async (error: unknown) => {
-    await pool.end();
+    await pool.close();
     throw error;
   });
-  const notifications = new Notifications(config, time);
+  const notifications = new Notifications(pool, clock);
   const names = new Map<string, string>();
+  const query: Database["query"] = (text, values = []) => {
+    const name = getOrMake(names, text, () => `aura${names.size}`);
+    return pool.query({ name, text, values: [...values] });
+  };
   return {
     isShared: true,
-    query: async (text, values = []) => {
-      const name = getOrMake(names, text, () => `aura${names.size}`);
-      return (await pool.query<object>({ name, text, values: [...values] })).rows;
-    },
+    query,
     append: async (messages, now) => {
       const columns = COLUMNS.map((column) => messages.map((message) => message[column]));
       const values = [...columns, now, notifications.process];
-      return (await pool.query<Appended>({ name: "append", text: APPEND, values })).rows;
+      const rows = await pool.query<Appended & { position: number }>({
+        name: "append",
+        text: APPEND,
+        values,
+      });
+      const results = new Map(rows.map((row) => [row.position, row]));
+      return messages.map((_, at) => results.get(at + 1) ?? REVOKED);
     },
+    nextBatch: async () => BATCH_ROWS,
+    shrink: async (isThorough) => {
+      // Autovacuum does it later, if this takes too long.
+      if (isThorough) await query("VACUUM (SKIP_LOCKED) aura_messages").catch(() => undefined);
+    },
+    incarnation: async () => JSON.stringify(await query(INCARNATION)),
     listen: (listener) => notifications.listen(listener),
     wake: async (account, channel) => {
-      await pool.query("SELECT pg_notify('aura_append', $1)", [
+      await query("SELECT pg_notify('aura_append', $1)", [
         `${notifications.process} ${account} ${channel}`,
       ]);
     },
     broadcast: (text) => notifications.broadcast(text),
-    close: async () => void (await Promise.all([notifications.close(), pool.end()])),
+    close: () => {
+      notifications.close();
+      return pool.close();
+    },
   };
 }
 
-async function createSchema(pool: Pool): Promise<void> {
-  const client = await pool.connect();
+async function createSchema(pool: PostgresPool): Promise<void> {
+  const { query, discard } = await pool.session();
   try {
-    await client.query(`BEGIN; SELECT pg_advisory_xact_lock(${SCHEMA_LOCK}); ${SETTINGS_TABLE}`);
-    const [stored] = (await client.query<object>(SELECT_VERSION)).rows;
+    await query({ text: `BEGIN; SELECT pg_advisory_xact_lock(${SCHEMA_LOCK}); ${SETTINGS_TABLE}` });
+    const [stored] = await query({ text: SELECT_VERSION });
     refuseNewer("the relay's database", stored, SCHEMA_VERSION);
-    if (stored === undefined) await client.query(tables("BYTEA") + FUNCTIONS);
-    await client.query("COMMIT");
+    if (stored === undefined) await query({ text: tables("BYTEA") + FUNCTIONS });
+    await query({ text: "COMMIT" });
   } finally {
-    client.release();
+    discard();
   }
 }

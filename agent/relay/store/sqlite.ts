@@ -1,9 +1,7 @@
 /** The embedded database, for one relay process. */
-import { closeSync, openSync } from "node:fs";
-import Sqlite from "libsql";
 import * as v from "valibot";
-import { getOrMake } from "../../../runtime/get-or-make.ts";
 import { refuseNewer } from "../../../runtime/format.ts";
+import type { TimeSource } from "../../../runtime/time/time-source.ts";
 import {
   RESERVE_BYTES,
   ROW_BYTES,
@@ -13,6 +11,10 @@ import {
   tables,
 } from "./database.ts";
 import type { Appended, Database, NewMessage } from "./database.ts";
+import { sqliteError } from "./sqlite-errors.ts";
+import { SqliteFile } from "./sqlite-file.ts";
+import { lockForServing } from "./sqlite-lock.ts";
+import { DiskSpace } from "./sqlite-space.ts";
 
 const TRIGGERS = `
   CREATE TRIGGER aura_charge AFTER INSERT ON aura_messages BEGIN
@@ -24,85 +26,111 @@ const TRIGGERS = `
 const PLAN = `
   SELECT last_seq + 1 AS seq,
     (SELECT coalesce(max(seq), 0) FROM aura_messages WHERE account = $1 AND channel = $2) AS previous,
-    CASE WHEN EXISTS (SELECT 1 FROM aura_messages WHERE digest = $3) THEN 'duplicate'
+    CASE WHEN token_hash IS NULL THEN 'revoked'
+      WHEN EXISTS (SELECT 1 FROM aura_messages WHERE digest = $3) THEN 'duplicate'
       WHEN used + $4 > quota THEN 'quota' ELSE 'stored' END AS status
   FROM aura_accounts WHERE name = $1`;
 const INSERT = "INSERT INTO aura_messages VALUES ($1, $2, $3, $4, $5, $6, $7, $8)";
+const HAS_SETTINGS = "SELECT 1 FROM sqlite_schema WHERE name = 'aura_settings'";
+/** SQLite's backup API, which `.restore` uses, raises this number. */
+const INCARNATION = "SELECT schema_version FROM pragma_schema_version";
+const INDEX_FILE_BYTES = 64 * 1024;
+const WRITES = /\b(?:INSERT|UPDATE|DELETE|CREATE|ALTER|DROP)\b/;
 const plan = v.optional(
   v.object({
-    status: v.picklist(["stored", "duplicate", "quota"]),
+    status: v.picklist(["stored", "duplicate", "quota", "revoked"]),
     seq: v.number(),
     previous: v.number(),
   }),
-  { status: "quota", seq: 0, previous: 0 },
+  { status: "revoked", seq: 0, previous: 0 },
 );
 
-export function openSqlite(path: string): Database {
-  closeSync(openSync(path, "a", 0o600));
-  const sqlite = new Sqlite(path, { timeout: 5000 });
-  const statements = new Map<string, Sqlite.Statement>();
-  const prepared = (sql: string): Sqlite.Statement =>
-    getOrMake(statements, sql, () => sqlite.prepare(sql.replaceAll("$", "?")));
-  const transaction = <T>(work: () => T): T => {
-    sqlite.exec("BEGIN IMMEDIATE");
-    try {
-      const result = work();
-      sqlite.exec("COMMIT");
-      return result;
-    } catch (error) {
-      // SQLite has already rolled back if the disk is full.
-      if (sqlite.inTransaction) sqlite.exec("ROLLBACK");
-      statements.clear();
+export async function openSqlite(
+  path: string,
+  clock: TimeSource,
+  use: "serve" | "manage",
+): Promise<Database> {
+  const file = await openFile(path, clock, false)
+    .catch((error: unknown) => {
+      // Without room for SQLite's index file, a command can still have the database to itself.
+      if (use === "manage" && new DiskSpace(path).freeBytes < INDEX_FILE_BYTES)
+        return openFile(path, clock, true);
       throw error;
-    }
-  };
-  const append = (
-    { account, channel, digest, body, lifetime }: NewMessage,
-    now: number,
-  ): Appended => {
-    const size = body.length + ROW_BYTES;
-    const reserve = lifetime === "permanent" ? RESERVE_BYTES : 0;
-    const result = v.parse(plan, prepared(PLAN).get([account, channel, digest, size - reserve]));
-    if (result.status === "stored")
-      prepared(INSERT).run([
-        account,
-        channel,
-        result.seq,
-        digest,
-        lifetime,
-        now,
-        size,
-        Buffer.from(body),
-      ]);
-    return result;
+    })
+    .catch((error: unknown) => Promise.reject(sqliteError(path, error)));
+  if (use === "manage") return databaseOf(file, undefined);
+  const unlock = await lockForServing(path, clock).catch((error: unknown) => {
+    file.close();
+    throw error;
+  });
+  // No device is waiting yet. The relay also works if that fails.
+  await file.convert().catch(() => undefined);
+  return databaseOf(file, unlock);
+}
+
+/** An existing database is only read, so that it opens while it is locked or the disk is full. */
+async function openFile(
+  path: string,
+  clock: TimeSource,
+  isExclusive: boolean,
+): Promise<SqliteFile> {
+  const file = new SqliteFile(path, clock);
+  const hasTables = (): boolean => {
+    if (file.prepared(HAS_SETTINGS).all([]).length === 0) return false;
+    const [stored] = file.prepared(SELECT_VERSION).all([]);
+    refuseNewer(path, stored, SCHEMA_VERSION);
+    return stored !== undefined;
   };
   try {
-    sqlite.exec("PRAGMA journal_mode = WAL; PRAGMA synchronous = FULL");
-    transaction(() => {
-      sqlite.exec(SETTINGS_TABLE);
-      const [stored] = prepared(SELECT_VERSION).all([]);
-      refuseNewer(path, stored, SCHEMA_VERSION);
-      if (stored === undefined) sqlite.exec(tables("BLOB") + TRIGGERS);
-    });
+    await file.configure(isExclusive);
+    if (!(await file.read(hasTables)))
+      await file.write(
+        () => hasTables() || file.exec(`${SETTINGS_TABLE}; ${tables("BLOB")} ${TRIGGERS}`),
+      );
+    return file;
   } catch (error) {
-    sqlite.close();
+    file.close();
     throw error;
   }
+}
+
+function databaseOf(file: SqliteFile, unlock: (() => void) | undefined): Database {
+  const query: Database["query"] = (sql, parameters = []) => {
+    const run = (): unknown[] => file.prepared(sql).all([...parameters]);
+    return WRITES.test(sql) ? file.write(run) : file.read(run);
+  };
   return {
     isShared: false,
-    query: async (sql, parameters = []) => prepared(sql).all([...parameters]),
-    append: async (messages, now) => transaction(() => messages.map((each) => append(each, now))),
+    query,
+    append: (messages, now) =>
+      file.grow(
+        messages.reduce((bytes, { body }) => bytes + body.length + ROW_BYTES, 0),
+        () => messages.map((message) => append(file, message, now)),
+      ),
+    nextBatch: () => file.nextBatch(),
+    shrink: (isThorough) => file.shrink(isThorough),
+    incarnation: async () => JSON.stringify(await query(INCARNATION)),
     listen: async () => undefined,
     wake: async () => undefined,
     broadcast: () => undefined,
     close: async () => {
-      statements.clear();
-      // libsql keeps the file open until its statements are collected, so closing alone would not checkpoint.
-      try {
-        sqlite.exec("PRAGMA wal_checkpoint(TRUNCATE)");
-      } finally {
-        sqlite.close();
-      }
+      file.close();
+      unlock?.();
     },
   };
+}
+
+function append(
+  file: SqliteFile,
+  { account, channel, digest, body, lifetime }: NewMessage,
+  now: number,
+): Appended {
+  const size = body.length + ROW_BYTES;
+  const reserve = lifetime === "permanent" ? RESERVE_BYTES : 0;
+  const result = v.parse(plan, file.prepared(PLAN).get([account, channel, digest, size - reserve]));
+  if (result.status === "stored")
+    file
+      .prepared(INSERT)
+      .run([account, channel, result.seq, digest, lifetime, now, size, Buffer.from(body)]);
+  return result;
 }

@@ -1,8 +1,8 @@
-/** A throwaway PostgreSQL cluster that listens only on a socket in its own folder. */
+/** A throwaway PostgreSQL cluster that listens on a socket in its own folder, and on loopback only if it is told to. */
 import { execFile, execFileSync, spawn } from "node:child_process";
 import type { ChildProcess } from "node:child_process";
 import { once } from "node:events";
-import { chownSync, existsSync, mkdtempSync, readdirSync, rmSync } from "node:fs";
+import { chownSync, existsSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { delimiter, join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -23,6 +23,8 @@ export class Postgres {
   readonly #user = process.getuid?.() === 0 ? { uid: nobody("-u"), gid: nobody("-g") } : undefined;
   #process: ChildProcess | undefined;
   #schemas = 0;
+  #settings: readonly string[] = [];
+  #port = 5432;
 
   static async create(): Promise<Postgres> {
     const cluster = new Postgres();
@@ -41,23 +43,65 @@ export class Postgres {
     return this.#process?.pid;
   }
 
+  get socket(): string {
+    return join(this.#folder, `.s.PGSQL.${this.#port}`);
+  }
+
   /** The URL of an empty schema. */
   async fresh(): Promise<string> {
     const schema = `relay${(this.#schemas += 1)}`;
-    await this.#query(`CREATE SCHEMA ${schema}`);
-    return `${this.#url}&options=${encodeURIComponent(`-c search_path=${schema}`)}`;
+    await this.query(`CREATE SCHEMA ${schema}`);
+    return `${this.#urlOf("postgres")}&options=${encodeURIComponent(`-c search_path=${schema}`)}`;
+  }
+
+  /** The name of an empty database. With `folder`, its files are there. */
+  async database(folder?: string): Promise<string> {
+    const name = `relay${(this.#schemas += 1)}`;
+    if (folder !== undefined)
+      await this.query(`CREATE TABLESPACE ${name} LOCATION '${this.own(folder)}'`);
+    await this.query(`CREATE DATABASE ${name} ${folder === undefined ? "" : `TABLESPACE ${name}`}`);
+    return name;
+  }
+
+  /** Gives a file or folder to the server's user. */
+  own(path: string): string {
+    if (this.#user !== undefined) chownSync(path, this.#user.uid, this.#user.gid);
+    return path;
+  }
+
+  /** Runs a client program such as `pg_dump`. */
+  async tool(name: string, ...args: readonly string[]): Promise<void> {
+    const server = ["-h", this.#folder, "-p", String(this.#port), "-U", "aura"];
+    await promisify(execFile)(program(name), [...server, ...args]);
+  }
+
+  /** Restarts it on a loopback port, with TLS. */
+  async serveTls(port: number, cert: string, key: string): Promise<void> {
+    const files = Object.entries({ cert, key }).map(([kind, pem]) => {
+      const file = join(this.#folder, `${kind}.pem`);
+      writeFileSync(file, pem, { mode: 0o600 });
+      return `--ssl_${kind}_file=${this.own(file)}`;
+    });
+    await this.crash();
+    this.#port = port;
+    this.#settings = ["-h", "127.0.0.1", "-p", String(port), "--ssl=on", ...files];
+    await this.start();
   }
 
   async start(): Promise<void> {
     const cwd = this.#folder;
-    const child = spawn(program("postgres"), ["-D", "data", "-k", cwd, "-h", ""], {
-      cwd,
-      stdio: "ignore",
-      ...this.#user,
-    });
+    const child = spawn(
+      program("postgres"),
+      ["-D", "data", "-k", cwd, "-h", "", ...this.#settings],
+      {
+        cwd,
+        stdio: "ignore",
+        ...this.#user,
+      },
+    );
     this.#process = child;
     while (
-      !(await this.#query("SELECT 1").then(
+      !(await this.query("SELECT 1").then(
         () => true,
         () => false,
       ))
@@ -77,18 +121,23 @@ export class Postgres {
     rmSync(this.#folder, { recursive: true, force: true });
   }
 
-  get #url(): string {
-    return `postgres://aura@localhost:5432/postgres?host=${encodeURIComponent(this.#folder)}`;
+  async connect(database = "postgres"): Promise<Client> {
+    const client = new Client(this.#urlOf(database));
+    await client.on("error", () => undefined).connect();
+    return client;
   }
 
-  async #query(sql: string): Promise<void> {
-    const client = new Client(this.#url);
-    await client.connect();
+  async query(sql: string): Promise<readonly Record<string, unknown>[]> {
+    const client = await this.connect();
     try {
-      await client.query(sql);
+      return (await client.query<Record<string, unknown>>(sql)).rows;
     } finally {
       await client.end();
     }
+  }
+
+  #urlOf(database: string): string {
+    return `postgres://aura@localhost:${this.#port}/${database}?host=${encodeURIComponent(this.#folder)}`;
   }
 }
 

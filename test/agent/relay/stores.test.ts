@@ -2,8 +2,10 @@
 import { afterAll, describe, expect, test } from "vitest";
 import { automergeMarker } from "../../../agent/network/log/log-client.ts";
 import type { RelayServerOptions } from "../../../agent/relay/index.ts";
+import { credentialsIn } from "../../../agent/relay/credentials.ts";
+import { newMessage } from "../../../agent/relay/store/messages.ts";
 import { openDatabase } from "../../../agent/relay/store/open.ts";
-import { virtualClock } from "../../../runtime/index.ts";
+import { virtualClock, wallClock } from "../../../runtime/index.ts";
 import { testWith } from "../../tools.ts";
 import { about, visit } from "../network/wire.ts";
 import { bytesOf, clientOf, eventually, follow, readAll, relayWith, textOf } from "./harness.ts";
@@ -14,6 +16,7 @@ import {
   refusalChannel,
 } from "../../../agent/network/log/inbox-address.ts";
 
+const clock = wallClock({ epochMs: 1 });
 let cluster: Promise<Postgres> | undefined;
 afterAll(async () => (await cluster)?.remove());
 const postgres = (): Promise<Postgres> => (cluster ??= Postgres.create());
@@ -212,6 +215,42 @@ describe.each(stores)("operating on %s", (store, it) => {
       usedBytes: 0,
       quotaBytes: 5e9,
     });
+  });
+
+  it("stores nothing for a token that another process has just revoked", async () => {
+    const { one, database } = await deploy(store, { time: virtualClock() });
+    const ada = clientOf(await one.issue("ada"));
+    await ada.append("c", bytesOf("before"));
+    const admin = await openDatabase(one.folder, database, clock);
+    await credentialsIn(admin, clock).revoke("ada", { purge: true });
+    await admin.close();
+    void ada.append("c", bytesOf("after")).catch(() => undefined);
+    await eventually(async () => (await one.get("/metrics")).text()).toContain('status="revoked"');
+    expect(await one.credentials.list()).toMatchObject([{ name: "ada", usedBytes: 0 }, {}]);
+  });
+
+  it("purges and truncates many messages in batches, with appends in between", async () => {
+    const { one, database, alice } = await deploy(store);
+    const ada = clientOf(await one.issue("ada"));
+    const admin = await openDatabase(one.folder, database, clock);
+    const texts = Array.from({ length: 5000 }, (_, n) => `${n}`);
+    for (const channel of ["c", "d"])
+      await admin.append(
+        texts.map((text) => newMessage("ada", channel, bytesOf(text), "retention")),
+        clock.epoch(),
+      );
+    await admin.close();
+    const used = async () => (await one.credentials.list())[0]?.usedBytes ?? 0;
+    const [full, seen] = [await used(), new Set<number>()];
+    await ada.truncate("c", (await readAll(ada, "c")).cursor);
+    expect(await used()).toBe(full / 2);
+    const purged = one.credentials.revoke("ada", { purge: true });
+    while (!seen.has(0)) {
+      await alice.append("c", bytesOf(`${clock.epoch()}`));
+      seen.add(await used());
+    }
+    await purged;
+    expect([...seen].filter((bytes) => bytes > 0 && bytes < full / 2)).not.toEqual([]);
   });
 
   it("acknowledges nothing while writes fail, says so, and recovers", async () => {

@@ -18,11 +18,13 @@ export interface Expected {
   readonly mailed: string;
 }
 
-/** The hex contents of each file by its path, without lock files. */
+/** The hex contents of each file by its path, without lock files and a relay's reserve. */
 export function contentsOf(folder: string): Record<string, string> {
   const paths = readdirSync(folder, { recursive: true, encoding: "utf8" })
     .map((path) => path.replaceAll("\\", "/"))
-    .filter((path) => statSync(join(folder, path)).isFile() && !/(?:^|\/)lock\b/.test(path));
+    .filter(
+      (path) => statSync(join(folder, path)).isFile() && !/(?:^|\/)lock\b|\.reserve$/.test(path),
+    );
   return Object.fromEntries(
     paths.toSorted().map((path) => [path, readFileSync(join(folder, path), "hex")]),
   );

@@ -1,0 +1,53 @@
+/**
+ * The rows of `aura_accounts`. Each change of a credential also raises the account's sequence number, to the time of the
+ * change if that is higher. So of two copies of a row, the one with the higher number is the later one.
+ */
+import * as v from "valibot";
+import type { TimeSource } from "../../../runtime/time/time-source.ts";
+import type { Database } from "./database.ts";
+
+/** More messages than an account stores between two checks of the credentials. */
+export const CHANGE_STEP = 1_000_000;
+/** A cursor has room for 15 digits. */
+const MAX_STAMP = 9e14;
+
+const count = v.pipe(v.union([v.number(), v.string()]), v.transform(Number));
+const rows = v.array(
+  v.object({
+    name: v.string(),
+    token_hash: v.nullable(v.string()),
+    quota: v.nullable(count),
+    used: count,
+    last_seq: count,
+  }),
+);
+
+export interface AccountRow {
+  readonly name: string;
+  readonly token_hash: string | null;
+  readonly quota: number | null;
+  readonly used: number;
+  readonly last_seq: number;
+}
+
+export async function queryAccounts(
+  database: Database,
+  ...query: Parameters<Database["query"]>
+): Promise<readonly AccountRow[]> {
+  return v.parse(rows, await database.query(...query));
+}
+
+export function allAccounts(database: Database): Promise<readonly AccountRow[]> {
+  return queryAccounts(database, "SELECT * FROM aura_accounts ORDER BY name");
+}
+
+/** The time of a change, from a clock in milliseconds. */
+export function stampOf(clock: TimeSource): number {
+  return Math.min(100 * clock.epoch(), MAX_STAMP);
+}
+
+/** The assignment that records a change. `stamp` names the parameter that holds its time. */
+export function recordChange(stamp: string): string {
+  const next = `aura_accounts.last_seq + ${CHANGE_STEP}`;
+  return `last_seq = CASE WHEN ${next} > ${stamp} THEN ${next} ELSE ${stamp} END`;
+}

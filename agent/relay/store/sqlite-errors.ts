@@ -1,0 +1,72 @@
+/** What SQLite's result codes mean for a relay's operator. */
+import { ProtocolError } from "../../../dsl/errors.ts";
+import { fileFault } from "../../../dsl/file-error.ts";
+import { errorCode } from "../../../runtime/store/node-host.ts";
+import { unusable } from "./database.ts";
+import type { Fault } from "./database.ts";
+
+export const DISK_FULL: Fault = {
+  what: "the disk is full",
+  todo: "Free a few MB on that disk, or delete an account's messages with `aura relay revoke NAME --purge`",
+};
+export const REPLACED: Fault = {
+  what: "the file was moved, replaced or deleted while it was open",
+  todo: "Restart the relay. Stop it before you replace its files",
+};
+const RESTORE = "Stop the relay, and restore its folder from a backup or move the file away";
+
+/** By primary result code: https://www.sqlite.org/rescode.html */
+const [BUSY, READONLY, IOERR, CORRUPT, FULL, CANTOPEN, NOTADB] = [5, 8, 10, 11, 13, 14, 26];
+const NO_ACCESS: Fault = {
+  what: "it or its folder is not writable",
+  todo: "Give this user write access to the folder and its files",
+};
+const FAULTS: ReadonlyMap<number, Fault> = new Map([
+  [
+    BUSY,
+    {
+      what: "another program has kept it locked",
+      todo: "End that program's transaction, then try again",
+    },
+  ],
+  [READONLY, NO_ACCESS],
+  [CANTOPEN, NO_ACCESS],
+  [
+    IOERR,
+    {
+      what: "the disk failed to read or write it",
+      todo: "Check the disk, its free space and this user's disk quota",
+    },
+  ],
+  [CORRUPT, { what: "it is damaged", todo: RESTORE }],
+  [NOTADB, { what: "it is not a SQLite database", todo: RESTORE }],
+  [FULL, DISK_FULL],
+]);
+
+export function isBusy(error: unknown): boolean {
+  return resultCode(error) === BUSY;
+}
+
+/** SQLite reports an exceeded quota, and no room for its index file, as I/O errors. */
+export function mayLackSpace(error: unknown): boolean {
+  return (
+    [FULL, IOERR].includes(resultCode(error)) || ["ENOSPC", "EDQUOT"].includes(errorCode(error))
+  );
+}
+
+export function sqliteError(path: string, cause: unknown): ProtocolError {
+  if (cause instanceof ProtocolError) return cause;
+  const code = resultCode(cause);
+  return unusable(path, FAULTS.get(code) ?? (code === 0 ? fileFault(cause) : unexpected(cause)));
+}
+
+function unexpected(cause: unknown): Fault {
+  return {
+    what: fileFault(cause).what,
+    todo: "Check that no other program has changed its tables",
+  };
+}
+
+function resultCode(error: unknown): number {
+  return error instanceof Error && "rawCode" in error ? Number(error.rawCode) & 0xff : 0;
+}

@@ -1,0 +1,196 @@
+/** The relay's SQLite file: locks, disk space and unusable folders. */
+import { cpSync, mkdirSync, renameSync, rmSync, statSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import Sqlite from "libsql";
+import { describe, expect, it, onTestFinished } from "vitest";
+import { credentialsIn } from "../../../agent/relay/credentials.ts";
+import { newMessage } from "../../../agent/relay/store/messages.ts";
+import { openDatabase } from "../../../agent/relay/store/open.ts";
+import { systemEntropy } from "../../../runtime/crypto/system-entropy.ts";
+import { virtualClock, wallClock } from "../../../runtime/index.ts";
+import { testWith } from "../../tools.ts";
+import { bytesOf, clientOf, eventually, readAll, relayWith, temporaryFolder } from "./harness.ts";
+import { mount, smallDisk } from "./small-disk.ts";
+
+const clock = wallClock({ epochMs: 1 });
+const sizeOf = (folder: string): number =>
+  ["relay.db", "relay.db-wal"]
+    .map((name) => statSync(join(folder, name), { throwIfNoEntry: false })?.size ?? 0)
+    .reduce((a, b) => a + b);
+
+/** The database as a command opens it. */
+async function manage(folder: string, time = clock) {
+  const database = await openDatabase(folder, undefined, time);
+  onTestFinished(database.close);
+  const store = (account: string, count: number, bytes: number, now = 2e9) =>
+    database.append(
+      Array.from({ length: count }, () =>
+        newMessage(account, "c", systemEntropy(bytes), "retention"),
+      ),
+      now,
+    );
+  return { ...credentialsIn(database, time), store, close: database.close };
+}
+
+describe("a lock that outlasts the deadline", () => {
+  it("fails that write only, and later writes are committed", async () => {
+    const { folder, issue } = await relayWith();
+    await Promise.all([issue("ada"), issue("bob")]);
+    const time = virtualClock();
+    const admin = await manage(folder, time);
+    const other = new Sqlite(join(folder, "relay.db"));
+    other.exec("BEGIN IMMEDIATE");
+    const refused = admin.setQuota("bob", 5).catch(String);
+    expect(await (await manage(folder)).list()).toHaveLength(3);
+    time.advance(5000);
+    expect(await refused).toContain("relay.db: another program has kept it locked");
+    other.exec("ROLLBACK");
+    await admin.revoke("ada");
+    await admin.store("bob", 1, 100);
+    expect(await (await manage(folder)).list()).toMatchObject([
+      { name: "ada", revoked: true },
+      { name: "bob", quotaBytes: 1e9, usedBytes: 300 },
+      {},
+    ]);
+  });
+});
+
+describe("the file shrinks", () => {
+  async function filled(isFromEarlierRelease: boolean) {
+    const folder = temporaryFolder();
+    if (isFromEarlierRelease)
+      new Sqlite(join(folder, "relay.db")).exec("PRAGMA journal_mode = WAL");
+    const time = virtualClock({ start: 100 });
+    const relay = await relayWith({ folder, time, retention: 50 });
+    const [admin, kept] = [await manage(folder), clientOf(await relay.issue("kept"))];
+    await admin.issue("big");
+    await admin.store("big", 200, 50_000, 100);
+    await kept.append("c", bytesOf("kept"), "permanent");
+    expect(sizeOf(folder)).toBeGreaterThan(10e6);
+    return { ...relay, admin, kept, time };
+  }
+
+  it.each([false, true])("after a purge (earlier release: %s)", async (isOld) => {
+    const { folder, admin, kept } = await filled(isOld);
+    await admin.revoke("big", { purge: true });
+    expect(sizeOf(folder)).toBeLessThan(200_000);
+    expect((await readAll(kept, "c")).texts).toEqual(["kept"]);
+  });
+
+  it("at the start, if an earlier release has left it mostly unused", async () => {
+    const { folder, close, admin } = await filled(true);
+    new Sqlite(join(folder, "relay.db")).exec("DELETE FROM aura_messages WHERE account = 'big'");
+    await Promise.all([close(), admin.close()]);
+    expect(sizeOf(folder)).toBeGreaterThan(10e6);
+    await relayWith({ folder });
+    expect(sizeOf(folder)).toBeLessThan(200_000);
+  });
+
+  it.each([false, true])("after messages expire (earlier release: %s)", async (isOld) => {
+    const { folder, time, errors } = await filled(isOld);
+    time.advance(50);
+    await eventually(() => (time.advance(10), sizeOf(folder))).toBeLessThan(2e6);
+    expect(errors).toEqual([]);
+  });
+});
+
+describe("on a full disk", () => {
+  for (const bytes of [10, 30_000, 1_000_000])
+    testWith(mount)(`a purge makes room after messages of ${bytes} bytes`, async () => {
+      const { folder } = smallDisk(10);
+      const { issue, url } = await relayWith({ folder });
+      await issue("big");
+      const relay = await manage(folder);
+      const flood = async (count: number): Promise<void> => {
+        for (;;) await relay.store("big", count, bytes);
+      };
+      for (const count of [Math.min(256, Math.floor(4e6 / bytes)), 1])
+        await expect(flood(count)).rejects.toThrow(/relay\.db: the disk is full\. .*--purge/);
+      const admin = await manage(folder);
+      expect((await admin.list())[0]?.usedBytes).toBeGreaterThan(1e6);
+      await admin.revoke("big", { purge: true });
+      expect((await admin.list())[0]).toMatchObject({ revoked: true, usedBytes: 0 });
+      await clientOf(url).append("c", new Uint8Array(500_000));
+    });
+
+  /** A copy has no index file, like the folder of a relay that has stopped. */
+  async function stoppedOnFullDisk(files: readonly string[]) {
+    const [relay, disk] = [await relayWith(), smallDisk(16)];
+    await relay.issue("big");
+    await (await manage(relay.folder)).store("big", 2000, 4000);
+    await relay.close();
+    for (const name of files) cpSync(join(relay.folder, name), join(disk.folder, name));
+    disk.fill();
+    return disk;
+  }
+
+  testWith(mount)(
+    "a stopped relay starts and purges, when another program has filled it",
+    async () => {
+      const { folder, freeBytes } = await stoppedOnFullDisk([
+        "token",
+        "relay.db",
+        "relay.db.reserve",
+      ]);
+      const { credentials, url } = await relayWith({ folder });
+      await credentials.revoke("big", { purge: true });
+      expect(freeBytes()).toBeGreaterThan(5e6);
+      await clientOf(url).append("c", new Uint8Array(500_000));
+    },
+  );
+
+  testWith(mount)("without the reserve, list works and a change says what to do", async () => {
+    const { folder, empty } = await stoppedOnFullDisk(["token", "relay.db"]);
+    const admin = await manage(folder);
+    expect(await admin.list()).toHaveLength(2);
+    await expect(admin.revoke("big")).rejects.toThrow("the disk is full. Free a few MB");
+    empty();
+    await admin.revoke("big");
+  });
+});
+
+describe("a relay's folder", () => {
+  it("is refused to a second relay, until the first has closed", async () => {
+    const { folder, close, url } = await relayWith();
+    await expect(relayWith({ folder })).rejects.toMatchObject({
+      code: "InvalidInput",
+      what: expect.stringMatching(
+        `another relay \\(process ${process.pid} .*\\) is using ${folder}`,
+      ),
+    });
+    await clientOf(url).append("c", bytesOf("kept"));
+    const next = relayWith({ folder });
+    await close();
+    expect((await readAll(clientOf((await next).url), "c")).texts).toEqual(["kept"]);
+  });
+
+  it("takes no write once its database has been replaced", async () => {
+    const { folder, credentials, get } = await relayWith();
+    cpSync(join(folder, "relay.db"), join(folder, "copy"));
+    renameSync(join(folder, "copy"), join(folder, "relay.db"));
+    await expect(credentials.revoke("default")).rejects.toThrow(/replaced .* Restart the relay/);
+    expect((await get("/health")).status).toBe(503);
+  });
+
+  it.each([
+    ["relay.db", (path: string) => mkdirSync(path), "it is a folder"],
+    [
+      "relay.db",
+      (path: string) => writeFileSync(path, "text ".repeat(999)),
+      "not a SQLite database",
+    ],
+    ["token", (path: string) => mkdirSync(path), "it is a folder"],
+    ["documents", (path: string) => writeFileSync(path, ""), "not a folder"],
+    [
+      "",
+      (path: string) => (rmSync(path, { recursive: true }), writeFileSync(path, "")),
+      "not a folder",
+    ],
+  ])("with an unusable %j is named, with the cause", async (name, spoil, cause) => {
+    const folder = temporaryFolder();
+    spoil(join(folder, name));
+    const error: unknown = await relayWith({ folder }).catch((thrown: unknown) => thrown);
+    expect(error).toMatchObject({ code: "Storage", what: expect.stringContaining(cause) });
+    expect(error).toMatchObject({ what: expect.stringContaining(join(folder, name)) });
+  });
+});
