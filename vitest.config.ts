@@ -9,7 +9,7 @@ const long = [
   "agent/lives/{follow-ups,stories}",
   "agent/network/{relay,room/account-room,room/mailbox}",
   "examples/{24-derive,39-account}",
-  "package/{declarations,examples,explorer-page,explorer-server,first-day,parties,programs,relay}",
+  "package/{declarations,examples,explorer-page,explorer-server,first-day,parties,programs,relay,relay-faults}",
 ].map((name) => `test/${name}.test.ts`);
 const timeout = process.env["SOAK"] === undefined ? 180_000 : 0;
 const install = ["test/install/*.test.ts"];
