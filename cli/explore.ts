@@ -27,7 +27,7 @@ export const addExplore: AddCommand = (program, host, exit) => {
     .option(
       "--replay <run...>",
       "show a run by the replay code that aura simulate or aura verify printed",
-      (code: string, codes: readonly string[] = []) => [...codes, replayCode(code)],
+      (code: string, codes: readonly string[] | undefined) => [...(codes ?? []), replayCode(code)],
     )
     .option("--run <from...>", "show a real run from a receipt, or follow a device's folder live")
     .addOption(

@@ -29,9 +29,12 @@ const FAULTS: Readonly<Record<string, readonly [what: string, todo: string]>> = 
 
 /** The cause and remedy of what a file operation threw. An unknown error is described by its own message. */
 export function fileFault(error: unknown): Fault {
-  const { code, syscall, message = error }: Record<string, unknown> = Object(error);
-  const [what, todo] = FAULTS[`${String(code)}${String(syscall)}`] ??
-    FAULTS[String(code)] ?? [String(message), "Check the disk and its free space, then try again"];
+  const code = field(error, "code");
+  const [what, todo] = FAULTS[code + field(error, "syscall")] ??
+    FAULTS[code] ?? [
+      field(error, "message") || String(error),
+      "Check the disk and its free space, then try again",
+    ];
   return { what, todo };
 }
 
@@ -48,8 +51,8 @@ export function fileError(
   if (cause instanceof ProtocolError) return cause;
   const { what, todo } = fileFault(cause);
   // The fault may be at a file inside the folder that `failed` names.
-  const { path = "", dest = path }: Record<string, unknown> = Object(cause);
-  const at = failed.includes(String(dest).replace(/.*[\\/]/, "")) ? "" : `${String(dest)}: `;
+  const path = field(cause, "dest") || field(cause, "path");
+  const at = failed.includes(path.replace(/.*[\\/]/, "")) ? "" : `${path}: `;
   return new ProtocolError({ code, what: `${failed}: ${at}${what}`, todo, cause });
 }
 
@@ -71,9 +74,14 @@ export function makeFolders(
       try {
         mkdir(path.slice(0, index), { recursive: false, mode });
       } catch (cause) {
-        if (Object(cause).code !== "EEXIST") throw cause;
+        if (field(cause, "code") !== "EEXIST") throw cause;
       }
     }
     throw error;
   }
+}
+
+function field(error: unknown, name: string): string {
+  const value: unknown = Reflect.get(new Object(error), name);
+  return typeof value === "string" ? value : "";
 }

@@ -18,7 +18,7 @@ function warningsOf(source: string): readonly string[] {
   return warnings;
 }
 
-const saying = (text: string) => [expect.stringContaining(text)];
+const saying = (text: string): unknown => [expect.stringContaining(text)];
 
 it.each(warningCases)("$code is printed, and fails no command", async ({ text = "", says }) => {
   bench.write("poll.ts", text);
