@@ -93,6 +93,11 @@ export async function seal(message: Sealing): Promise<Uint8Array> {
   if (message.plaintext.length > MAX_PLAINTEXT_BYTES) throw tooLong(message.plaintext.length);
   const recipientPublicKey = await suite.kem.deserializePublicKey(message.recipient);
   try {
+    // hpke-js marks `ekm` as for testing only, because a repeated or guessable value repeats or reveals the key. Without
+    // it the library draws its own randomness, and a role that restarts would seal one step to different bytes, which
+    // is equivocation. For X-Wing, `ekm` is the `eseed` of EncapsulateDerand (draft-connolly-cfrg-xwing-kem): its halves
+    // replace the library's two random draws, and nothing else changes. Each caller passes fresh random bytes, or derives
+    // them from a secret, the message's place and its plaintext. test/runtime/crypto/hpke-entropy.test.ts pins all that.
     const { enc, ct } = await suite.seal(
       { recipientPublicKey, info: utf8ToBytes(message.info), ekm: message.entropy },
       message.plaintext,
