@@ -5,7 +5,6 @@ import type { Protocol } from "../../dsl/protocol.ts";
 import type { Participants } from "../../dsl/role.ts";
 import { toHex } from "../../runtime/crypto/hash.ts";
 import { sealingKeyOf } from "../../runtime/crypto/hpke.ts";
-import { getOrMake } from "../../runtime/get-or-make.ts";
 import { refuseNewer } from "../../runtime/format.ts";
 import type { DeviceAgent, Invitation, Joining, Ledger, SessionRun } from "../../runtime/index.ts";
 import type { Effects } from "../../runtime/session/journal/effects.ts";
@@ -212,13 +211,21 @@ export class Contacts {
       return;
     }
     void this.#sessions.retryNewer();
-    for (const url of this.#relays) getOrMake(this.#inboxes, url, () => this.#inboxAt(url));
+    const { relay } = this.#open;
+    for (const url of this.#relays) {
+      const shared = relay?.place().url === url ? relay.client : undefined;
+      const inbox = this.#inboxes.get(url);
+      if (inbox !== undefined && inbox.shared === shared) continue;
+      inbox?.close().catch(this.#context.onError);
+      this.#inboxes.set(url, this.#inboxAt(url, shared));
+    }
   }
 
-  #inboxAt(url: string): InboxReader {
+  #inboxAt(url: string, shared: InboxReader["shared"]): InboxReader {
     return new InboxReader({
       ...this.#context,
       url,
+      shared,
       channel: inboxChannel(this.#inboxId),
       take: (bytes) => this.#sessions.receive(bytes),
       group: this.#backlogs,

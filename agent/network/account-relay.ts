@@ -12,6 +12,11 @@ export interface RelayOptions
   readonly keep: (place: AccountPlace) => void;
 }
 
+export interface LentClient {
+  readonly client: NegotiatedClient;
+  readonly release: () => Promise<void>;
+}
+
 /** Epochs before a move is followed: time for a competing move, or the removal of its author, to arrive. */
 const FOLLOW_AFTER = 3;
 
@@ -23,6 +28,8 @@ export class RelayConnection implements BacklogSource {
   #url: string;
   /** The device stays at the old relay until this one answers. */
   #next: { readonly url: string; readonly client: NegotiatedClient } | undefined;
+  /** The clients that `lend` has given out and that are still in use. */
+  readonly #lent = new Set<{ readonly client: NegotiatedClient }>();
   #following: Promise<void> | undefined;
   #cancelTimer: (() => void) | undefined;
   #isClosed = false;
@@ -50,12 +57,27 @@ export class RelayConnection implements BacklogSource {
     return this.room.isBehind() || this.#destination() !== undefined;
   }
 
+  isCongested(): boolean {
+    return this.client.logs?.()?.isCongested() === true;
+  }
+
   check(): void {
     this.room.mailboxes.check();
   }
 
   revive(): void {
     this.client.logs?.()?.revive();
+  }
+
+  /** The present connection for another user, who keeps it even after a move. A second one would double the idle traffic. */
+  lend(): LentClient {
+    const loan = { client: this.client };
+    this.#lent.add(loan);
+    const release = (): Promise<void> => {
+      this.#lent.delete(loan);
+      return this.#closeIfUnused(loan.client);
+    };
+    return { ...loan, release };
   }
 
   /** Checks for a key rotation, and for changes of the recovery set, after the roster changed without an event. */
@@ -112,6 +134,10 @@ export class RelayConnection implements BacklogSource {
     this.room.close();
     [this.#url, this.client, this.#next] = [url, next.client, undefined];
     this.room = this.#enter(place);
-    await old.close();
+    await this.#closeIfUnused(old);
+  }
+
+  async #closeIfUnused(old: NegotiatedClient): Promise<void> {
+    if ([this, ...this.#lent].every(({ client }) => client !== old)) await old.close();
   }
 }

@@ -10,6 +10,8 @@ export interface BacklogSource {
   readonly isConnected: () => boolean;
   /** Whether a read is unanswered, or messages are known to be unapplied. */
   readonly isBehind: () => boolean;
+  /** Whether the answer to a read may be waiting behind other data on a slow link. */
+  readonly isCongested?: () => boolean;
   /** Reads again from the current position. The source is behind until the answer is applied. */
   readonly check: () => void;
   /** Replaces the connection if it is down or silent. */
@@ -136,7 +138,7 @@ export class RelayBacklog {
     if (this.#state !== state) return;
     const elapsed = this.#now() - this.#timer.setAt;
     state.total += elapsed;
-    state.silence += elapsed;
+    state.silence = this.#source.isCongested?.() === true ? 0 : state.silence + elapsed;
     if (state.mayRevive && state.silence >= REVIVE_AFTER) {
       [state.mayRevive, state.silence] = [false, 0];
       this.#source.revive();

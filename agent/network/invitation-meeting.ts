@@ -1,4 +1,5 @@
 /** Where the two sides of an invitation meet at a relay. */
+import type { LentClient } from "./account-relay.ts";
 import { connectClient } from "./connect.ts";
 import type { ConnectOptions } from "./connect.ts";
 import { Meeting } from "./room/meeting.ts";
@@ -15,12 +16,15 @@ import { Room } from "./room/room.ts";
 export async function meetAtRelay(
   { url, roomKey }: RelayPlace,
   options: Omit<MeetingOptions, "relay" | "room"> &
-    ConnectOptions & { readonly onClosed?: (reason: string) => void },
+    ConnectOptions & {
+      readonly onClosed?: (reason: string) => void;
+      readonly lent?: LentClient | undefined;
+    },
 ): Promise<() => Promise<void>> {
-  const relay = await connectClient(url, options);
+  const { lent, onClosed } = options;
+  const relay = lent?.client ?? (await connectClient(url, options));
   const room = new Room(roomKey, options.random);
   const meeting = new Meeting({ ...options, relay, room });
-  const { onClosed } = options;
   if (onClosed !== undefined)
     relay.log(room.document("closed")).read((messages) => {
       for (const reason of messages.flatMap((sealed) => room.open(sealed) ?? []))
@@ -28,7 +32,7 @@ export async function meetAtRelay(
     });
   return () => {
     meeting.close();
-    return relay.close();
+    return lent?.release() ?? relay.close();
   };
 }
 

@@ -157,7 +157,8 @@ export async function invite(inviting: Inviting): Promise<DeviceInvitation> {
       channel.close();
     });
   };
-  const leave = await meetAtRelay(meeting, { time, random, found, ...access, onError });
+  const lent = relay.client.logs?.() && relay.lend();
+  const leave = await meetAtRelay(meeting, { time, random, found, ...access, onError, lent });
   const close = async (reason: "withdrawn" | "expired"): Promise<void> => {
     cancelTimer();
     closing.abort(closed(reason));

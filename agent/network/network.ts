@@ -3,7 +3,7 @@
  * which device it is; then the two ledgers are kept equal, and the application can send messages of its own.
  */
 import { ProtocolError } from "../../dsl/errors.ts";
-import { concatBytes, utf8ToBytes } from "../../runtime/crypto/hash.ts";
+import { equalBytes, utf8ToBytes } from "../../runtime/crypto/hash.ts";
 import type { Device } from "../../runtime/event/device.ts";
 import type { MemoryLedger } from "../../runtime/ledger/memory.ts";
 import { atOnce } from "../../runtime/store/files.ts";
@@ -14,6 +14,10 @@ import { replicate } from "../../runtime/sync/replicator.ts";
 import { secureChannel } from "../../runtime/sync/secure-channel.ts";
 import type { TimeSource } from "../../runtime/time/time-source.ts";
 import type { Signals } from "./data-channel.ts";
+import { ADDRESS, APPLICATION, DIGEST, LEDGER, Line, SAME, SIGNAL } from "./line.ts";
+import type { Way } from "./line.ts";
+
+export type { Way };
 
 /** Options of the `DeviceNetwork` constructor. */
 export interface DeviceNetworkOptions {
@@ -40,30 +44,23 @@ export interface DeviceNetworkOptions {
   readonly afterWriting?: AfterWriting;
 }
 
-/** The transport of a connection. A direct connection is preferred to one through the relay. */
-export type Way = "direct" | "relayed";
-
 /** So long the other end has to prove who it is, in epochs. */
 const PROOF_WITHIN = 10;
-/** Ledgers are compared so often, in epochs: that finds what was lost on the way. */
+/** Ledgers are compared so often, in epochs, until they are equal: that finds what was lost on the way. */
 const COMPARE_EVERY = 10;
-/** A direct line is pinged so often, in epochs, and closed after so many pings without a word. `Meeting` watches the others. */
-const PING_EVERY = 2;
-const MOST_UNANSWERED = 3;
+/** The pause between two announcements of the address doubles from the first number of epochs to the second. */
+const [ANNOUNCE_AFTER, ANNOUNCE_EVERY] = [10, 3600];
 /** Of each way to one device; the oldest makes room. */
 const MOST_LINES = 4;
 
 /** Of one message of the application: it fits a frame on every kind of line. */
 const MAX_MESSAGE_BYTES = 500_000;
 
-/** What a message is about: its first byte says it. */
-const [LEDGER, APPLICATION, ADDRESS, SIGNAL, PING, PONG] = [0, 1, 2, 3, 4, 5];
-
-interface Line {
-  readonly way: Way;
-  readonly channel: Channel;
-  /** What the other device says of the ledger, while this is the best line. */
+interface Replication {
+  readonly line: Line;
+  /** What the other device says of the ledger. */
   readonly inbox: Inbox;
+  readonly close: () => void;
 }
 
 /** A device's authenticated, encrypted connections to the other members. It replicates the ledger over them. */
@@ -72,7 +69,9 @@ export class DeviceNetwork {
   /** By the peers' ids, the best line first. */
   readonly #lines = new Map<string, readonly Line[]>();
   /** What runs over the best line to a peer. */
-  readonly #replicators = new Map<string, { readonly line: Line; readonly close: () => void }>();
+  readonly #replicators = new Map<string, Replication>();
+  /** The last digest of this ledger that the peer on a line has confirmed to be that of its own. */
+  readonly #agreed = new WeakMap<Line, Uint8Array>();
   readonly #inboxes = new Map<string, Inbox>();
   /** Ids of the devices that it is about to reach directly. */
   readonly #dialled = new Set<string>();
@@ -133,7 +132,7 @@ export class DeviceNetwork {
     return this.#inboxOf(peer).channel({
       send: (message) => {
         requireShort(message, peer);
-        this.#lines.get(peer)?.[0]?.channel.send(about(APPLICATION, message));
+        this.#lines.get(peer)?.[0]?.send(APPLICATION, message);
       },
       close: () => {
         this.#inboxOf(peer).close();
@@ -157,64 +156,61 @@ export class DeviceNetwork {
   }
 
   #addLine(peer: string, channel: Channel, way: Way): void {
-    const [inbox, signals] = [new Inbox(), new Inbox()];
-    const line = { way, channel, inbox };
+    const signals = new Inbox();
+    const lines = (): readonly Line[] => this.#lines.get(peer) ?? [];
+    const onMessage = (kind: number | undefined, content: Uint8Array): void => {
+      // The other device may take another line for the best.
+      if (kind === LEDGER) this.#replicators.get(peer)?.inbox.receive(content);
+      else if (kind === APPLICATION) this.#inboxOf(peer).receive(content);
+      else if (kind === ADDRESS) this.#dial(peer, content);
+      else if (kind === SIGNAL) signals.receive(content);
+      else if (kind === SAME) this.#agreed.set(line, content);
+      else if (kind === DIGEST && equalBytes(content, this.#digest())) line.send(SAME, content);
+    };
+    const isBackedUp = (): boolean => !lines().every(isDirect);
+    const line = new Line({ way, channel, time: this.#options.time, onMessage, isBackedUp });
+    line.send(DIGEST, this.#digest());
     // The newest first: the other device may have gone and come back before anybody noticed.
-    const all = [line, ...(this.#lines.get(peer) ?? [])];
+    const all = [line, ...lines()];
     const [direct, relayed] = [all.filter(isDirect), all.filter((each) => !isDirect(each))];
     this.#use(peer, [...direct, ...relayed]);
-    for (const lines of [direct, relayed]) lines[MOST_LINES]?.channel.close();
-    channel.onMessage((message) => {
-      const content = message.subarray(1);
-      // The other device may take another line for the best.
-      if (message[0] === LEDGER) this.#lines.get(peer)?.[0]?.inbox.receive(content);
-      else if (message[0] === APPLICATION) this.#inboxOf(peer).receive(content);
-      else if (message[0] === ADDRESS) this.#dial(peer, content);
-      else if (message[0] === SIGNAL) signals.receive(content);
-      else if (message[0] === PING) channel.send(Uint8Array.of(PONG));
-    });
-    if (way === "relayed") this.#announce(channel);
-    else this.#watch(channel);
-    const signal = (message: Uint8Array): void => channel.send(about(SIGNAL, message));
-    if (way === "relayed") this.#findLine(peer, { send: signal, next: () => signals.next() });
+    for (const some of [direct, relayed]) some[MOST_LINES]?.channel.close();
+    line.start();
+    if (way === "relayed") {
+      this.#announce(peer, line);
+      this.#findLine(peer, { send: (sdp) => line.send(SIGNAL, sdp), next: () => signals.next() });
+    }
     channel.onClose(() => {
-      inbox.close();
       signals.close();
       this.#use(
         peer,
-        (this.#lines.get(peer) ?? []).filter((each) => each !== line),
+        lines().filter((each) => each !== line),
       );
+      for (const each of lines()) each.probe(1);
+      for (const message of line.held) lines()[0]?.send(APPLICATION, message);
     });
   }
 
-  /** Says now and then where this device is: that can be lost on the way, and so can the line that came of it. */
-  #announce(channel: Channel): void {
-    const { address } = this.#options;
+  #digest(): Uint8Array {
+    return this.#options.ledger.shared().digest("");
+  }
+
+  /** Says where this device is while there is no direct line: that can be lost on the way, and so can the line. */
+  #announce(peer: string, line: Line): void {
+    const { address, time } = this.#options;
     if (address === undefined) return;
-    this.#repeat(channel, COMPARE_EVERY, () => channel.send(about(ADDRESS, utf8ToBytes(address))));
-  }
-
-  /** Closes a line that is half-open, so that the next one is used. It counts pings: a clock that jumps closes nothing. */
-  #watch(channel: Channel): void {
-    let unanswered = 0;
-    channel.onMessage(() => (unanswered = 0));
-    this.#repeat(channel, PING_EVERY, () => {
-      unanswered += 1;
-      if (unanswered > MOST_UNANSWERED) channel.close();
-      else channel.send(Uint8Array.of(PING));
-    });
-  }
-
-  /** Now, and every so many epochs until the channel is closed. */
-  #repeat(channel: Channel, epochs: number, task: () => void): void {
-    const { time } = this.#options;
+    let [pause, dueAt] = [ANNOUNCE_AFTER, 0];
     let cancel: () => void;
     const run = (): void => {
-      cancel = time.at(time.epoch() + epochs, run);
-      task();
+      cancel = time.at(time.epoch() + ANNOUNCE_AFTER, run);
+      if (this.wayTo(peer) === "direct") [pause, dueAt] = [ANNOUNCE_AFTER, 0];
+      else if (time.epoch() >= dueAt) {
+        [pause, dueAt] = [Math.min(2 * pause, ANNOUNCE_EVERY), time.epoch() + pause];
+        line.send(ADDRESS, utf8ToBytes(address));
+      }
     };
     run();
-    channel.onClose(() => cancel());
+    line.channel.onClose(() => cancel());
   }
 
   /** Has the two speak without anybody in between, and again when that line is lost. */
@@ -255,11 +251,20 @@ export class DeviceNetwork {
     this.#replicators.delete(peer);
     if (best === undefined) return;
     const { ledger, time } = this.#options;
-    const every = { time, epochs: COMPARE_EVERY };
-    const send = (message: Uint8Array): void => best.channel.send(about(LEDGER, message));
-    const channel = best.inbox.channel({ send, close: () => best.channel.close() });
+    const every = { time, epochs: COMPARE_EVERY, isDue: () => this.#mayDiffer(best) };
+    const inbox = new Inbox();
+    const send = (message: Uint8Array): void => best.send(LEDGER, message);
+    const channel = inbox.channel({ send, close: () => best.channel.close() });
     const replicator = replicate(ledger, channel, peer, { every });
-    this.#replicators.set(peer, { line: best, close: () => replicator.close() });
+    this.#replicators.set(peer, { line: best, inbox, close: () => replicator.close() });
+  }
+
+  /** Asks the peer to confirm this ledger's digest, unless it has. A peer whose own ledger changes asks in turn. */
+  #mayDiffer(line: Line): boolean {
+    const digest = this.#digest();
+    if (equalBytes(digest, this.#agreed.get(line) ?? new Uint8Array())) return false;
+    if (line.isModern) line.send(DIGEST, digest);
+    return true;
   }
 
   /** Closes the connections to devices that have been removed from the account. */
@@ -285,8 +290,4 @@ function requireShort({ length }: Uint8Array, peer: string): void {
     what: `a message to ${peer} has ${length} bytes`,
     todo: `Send it in pieces of at most ${MAX_MESSAGE_BYTES}`,
   });
-}
-
-function about(what: number, message: Uint8Array): Uint8Array {
-  return concatBytes(Uint8Array.of(what), message);
 }

@@ -9,6 +9,9 @@ export interface ConnectionLoss {
   readonly closed?: { readonly code: number; readonly reason: string };
 }
 
+/** More than keep-alive frames add up to in an interval. */
+const PROGRESS_BYTES = 2048;
+
 type Send = (bytes: Uint8Array) => void;
 
 /** Durations are in epochs of `time`. */
@@ -20,7 +23,7 @@ export interface ReconnectingSocketOptions {
   readonly time: TimeSource;
   readonly pingInterval: number;
   /**
-   * The number of ping intervals without a valid message that ends a connection, open or not. Silence is counted in
+   * The number of ping intervals without a valid message or progress that ends a connection, open or not. Silence is counted in
    * intervals, so a throttled or suspended timer closes nothing.
    */
   readonly patience: () => number;
@@ -28,7 +31,10 @@ export interface ReconnectingSocketOptions {
   readonly backoff: (failures: number) => number;
   /** The first message on each connection. */
   readonly greeting: () => Uint8Array;
-  readonly ping: () => void;
+  /** Called in each interval, with the number of silent ones so far. */
+  readonly ping: (silentIntervals: number) => void;
+  /** Called for every few kilobytes that arrive within an interval. */
+  readonly onProgress?: () => void;
   /** Returns whether the message was valid. `reply` writes only to the connection that the message came on. */
   readonly onMessage: (bytes: Uint8Array, reply: Send) => boolean;
   /** The next attempt is already scheduled: call `close` to give up. */
@@ -42,6 +48,7 @@ export class ReconnectingSocket {
   #socket: WebSocket | undefined;
   #cancelTimer: (() => void) | undefined;
   #silentIntervals = 0;
+  #bytes = 0;
 
   constructor(options: ReconnectingSocketOptions) {
     this.#options = options;
@@ -85,23 +92,37 @@ export class ReconnectingSocket {
     this.#socket = socket;
     this.#silentIntervals = 0;
     socket.binaryType = "arraybuffer";
+    // Node shows the bytes of a message that is not whole yet. A browser's WebSocket has no `once`.
+    socket.once?.("upgrade", ({ socket: stream }) =>
+      socket.once("open", () =>
+        stream.on("data", ({ length }) => isCurrent() && this.#count(length)),
+      ),
+    );
     socket.addEventListener("open", () => reply(greeting()));
     socket.addEventListener("message", ({ data }) => {
-      if (isCurrent() && data instanceof ArrayBuffer && onMessage(new Uint8Array(data), reply))
-        this.#silentIntervals = 0;
+      if (!isCurrent() || !(data instanceof ArrayBuffer)) return;
+      if (onMessage(new Uint8Array(data), reply)) this.#silentIntervals = 0;
+      this.#count(data.byteLength);
     });
     socket.addEventListener("error", ({ message }) => (cause = message));
     socket.addEventListener("close", (closed) => isCurrent() && this.#lose({ cause, closed }));
     this.#checkLiveness();
   }
 
+  #count(bytes: number): void {
+    if ((this.#bytes += bytes) < PROGRESS_BYTES) return;
+    this.#bytes = this.#silentIntervals = 0;
+    this.#options.onProgress?.();
+  }
+
   #checkLiveness(): void {
     const { pingInterval, patience, ping } = this.#options;
     this.#after(pingInterval, () => {
+      this.#bytes = 0;
       this.#silentIntervals += 1;
       if (this.#silentIntervals >= patience()) return this.#lose({ cause: "it does not answer" });
       this.#checkLiveness();
-      ping();
+      ping(this.#silentIntervals);
     });
   }
 

@@ -37,6 +37,8 @@ export class SwitchingClient implements RelayClient {
     this.#reopenTopics.add(reopen);
     return {
       publish: (message, to) => topic.publish(message, to),
+      isWatched: () => topic.isWatched?.() === true,
+      isCongested: () => topic.isCongested?.() === true,
       close: () => {
         this.#reopenTopics.delete(reopen);
         topic.close();

@@ -126,9 +126,10 @@ export class Clients {
     const set = getOrMake(this.#connections, hash, () => new Set<Connection>()).add(connection);
     let protocol: "log" | "automerge" | undefined;
     socket.once("message", (greeting: Buffer) => {
-      protocol = readClientFrame(greeting)?.type === "join" ? "log" : "automerge";
+      const frame = readClientFrame(greeting);
+      protocol = frame?.type === "join" ? "log" : "automerge";
       metrics.connections.inc({ protocol });
-      if (protocol === "log") connection.serve(new LogSession(channels));
+      if (frame?.type === "join") connection.serve(new LogSession(channels, frame));
       else connection.track(0, serveAutomerge(channels, greeting));
     });
     socket.on("close", () => {

@@ -9,6 +9,10 @@ export interface Session {
   readonly receive: (bytes: Uint8Array) => void;
   /** Sends any message, to show that the relay is alive. */
   readonly heartbeat: () => void;
+  /** Called every few seconds while the client sends much. */
+  readonly onBusy?: () => void;
+  /** Called when the client has sent nothing for 30 seconds, and has not answered a ping. */
+  readonly onSilent?: () => void;
   /** Called with each liveness check. */
   readonly check?: () => void;
   readonly close: () => void;
@@ -22,12 +26,18 @@ const MAX_UNFINISHED_BYTES = 2 * MIB;
 /** As a client's backlog grows, its pages wait, then its topic messages are dropped, then it is disconnected. */
 const [CONGESTED_BYTES, LOSSY_BYTES, MAX_BACKLOG_BYTES] = [MIB / 8, 4 * MIB, 8 * MIB];
 export const CHECK_SECONDS = 10;
-/** In checks without a single byte from the client. A browser answers pings even in a hidden tab. */
-const [PING_EVERY, DROP_AFTER] = [3, 18];
+/** In seconds without a byte from the client, whose own ping comes after 25. A browser answers even in a hidden tab. */
+const [PING_AFTER, ANSWER_WITHIN] = [27, 3];
+/** In checks without a byte from the client. */
+const DROP_AFTER = 18;
+/** An upload is acknowledged, and then announced, after so many bytes and so many seconds. */
+const [HEARTBEAT, BUSY] = [
+  { bytes: 4096, seconds: 1 },
+  { bytes: 16_384, seconds: 3 },
+];
 
 export class Connection {
   readonly #socket: WebSocket;
-  readonly #stream: Socket;
   readonly #time: TimeSource;
   readonly #onError: (error: unknown) => void;
   #session: Session | undefined;
@@ -37,8 +47,8 @@ export class Connection {
   #allowance = BURST_BYTES;
   #refilledAt: number;
   #cancelRefill: (() => void) | undefined;
-  #bytesRead = 0;
-  #hasSent = false;
+  #heardAt: number;
+  #cancelWatch: (() => void) | undefined;
   #silentChecks = 0;
   #isReceiving = true;
 
@@ -49,16 +59,26 @@ export class Connection {
     onError: (error: unknown) => void,
   ) {
     this.#socket = socket;
-    this.#stream = stream;
     this.#time = time;
     this.#onError = onError;
-    this.#refilledAt = time.epoch();
+    this.#refilledAt = this.#heardAt = time.epoch();
+    // The client's own pings and greetings are stuck behind its upload.
+    const heartbeat = metered(HEARTBEAT, time, () => this.#session?.heartbeat());
+    const announce = metered(BUSY, time, () => this.#session?.onBusy?.());
+    // Bytes count, not messages, so a slow link is not taken for a dead one.
+    stream.on("data", ({ length }: Buffer) => {
+      [this.#heardAt, this.#silentChecks] = [time.epoch(), 0];
+      heartbeat(length);
+      announce(length);
+    });
+    this.#watch(this.#heardAt);
     stream.on("drain", () => this.#onDrain?.());
     socket.on("error", () => socket.terminate());
     socket.on("ping", () => this.#charge(MIN_COST));
     socket.on("message", (data) => data instanceof Uint8Array && this.#receive(data));
     socket.on("close", () => {
       this.#cancelRefill?.();
+      this.#cancelWatch?.();
       this.#session?.close();
     });
   }
@@ -76,12 +96,16 @@ export class Connection {
   }
 
   send(bytes: Uint8Array): void {
-    this.#hasSent = true;
     if (this.isOpen) this.#socket.send(bytes);
   }
 
+  /** Whether the client's backlog is so long that messages which are not stored are dropped. */
+  get isLossy(): boolean {
+    return this.#socket.bufferedAmount >= LOSSY_BYTES;
+  }
+
   sendOrDrop(bytes: Uint8Array): void {
-    if (this.#socket.bufferedAmount < LOSSY_BYTES) this.send(bytes);
+    if (!this.isLossy) this.send(bytes);
   }
 
   /** Runs the connection's reads one at a time, each once the client has taken most of its backlog. */
@@ -106,17 +130,10 @@ export class Connection {
       });
   }
 
-  /** Call it every `CHECK_SECONDS`. It counts bytes, not messages, so a slow link is not taken for a dead one. */
+  /** Call it every `CHECK_SECONDS`. */
   check(): void {
-    const received = this.#stream.bytesRead - this.#bytesRead;
-    this.#bytesRead += received;
-    this.#silentChecks = received > 0 ? 0 : this.#silentChecks + 1;
-    // The client's own ping is stuck behind its upload.
-    if (received > 4 * MIN_COST && !this.#hasSent) this.#session?.heartbeat();
-    this.#hasSent = false;
     this.#session?.check?.();
-    if (this.#silentChecks >= DROP_AFTER) this.#socket.terminate();
-    else if (received === 0 && this.#silentChecks % PING_EVERY === 0) this.#socket.ping();
+    if ((this.#silentChecks += 1) > DROP_AFTER) this.#socket.terminate();
   }
 
   stopReceiving(): void {
@@ -126,6 +143,22 @@ export class Connection {
   close(code: number = CLOSE.invalid, reason: string = "invalid message"): void {
     this.stopReceiving();
     this.#socket.close(code, reason);
+  }
+
+  #watch(since: number): void {
+    const time = this.#time;
+    const ask = (): void => {
+      if (this.#heardAt > since) return this.#watch(this.#heardAt);
+      const askedAt = time.epoch();
+      const judge = (): void => {
+        // A paused socket is not being read.
+        if (this.#heardAt < askedAt && !this.#socket.isPaused) this.#session?.onSilent?.();
+        this.#watch(askedAt);
+      };
+      this.#socket.ping();
+      this.#cancelWatch = time.at(askedAt + ANSWER_WITHIN, judge, "deadline");
+    };
+    this.#cancelWatch = time.at(since + PING_AFTER, ask);
   }
 
   #receive(bytes: Uint8Array): void {
@@ -155,4 +188,22 @@ export class Connection {
     this.#socket.terminate();
     this.#onError(error);
   }
+}
+
+/** Returns a function that counts bytes, and runs the task whenever enough of them have come and enough time has passed. */
+function metered(
+  every: { readonly bytes: number; readonly seconds: number },
+  time: TimeSource,
+  task: () => void,
+): (bytes: number) => void {
+  let [count, ranAt, countedAt] = [0, -Infinity, -Infinity];
+  return (bytes) => {
+    const now = time.epoch();
+    // The pings of an idle client do not add up.
+    count = now > countedAt + CHECK_SECONDS ? bytes : count + bytes;
+    countedAt = now;
+    if (count < every.bytes || now < ranAt + every.seconds) return;
+    [count, ranAt] = [0, now];
+    task();
+  };
 }

@@ -54,12 +54,14 @@ export class Inboxes {
   }
 
   session(inbox: Inbox, connection: Connection): Session {
-    const heartbeat = (): void => connection.send(encodeFrame({ type: "pong" }));
+    const heartbeat = (): void => connection.send(encodeFrame({ type: "pong", isUnasked: true }));
     const receive = (bytes: Uint8Array): void => {
       const frame = readClientFrame(bytes);
       if (frame?.type === "join")
-        return connection.send(encodeFrame({ type: "welcome", version: LOG_VERSION }));
-      if (frame?.type === "ping") return heartbeat();
+        return connection.send(
+          encodeFrame({ type: "welcome", version: LOG_VERSION, watches: true }),
+        );
+      if (frame?.type === "ping") return connection.send(encodeFrame({ type: "pong" }));
       if (frame?.type !== "append" || frame.channel !== inbox.channel) return connection.close();
       const answer = (outcome: Outcome): void => {
         this.#answeredAt.set(connection, this.#context.time.epoch());

@@ -1,31 +1,50 @@
 /** The server's side of the log protocol. */
 import { LOG_VERSION, encodeFrame, readClientFrame } from "../network/log/log-frames.ts";
 import type { ClientFrame, Outcome, ServerFrame } from "../network/log/log-frames.ts";
-import type { RelayTopic } from "../network/relay-client.ts";
+import { piecesOf } from "../network/pieces.ts";
+import type { Notices, RelayTopic } from "../network/relay-client.ts";
 import type { Channels, Reading } from "./channels.ts";
 import type { Session } from "./connection.ts";
+
+/** At 32 kbit/s, a piece takes two seconds. */
+const PIECE_BYTES = 8192;
 
 export class LogSession implements Session {
   readonly #channels: Channels;
   readonly #subscriptions = new Map<number, Partial<Reading & RelayTopic>>();
+  /** By the id of a subscription to a topic. */
+  readonly #notices = new Map<number, Notices>();
+  readonly #takesPieces: boolean;
 
-  constructor(channels: Channels) {
+  constructor(channels: Channels, { takesPieces = false }: Extract<ClientFrame, { type: "join" }>) {
     this.#channels = channels;
-    this.#send({ type: "welcome", version: LOG_VERSION });
+    this.#takesPieces = takesPieces;
+    this.#send({ type: "welcome", version: LOG_VERSION, watches: true });
   }
 
   receive(bytes: Uint8Array): void {
     const frame = readClientFrame(bytes);
     if (frame === undefined || frame.type === "join") this.#channels.connection.close();
-    else if (frame.type === "ping") this.heartbeat();
+    else if (frame.type === "ping") this.#send({ type: "pong" });
     else this.#answer(frame);
   }
 
   heartbeat(): void {
-    this.#send({ type: "pong" });
+    this.#send({ type: "pong", isUnasked: true });
+  }
+
+  onBusy(): void {
+    this.#publish("busy");
+  }
+
+  onSilent(): void {
+    this.#publish("silent");
+    // If the client was only suspended, it learns that the others have given it up.
+    for (const [id, { silent }] of this.#notices) this.#forward(id, silent);
   }
 
   close(): void {
+    this.#publish("closed");
     for (const id of this.#subscriptions.keys()) this.#stop(id);
   }
 
@@ -45,12 +64,13 @@ export class LogSession implements Session {
           ),
         );
       case "listen":
-        return this.#add(
+        this.#add(
           id,
           channels.listen(frame.channel, frame.address ?? "", (message) =>
-            channels.connection.sendOrDrop(encodeFrame({ type: "message", id, message })),
+            this.#forward(id, message),
           ),
         );
+        return void (frame.notices && this.#notices.set(id, frame.notices));
       case "more":
         return this.#subscriptions.get(id)?.more?.();
       case "publish":
@@ -68,9 +88,22 @@ export class LogSession implements Session {
   #stop(id: number): void {
     this.#subscriptions.get(id)?.close?.();
     this.#subscriptions.delete(id);
+    this.#notices.delete(id);
+  }
+
+  #publish(kind: keyof Notices): void {
+    for (const [id, notices] of this.#notices)
+      this.#subscriptions.get(id)?.publish?.(notices[kind]);
+  }
+
+  #forward(id: number, message: Uint8Array): void {
+    if (!this.#channels.connection.isLossy) this.#send({ type: "message", id, message });
   }
 
   #send(frame: ServerFrame): void {
-    this.#channels.connection.send(encodeFrame(frame));
+    const [{ connection }, bytes] = [this.#channels, encodeFrame(frame)];
+    if (!this.#takesPieces || bytes.length <= PIECE_BYTES) return connection.send(bytes);
+    for (const message of piecesOf(bytes, PIECE_BYTES))
+      connection.send(encodeFrame({ type: "piece", message }));
   }
 }

@@ -125,6 +125,7 @@ function followPeers(database: Database, { readers }: Logs, topics: Topics): Pro
     },
     onReconnect: () => {
       for (const reader of readers.all()) reader.wake();
+      topics.reportGap();
     },
     onBroadcast: (text) => topics.receive(text),
   });

@@ -50,6 +50,12 @@ export class Topics {
     if (listeners.length > 0) this.#deliver(listeners, Buffer.from(base64, "base64"), to);
   }
 
+  /** Tells the listeners, by an empty message, that broadcasts may have been lost. Idle devices would not notice. */
+  reportGap(): void {
+    for (const { address, deliver } of this.#listeners.all())
+      if (address !== "") deliver(new Uint8Array());
+  }
+
   /** Returns whether the message has reached its only recipient. */
   #deliver(listeners: readonly Listener[], message: Uint8Array, to: string): boolean {
     const named = listeners.filter(({ address }) => to === "" || address === to);

@@ -33,7 +33,12 @@ import { batches } from "./batches.ts";
 
 export interface ReplicatorOptions {
   /** Repeats the comparison, which is what finds events that were lost on the way. */
-  readonly every?: { readonly time: TimeSource; readonly epochs: number };
+  readonly every?: {
+    readonly time: TimeSource;
+    readonly epochs: number;
+    /** Asked before each repetition. Return false to skip it, as when the two sets are known to be equal. */
+    readonly isDue?: () => boolean;
+  };
 }
 
 export interface Replicator {
@@ -128,9 +133,9 @@ class PeerReplicator implements Replicator {
   }
 
   #repeat(every: NonNullable<ReplicatorOptions["every"]>): void {
-    const { time, epochs } = every;
+    const { time, epochs, isDue } = every;
     this.#cancelTimer = time.at(time.epoch() + epochs, () => {
-      this.reconcile();
+      if (isDue?.() ?? true) this.reconcile();
       this.#repeat(every);
     });
   }

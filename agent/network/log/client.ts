@@ -62,11 +62,18 @@ export class WebSocketLogClient implements LogClient {
         }
       },
       onDrop: () => this.#onIdle(),
+      onSilence: (ms) => {
+        for (const { onSilence } of this.#topics.values()) onSilence?.(ms);
+      },
     });
   }
 
   isConnected(): boolean {
     return this.#socket.state === "open";
+  }
+
+  isCongested(): boolean {
+    return this.#socket.isCongested;
   }
 
   revive(): void {
@@ -97,7 +104,8 @@ export class WebSocketLogClient implements LogClient {
 
   topic(channel: string, listener: TopicListener): RelayTopic {
     const id = (this.#lastId += 1);
-    this.#start(id, valid({ type: "listen", id, channel, address: listener.address }));
+    const { address, notices } = listener;
+    this.#start(id, valid({ type: "listen", id, channel, address, notices }));
     this.#topics.set(id, listener);
     return {
       publish: (message, to) => {
@@ -105,6 +113,8 @@ export class WebSocketLogClient implements LogClient {
         if (this.#socket.bufferedBytes < MAX_BUFFERED_BYTES)
           this.#afterWriting(() => this.#socket.send(frame));
       },
+      isWatched: () => notices !== undefined && this.#socket.isWatched,
+      isCongested: () => this.isCongested(),
       close: () => {
         this.#topics.delete(id);
         this.#afterWriting(() => this.#stop(id));

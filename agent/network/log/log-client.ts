@@ -36,6 +36,8 @@ export interface LogClient extends Pick<RelayClient, "isConnected" | "topic" | "
   readonly onConnect: (listener: () => void) => () => void;
   /** Connects again at once if the connection is down or silent. Call it when an answer is overdue. */
   readonly revive: () => void;
+  /** Whether the connection carries data, and answers wait behind it. Their absence then means nothing. */
+  readonly isCongested: () => boolean;
 }
 
 /** A client that also offers the log protocol, unless the server turns out to be an Automerge sync server. */

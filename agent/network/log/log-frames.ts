@@ -9,6 +9,7 @@ export const MAX_MESSAGE_BYTES: number = 1024 * 1024;
 export const MAX_WIRE_BYTES: number = 2 * MAX_MESSAGE_BYTES;
 
 const MAX_DEPTH = 32;
+const MAX_NOTICE_BYTES = 256;
 
 const id = v.pipe(v.number(), v.safeInteger());
 const name = v.pipe(v.string(), v.regex(/^[\w-]{1,64}$/));
@@ -16,6 +17,13 @@ const cursor = v.pipe(v.string(), v.regex(/^(?:\d{1,15}:[\w-]{22})?$/));
 const message = v.custom<Uint8Array>(
   (value) => value instanceof Uint8Array && value.length <= MAX_MESSAGE_BYTES,
 );
+const notice = v.pipe(
+  message,
+  v.check(({ length }) => length <= MAX_NOTICE_BYTES),
+);
+const notices = v.optional(v.object({ busy: notice, closed: notice, silent: notice }));
+/** Version 0.2 sends none of these, and ignores them. */
+const flag = v.optional(v.boolean());
 const lifetime = v.picklist(["retention", "until-truncated", "permanent"]);
 
 const clientFrame = v.variant("type", [
@@ -24,11 +32,11 @@ const clientFrame = v.variant("type", [
   v.object({ type: v.literal("ping") }),
   v.object({ type: v.literal("read"), id, channel: name, cursor }),
   v.object({ type: v.literal("more"), id }),
-  v.object({ type: v.literal("listen"), id, channel: name, address: v.optional(name) }),
+  v.object({ type: v.literal("listen"), id, channel: name, address: v.optional(name), notices }),
   v.object({ type: v.literal("stop"), id }),
   v.object({ type: v.literal("truncate"), id, channel: name, cursor }),
   // Also a valid greeting for an Automerge sync server, which answers `peer` instead of `welcome`.
-  v.object({ type: v.literal("join"), senderId: name, logVersion: id }),
+  v.object({ type: v.literal("join"), senderId: name, logVersion: id, takesPieces: flag }),
 ]);
 
 const serverFrame = v.variant("type", [
@@ -46,8 +54,12 @@ const serverFrame = v.variant("type", [
     outcome: v.picklist(["done", "quota", "unavailable"]),
   }),
   v.object({ type: v.literal("message"), id, message }),
-  v.object({ type: v.literal("pong") }),
-  v.object({ type: v.literal("welcome"), version: id }),
+  // Part of a long frame, for a client that takes pieces.
+  v.object({ type: v.literal("piece"), message }),
+  // An unasked one says that an upload is arriving.
+  v.object({ type: v.literal("pong"), isUnasked: flag }),
+  // A relay that watches publishes notices, and shows the progress of every long frame.
+  v.object({ type: v.literal("welcome"), version: id, watches: flag }),
   v.object({ type: v.literal("peer") }),
 ]);
 

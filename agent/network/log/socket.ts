@@ -3,6 +3,7 @@ import type { RandomBytes } from "../../../dsl/action.ts";
 import { toHex } from "../../../runtime/crypto/hash.ts";
 import { newerFormat } from "../../../runtime/format.ts";
 import type { TimeSource } from "../../../runtime/time/time-source.ts";
+import { Assembler } from "../pieces.ts";
 import { ReconnectingSocket } from "../reconnecting-socket.ts";
 import type { ConnectionLoss } from "../reconnecting-socket.ts";
 import { relayUnreachable } from "../relay-errors.ts";
@@ -24,11 +25,14 @@ interface Listener {
   readonly onOpen: () => void;
   readonly onFrame: (frame: ServerFrame) => void;
   readonly onDrop: () => void;
+  /** A relay that watches has been silent for so long, although it was asked. */
+  readonly onSilence: (ms: number) => void;
 }
 
-const PING_MS = 10_000;
-/** In ping intervals. */
-const [CONNECT_PATIENCE, MIN_PATIENCE, MAX_PATIENCE] = [2, 3, 48];
+const INTERVAL_MS = 5000;
+/** In intervals. Only a relay that watches shows progress soon enough for a single interval to answer in. */
+const [PING_EVERY, WATCHED_PING_EVERY] = [2, 5];
+const [CONNECT_PATIENCE, MIN_PATIENCE, MAX_PATIENCE] = [4, 6, 96];
 const [MIN_RETRY_MS, MAX_RETRY_MS] = [100, 4000];
 const REPORT_AFTER_MS = 15_000;
 const SILENT_AFTER_MS = 1000;
@@ -40,6 +44,13 @@ export class LogSocket {
   readonly #listener: Listener;
   #socket: ReconnectingSocket;
   #heardAt = -Infinity;
+  #progressAt = -Infinity;
+  #pingedAt = -Infinity;
+  #unansweredPings = 0;
+  /** Since the last frame was sent; with a relay that does not watch, since the last ping. */
+  #quietIntervals = 0;
+  #watches = false;
+  readonly #assembler = new Assembler();
   #isClosed = false;
   #patience = MIN_PATIENCE;
   /** When the current outage is to be reported; `Infinity` once it has been. */
@@ -51,11 +62,22 @@ export class LogSocket {
     this.#socket = this.#dial();
   }
 
+  get isWatched(): boolean {
+    return this.state === "open" && this.#watches;
+  }
+
+  /** Data is moving in one direction or the other, and a ping waits behind it. */
+  get isCongested(): boolean {
+    const isMoving = this.#options.clock.epoch() < this.#progressAt + INTERVAL_MS;
+    return this.state === "open" && isMoving && this.#unansweredPings > 0;
+  }
+
   /** Connects again at once, unless the connection is being opened or is in use. */
   revive(): void {
-    const isSilent = this.#options.clock.epoch() >= this.#heardAt + SILENT_AFTER_MS;
-    const isDead = this.state === "open" && isSilent && this.bufferedBytes === 0;
-    if (this.#isClosed || (this.state !== "down" && !isDead)) return;
+    const silence = this.#options.clock.epoch() - this.#heardAt;
+    const isInUse = silence < SILENT_AFTER_MS || this.bufferedBytes > 0 || this.isCongested;
+    if (this.#isClosed || this.state === "connecting" || (this.state === "open" && isInUse)) return;
+    if (this.isWatched) this.#listener.onSilence(silence);
     this.#socket.close();
     this.state = "connecting";
     this.#socket = this.#dial();
@@ -67,7 +89,7 @@ export class LogSocket {
       url,
       settings: OPTIONS,
       time: clock,
-      pingInterval: PING_MS,
+      pingInterval: INTERVAL_MS,
       patience: () => (this.state === "open" ? this.#patience : CONNECT_PATIENCE),
       backoff: (failures) => {
         const [jitter = 0] = random(1);
@@ -76,13 +98,15 @@ export class LogSocket {
         );
       },
       greeting: () =>
-        encodeFrame({ type: "join", senderId: toHex(random(8)), logVersion: LOG_VERSION }),
-      ping: () => this.send({ type: "ping" }),
-      onMessage: (bytes) => {
-        const frame = readServerFrame(bytes);
-        if (frame !== undefined) this.#receive(frame);
-        return frame !== undefined;
-      },
+        encodeFrame({
+          type: "join",
+          senderId: toHex(random(8)),
+          logVersion: LOG_VERSION,
+          takesPieces: true,
+        }),
+      ping: (silentIntervals) => this.#keepAlive(silentIntervals),
+      onProgress: () => this.#noteProgress(),
+      onMessage: (bytes) => this.#read(bytes),
       onLoss: (loss) => this.#lost(loss),
     });
   }
@@ -93,6 +117,7 @@ export class LogSocket {
 
   /** The frame is dropped while there is no connection. */
   send(frame: ClientFrame): void {
+    if (this.#watches) this.#quietIntervals = 0;
     if (this.state === "open") this.#socket.send(encodeFrame(frame));
   }
 
@@ -102,13 +127,55 @@ export class LogSocket {
     this.#down();
   }
 
+  /** Each end must hear from the other. Any frame will do, so a connection in use needs no pings. */
+  #keepAlive(silentIntervals: number): void {
+    this.#quietIntervals += 1;
+    if (this.#quietIntervals >= this.#pingEvery() || silentIntervals === WATCHED_PING_EVERY)
+      this.#ping();
+    if (silentIntervals === MIN_PATIENCE) this.#noteSilence();
+  }
+
+  #pingEvery(): number {
+    return this.#watches ? WATCHED_PING_EVERY : PING_EVERY;
+  }
+
+  #ping(): void {
+    [this.#pingedAt, this.#quietIntervals] = [this.#options.clock.epoch(), 0];
+    this.#unansweredPings += 1;
+    this.send({ type: "ping" });
+  }
+
+  /** The ping shows whether there is a queue. It also keeps a hidden tab heard, which the relay's pings cannot reach now. */
+  #noteProgress(): void {
+    const now = (this.#progressAt = this.#heardAt = this.#options.clock.epoch());
+    const pause = this.#unansweredPings > 0 ? PING_EVERY * INTERVAL_MS : SILENT_AFTER_MS;
+    if (now >= this.#pingedAt + pause) this.#ping();
+  }
+
+  #noteSilence(): void {
+    if (this.isWatched) this.#listener.onSilence(MIN_PATIENCE * INTERVAL_MS);
+  }
+
+  /** Returns whether the frame was valid. */
+  #read(bytes: Uint8Array): boolean {
+    const frame = readServerFrame(bytes);
+    if (frame?.type === "piece") {
+      const whole = this.#assembler.add(frame.message);
+      return whole === undefined || this.#read(whole);
+    }
+    if (frame !== undefined) this.#receive(frame);
+    return frame !== undefined;
+  }
+
   #receive(frame: ServerFrame): void {
     this.#heardAt = this.#options.clock.epoch();
     if (this.state === "open") {
       // A greeting alone does not reset the back-off: the relay may close the connection right after it.
       if (frame.type === "pong" || frame.type === "result") this.#socket.failures = 0;
-      if (frame.type === "pong") this.#patience = Math.max(MIN_PATIENCE, this.#patience - 1);
-      this.#listener.onFrame(frame);
+      if (frame.type !== "pong") return this.#listener.onFrame(frame);
+      if (frame.isUnasked === true) return this.#noteProgress();
+      this.#unansweredPings = Math.max(0, this.#unansweredPings - 1);
+      this.#patience = Math.max(MIN_PATIENCE, this.#patience - this.#pingEvery());
     } else if (frame.type === "peer") {
       this.close();
       this.#options.onAutomerge();
@@ -118,15 +185,18 @@ export class LogSocket {
         return this.#fail(newerFormat("the relay's greeting", frame.version));
       }
       this.state = "open";
+      [this.#watches, this.#unansweredPings] = [frame.watches === true, 0];
       this.#reportAt = undefined;
       this.#listener.onOpen();
     }
   }
 
   #lost({ cause, closed }: ConnectionLoss): void {
-    // One large message on a slow link looks like silence, so the next connection waits longer.
-    if (closed === undefined && this.state === "open")
+    if (closed === undefined && this.state === "open") {
+      this.#noteSilence();
+      // The link may only be very slow, so the next connection waits longer.
       this.#patience = Math.min(2 * this.#patience, MAX_PATIENCE);
+    }
     const isRefused = closed?.code === CLOSE.revoked || closed?.code === CLOSE.subscriptions;
     if (isRefused) this.#reportAt ??= 0;
     this.#fail(relayUnreachable(this.#options.url, isRefused ? closed.reason : cause));

@@ -1,16 +1,19 @@
 /**
- * Where devices that are there at the same time find each other: each says now and then that it is there, and has a
- * channel to each other one, which the relay carries.
+ * Where devices that are there at the same time find each other. Each has a channel to each other one, which the relay
+ * carries.
+ *
+ * A relay that watches its connections publishes a notice when one ends or goes silent, so its devices say nothing while
+ * they are idle. Any other device says regularly that it is there, and is answered.
  */
 import type { RandomBytes } from "../../../dsl/action.ts";
 import { toHex } from "../../../runtime/crypto/hash.ts";
 import { encode, readCbor } from "../../../runtime/value/cbor.ts";
-import { boolean, bytes, fits, optional, record } from "../../../runtime/schema.ts";
+import { boolean, bytes, fits, optional, record, text } from "../../../runtime/schema.ts";
 import type { Channel } from "../../../runtime/sync/channel.ts";
 import { MAX_FRAME_BYTES } from "../../../runtime/sync/sync-frames.ts";
 import { Inbox } from "../../../runtime/sync/inbox.ts";
 import type { TimeSource } from "../../../runtime/time/time-source.ts";
-import type { RelayClient, RelayTopic } from "../relay-client.ts";
+import type { Notices, RelayClient, RelayTopic } from "../relay-client.ts";
 import type { Room } from "./room.ts";
 import { newerReporter } from "../../../runtime/value/newer-message.ts";
 
@@ -31,6 +34,8 @@ export interface MeetingOptions {
 const EVERY = 5;
 /** Who has said nothing while this device said so often that it is there is gone: its own sleep does not count. */
 const GONE_AFTER = 6;
+/** Epochs in which a device that is reported silent can answer, on a new connection. */
+const GRACE = 4;
 /** Nobody who has got hold of the room's secret is to fill this device's memory. */
 const MOST = 128;
 /** Channels to one peer between two announcements. Crossing open and close messages would otherwise echo for ever. */
@@ -43,7 +48,10 @@ interface Call {
   readonly from: Uint8Array;
   readonly to?: Uint8Array | undefined;
   readonly message?: Uint8Array | undefined;
+  /** `false` says that the relay watches the sender. Version 0.2 and earlier would drop a message with a new field for that. */
   readonly isOver?: boolean | undefined;
+  /** In a notice: what has become of the sender's connection. */
+  readonly lost?: string | undefined;
 }
 
 const call = record<Call>({
@@ -51,6 +59,7 @@ const call = record<Call>({
   to: optional(bytes(NAME_BYTES)),
   message: optional(bytes({ max: 2 * MAX_FRAME_BYTES })),
   isOver: optional(boolean()),
+  lost: optional(text()),
 });
 const LIMITS = { maxBytes: 3 * MAX_FRAME_BYTES, maxDepth: 1 };
 
@@ -58,8 +67,13 @@ interface Other {
   readonly inbox: Inbox;
   /** Tells it, too. */
   readonly close: () => void;
-  /** How often this device has said that it is there since the other was heard. */
+  /** Rounds since the other was heard, or was last known to be watched. */
   unheard: number;
+  /** Whether a notice would come if it were gone. */
+  isWatched: boolean;
+  /** When the first message was sent to it since it was heard. */
+  askedAt?: number | undefined;
+  cancelGrace?: (() => void) | undefined;
 }
 
 export class Meeting {
@@ -72,6 +86,7 @@ export class Meeting {
   readonly #others = new Map<string, Other>();
   readonly #attempts = new Map<string, number>();
   #greetedAt = 0;
+  #owesGreeting = true;
   #cancelTimer: () => void = () => undefined;
 
   constructor(options: MeetingOptions) {
@@ -81,6 +96,11 @@ export class Meeting {
       address: toHex(this.#own),
       onMessage: this.#hear,
       onConnect: this.#arrive,
+      notices: this.#notices(),
+      onSilence: (ms) => {
+        const left = GONE_AFTER * EVERY - Math.ceil(ms / (options.time.epochMs ?? 1000));
+        for (const other of this.#others.values()) this.#expect(other, Math.max(0, left) + GRACE);
+      },
     });
     this.#sayHello();
   }
@@ -91,51 +111,101 @@ export class Meeting {
     this.#topic.close();
   }
 
-  /** What was said before there was a relay to carry it, nobody has heard. */
+  /** With short epochs, greetings show sooner than the relay that a device is gone. */
+  #notices(): Notices | undefined {
+    if ((this.#options.time.epochMs ?? 1000) < 1000) return undefined;
+    return {
+      busy: this.#seal({ isOver: false }),
+      closed: this.#seal({ lost: "closed" }),
+      silent: this.#seal({ lost: "silent" }),
+    };
+  }
+
+  #isWatched(): boolean {
+    return this.#topic.isWatched?.() === true;
+  }
+
+  /** Behind a queue, this device hears greetings too late to answer them. */
+  #mustGreet(): boolean {
+    return !this.#isWatched() || this.#topic.isCongested?.() === true;
+  }
+
   readonly #arrive = (): void => {
     this.#options.onConnect?.();
-    this.#say({});
+    this.#callRoll();
   };
 
-  /** Now, and again from time to time. */
+  /** Greetings and notices may have been lost, in both directions. */
+  #callRoll(): void {
+    for (const other of this.#others.values()) other.isWatched = false;
+    this.#greet();
+  }
+
+  /** One round: now, and again from time to time. */
   #sayHello(): void {
     const { time } = this.#options;
+    const [isWatched, isCongested] = [this.#isWatched(), this.#topic.isCongested?.() === true];
     this.#attempts.clear();
-    for (const other of this.#others.values())
-      if ((other.unheard += 1) > GONE_AFTER) other.inbox.close();
-    this.#greet();
+    for (const other of this.#others.values()) {
+      if (other.isWatched && isWatched) other.unheard = 1;
+      else if (!isCongested && (other.unheard += 1) > GONE_AFTER) other.inbox.close();
+      this.#owesGreeting ||= other.unheard > 2;
+    }
+    if (this.#owesGreeting || this.#mustGreet()) this.#greet();
     this.#cancelTimer = time.at(time.epoch() + EVERY, () => this.#sayHello());
   }
 
   #greet(): void {
-    this.#greetedAt = this.#options.time.epoch();
+    [this.#greetedAt, this.#owesGreeting] = [this.#options.time.epoch(), false];
     this.#say({});
   }
 
+  #seal(said: Omit<Call, "from">): Uint8Array {
+    return this.#options.room.seal(encode({ from: this.#own, ...said }));
+  }
+
   #say(said: Omit<Call, "from">): void {
-    this.#topic.publish(
-      this.#options.room.seal(encode({ from: this.#own, ...said })),
-      said.to && toHex(said.to),
-    );
+    const sealed = this.#seal(this.#isWatched() ? { isOver: false, ...said } : said);
+    this.#topic.publish(sealed, said.to && toHex(said.to));
+  }
+
+  /** Closes the channel unless the other is heard within so many epochs. */
+  #expect(other: Other, epochs: number): void {
+    const { time } = this.#options;
+    other.cancelGrace?.();
+    other.cancelGrace = time.at(time.epoch() + epochs, other.close, "deadline");
   }
 
   readonly #hear = (sealed: Uint8Array): void => {
+    if (sealed.length === 0) return this.#callRoll();
     const opened = this.#options.room.open(sealed);
     const reading = opened && readCbor(opened, LIMITS);
     if (reading?.ok !== true || !fits(call, reading.value)) return this.#reportNewer(opened);
-    const { from, to, message, isOver } = reading.value;
+    const { from, to, message, isOver, lost } = reading.value;
     const own = toHex(this.#own);
+    if (toHex(from) === own && lost !== undefined) return this.#callRoll();
     if (toHex(from) === own || (to !== undefined && toHex(to) !== own)) return;
-    // A hidden tab's timers fire once a minute, but its messages arrive on time.
-    if (this.#options.time.epoch() >= this.#greetedAt + 2 * EVERY) this.#greet();
     const known = this.#others.get(toHex(from));
+    if (lost !== undefined) return known && this.#miss(known, lost);
+    // A hidden tab's timers fire once a minute, but its messages arrive on time.
+    const isLate = this.#options.time.epoch() >= this.#greetedAt + 2 * EVERY;
+    if (isLate && this.#mustGreet()) this.#greet();
+    else if (this.#isWatched() && to === undefined && known !== undefined) this.#say({ to: from });
     if (isOver === true) return known?.inbox.close();
     // What was said to a channel that is closed is not for the next one.
     const other = known ?? (message === undefined ? this.#meet(from) : undefined);
+    this.#owesGreeting ||= other === undefined;
     if (other === undefined) return;
-    other.unheard = 0;
+    other.cancelGrace?.();
+    [other.unheard, other.isWatched, other.askedAt] = [0, isOver === false, undefined];
     if (message !== undefined) other.inbox.receive(message);
   };
+
+  #miss(other: Other, lost: string): void {
+    other.isWatched = false;
+    other.unheard ||= 1;
+    if (lost === "silent") this.#expect(other, GRACE);
+  }
 
   #meet(to: Uint8Array): Other | undefined {
     const attempts = this.#attempts.get(toHex(to)) ?? 0;
@@ -147,12 +217,23 @@ export class Meeting {
       if (this.#others.get(toHex(to)) === other) this.#say({ to, isOver: true });
       inbox.close();
     };
-    const other: Other = { inbox, close, unheard: 0 };
+    const other: Other = { inbox, close, unheard: 0, isWatched: false };
     this.#others.set(toHex(to), other);
     // So that it knows of this device before it hears more.
     this.#say({ to });
-    const channel = inbox.channel({ send: (message) => this.#say({ to, message }), close });
-    channel.onClose(() => this.#others.delete(toHex(to)));
+    const send = (message: Uint8Array): void => {
+      const now = this.#options.time.epoch();
+      // Its notice is lost if its process of the relay has crashed.
+      if (now >= (other.askedAt ??= now) + EVERY) other.isWatched = false;
+      this.#say({ to, message });
+    };
+    const channel = inbox.channel({ send, close });
+    channel.onClose(() => {
+      other.cancelGrace?.();
+      this.#others.delete(toHex(to));
+      // It may still be there, as after a handshake that came before its admission.
+      this.#owesGreeting = true;
+    });
     this.#options.found(channel);
     return other;
   }

@@ -11,6 +11,8 @@ interface InboxReaderOptions extends Pick<
   "access" | "time" | "clock" | "onError"
 > {
   readonly url: string;
+  /** The account's connection, if it leads to the same relay. A second one would double the idle traffic. */
+  readonly shared?: NegotiatedClient | undefined;
   readonly channel: string;
   /** Rejects if the message could not be stored. It is then read again later. */
   readonly take: (message: Uint8Array) => Promise<void>;
@@ -25,6 +27,7 @@ interface InboxReaderOptions extends Pick<
 type Page = LogPage & { readonly isBacklog: boolean };
 
 export class InboxReader {
+  readonly shared: NegotiatedClient | undefined;
   readonly #backlog: RelayBacklog;
   readonly #options: InboxReaderOptions;
   readonly #client: Promise<NegotiatedClient | void>;
@@ -35,15 +38,18 @@ export class InboxReader {
   /** Received, and not stored yet. */
   readonly #pages: Page[] = [];
   #unsubscribe: (() => void) | undefined;
+  readonly #stops: (() => void)[] = [];
   #cancelRetry: (() => void) | undefined;
   #isClosed = false;
   #connection: "first" | "later" | "caught-up" = "first";
 
   constructor(options: InboxReaderOptions) {
     this.#options = options;
+    this.shared = options.shared;
     const source = {
       isConnected: () => this.#logs?.isConnected() === true,
       isBehind: () => !this.#isCurrent || this.#pages.length > 0 || !source.isConnected(),
+      isCongested: () => !this.#isCurrent && this.#logs?.isCongested() === true,
       check: () => this.#read(),
       revive: () => this.#logs?.revive(),
     };
@@ -56,21 +62,25 @@ export class InboxReader {
     this.#backlog.close();
     this.#unsubscribe?.();
     this.#cancelRetry?.();
-    await (await this.#client)?.close();
+    const client = await this.#client;
+    for (const stop of this.#stops) stop();
+    if (client !== this.shared) await client?.close();
   }
 
   async #connect(): Promise<NegotiatedClient> {
     const { url, access } = this.#options;
     // The account's own connection reports an outage.
-    const client = await connectClient(url, { ...access, onError: () => undefined });
-    this.#logs = client.logs?.();
-    this.#logs?.onConnect(() => {
+    const client = await (this.shared ??
+      connectClient(url, { ...access, onError: () => undefined }));
+    const logs = (this.#logs = client.logs?.());
+    if (logs === undefined || this.#isClosed) return client;
+    const onConnect = (): void => {
       if (this.#connection === "caught-up") this.#connection = "later";
       this.#isCurrent = false;
       this.#backlog.noteConnection();
-    });
+    };
     this.#read();
-    if (this.#logs !== undefined && !this.#isClosed) reportRefusals(this.#logs, this.#options);
+    this.#stops.push(logs.onConnect(onConnect), reportRefusals(logs, this.#options));
     return client;
   }
 

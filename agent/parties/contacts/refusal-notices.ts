@@ -23,12 +23,12 @@ const ADVICE: Readonly<Record<InboxLimit, readonly [why: string, todo: string]>>
   quota: ["the account's quota was used up", `Ask ${RAISE}`],
 };
 
-/** Reads the notices until the connection closes, and deletes them. */
-export function reportRefusals(logs: LogClient, options: NoticeOptions): void {
+/** Reads the notices, and deletes them. Returns how to stop. */
+export function reportRefusals(logs: LogClient, options: NoticeOptions): () => void {
   const { url, time, onError } = options;
   const channel = refusalChannel(options.channel);
   const reportedAt = new Map<InboxLimit, number>();
-  logs.read(channel, "", ({ messages, cursor }) => {
+  return logs.read(channel, "", ({ messages, cursor }) => {
     if (messages.length > 0) logs.truncate(channel, cursor).catch(() => undefined);
     const texts = new Set(messages.map((message) => new TextDecoder().decode(message)));
     for (const limit of INBOX_LIMITS.filter((each) => texts.has(each))) {

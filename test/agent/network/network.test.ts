@@ -78,16 +78,19 @@ function pair() {
   const of = (id: string) => networkOf(device(id), { ledger: ledger(id), time: clock });
   const [here, there] = [of("alice"), of("bob")];
   const link = (way: Way, theirs = way) => {
-    const line = { isCut: false, isClosed: false };
+    const line = { isCut: false, isClosed: false, sent: 0 };
     const cuttable = (end: Channel): Channel => ({
       ...end,
-      send: (message) => (line.isCut ? undefined : end.send(message)),
+      send: (message) => {
+        line.sent += 1;
+        if (!line.isCut) end.send(message);
+      },
     });
     const [near, far] = inProcessChannel();
     near.onClose(() => (line.isClosed = true));
     here.add(cuttable(near), way);
     there.add(cuttable(far), theirs);
-    return line;
+    return Object.assign(line, { close: () => near.close() });
   };
   const pass = async (epochs: number): Promise<void> => {
     for (let left = epochs; left > 0; left -= 1) {
@@ -98,7 +101,7 @@ function pair() {
   const session = sessionOf(roster, { leader: "alice", crowd: ["bob"] });
   const tell = () => write(ledger("alice"), device("alice"), session, "Ask", { name: "Said" }, 1);
   const goBy = (way: Way) => until(() => here.wayTo("bob") === way && there.wayTo("alice") === way);
-  return { here, link, pass, tell, goBy, bobs: ledger("bob") };
+  return { here, there, link, pass, tell, goBy, bobs: ledger("bob") };
 }
 
 it("where a direct line is half-open, events go by the relay within eight epochs", async () => {
@@ -113,6 +116,82 @@ it("where a direct line is half-open, events go by the relay within eight epochs
   tell();
   await pass(8);
   expect([here.wayTo("bob"), bobs.size]).toEqual(["relayed", 1]);
+});
+
+/** Both lines, idle for long enough that the direct one is not trusted. */
+async function idlePair() {
+  const devices = pair();
+  const relayed = devices.link("relayed");
+  await devices.goBy("relayed");
+  const direct = devices.link("direct");
+  await devices.goBy("direct");
+  await devices.pass(40);
+  return { ...devices, relayed, direct };
+}
+
+it("idle lines carry nothing, and an event that is lost afterwards is still found", async () => {
+  const { relayed, direct, pass, tell, bobs } = await idlePair();
+  const sent = relayed.sent + direct.sent;
+  await pass(100);
+  expect(relayed.sent + direct.sent).toBe(sent);
+  direct.isCut = true;
+  tell();
+  await pass(1);
+  direct.isCut = false;
+  await pass(10);
+  expect([bobs.size, direct.isClosed]).toEqual([1, false]);
+});
+
+it.each([true, false])(
+  "a message arrives once after a direct line was idle (cut: %s)",
+  async (isCut) => {
+    const { here, there, direct, pass } = await idlePair();
+    const heard: string[] = [];
+    there.connect("alice").onMessage((message) => heard.push(message.join()));
+    direct.isCut = isCut;
+    for (const byte of [1, 2]) here.connect("bob").send(Uint8Array.of(byte));
+    await pass(5);
+    expect([heard, direct.isClosed]).toEqual([["1", "2"], isCut]);
+  },
+);
+
+it("an idle direct line does not keep a peer online that the relay has lost", async () => {
+  const { here, relayed, direct, pass } = await idlePair();
+  direct.isCut = true;
+  relayed.close();
+  await pass(3);
+  expect(here.connected).toEqual([]);
+});
+
+it("a direct line that takes a minute for a message stays open", async () => {
+  const { here, there, pass, goBy } = pair();
+  const [near, far] = inProcessChannel();
+  const queue: Uint8Array[] = [];
+  let isSlow = false;
+  here.add(
+    { ...near, send: (bytes) => (isSlow ? void queue.push(bytes) : near.send(bytes)) },
+    "direct",
+  );
+  there.add(far, "direct");
+  await goBy("direct");
+  await pass(1);
+  const lengths: number[] = [];
+  there.connect("alice").onMessage(({ length }) => lengths.push(length));
+  isSlow = true;
+  here.connect("bob").send(new Uint8Array(500_000));
+  for (let [second, carried] = [1, 0]; second <= 70; second += 1) {
+    for (
+      let next = queue[0];
+      next !== undefined && carried + next.length <= second * 8000;
+      next = queue[0]
+    ) {
+      carried += next.length;
+      near.send(next);
+      queue.shift();
+    }
+    await pass(1);
+  }
+  expect([lengths, here.wayTo("bob")]).toEqual([[500_000], "direct"]);
 });
 
 it("two devices that take different lines for the best hear each other", async () => {

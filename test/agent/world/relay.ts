@@ -182,6 +182,7 @@ export class MemoryRelay {
     this.#connections.add(connection);
     return {
       isConnected,
+      isCongested: () => false,
       onConnect: connection.connects.watch,
       revive: () => void (connection.deadUntil = -Infinity),
       append: (id, message, lifetime = "retention") =>

@@ -1,0 +1,91 @@
+/** What an idle device sends, and how soon it notices a peer that is gone. */
+import { expect, it } from "vitest";
+import { contact } from "../../../agent/index.ts";
+import { hear, protocolOf, say, scriptOf } from "../../runtime/scripts.ts";
+import { LinkedHomes } from "./links.ts";
+
+const SILENT = { up: 0, down: 0 };
+const question = protocolOf({
+  asker: scriptOf("asker", say("Ask", "well?"), hear("Answer", "asked")),
+  asked: scriptOf("asked", hear("Ask", "asker"), say("Answer", "yes")),
+});
+
+async function pair() {
+  const homes = await LinkedHomes.start();
+  const laptop = await homes.add("laptop");
+  const phone = await homes.add("phone", laptop.home);
+  await homes.pass(40);
+  homes.changes.length = 0;
+  const peers = (): number => [laptop, phone].flatMap(({ home }) => home.network.connected).length;
+  return { homes, laptop, phone, peers };
+}
+
+it("an idle device has one exchange in 25 s, whatever its peers, contacts and sessions", async () => {
+  const { homes, laptop, phone } = await pair();
+  const tablet = await homes.add("tablet", laptop.home);
+  const guardian = await homes.add("guardian", laptop.home, "guardian");
+  const shop = await homes.add("shop");
+  for (const asked of ["phone", contact(await shop.home.card())]) {
+    const options = {
+      participants: { asker: "laptop", asked },
+      params: {},
+      pace: 3600,
+    };
+    laptop.home.start(question, options).result.catch(() => undefined);
+  }
+  await homes.pass(60);
+  const links = [laptop, phone, tablet, guardian, shop].map(({ link }) => link);
+  for (const { counts } of links) [counts.packets, counts.bytes] = [0, 0];
+  homes.changes.length = 0;
+  await homes.pass(500);
+  const bytes = Math.max(...links.map(({ counts }) => counts.bytes));
+  console.info(`idle: a device exchanges ${(bytes / 500) * 86_400} bytes a day`);
+  expect(links.map(({ counts }) => counts.packets)).toEqual([40, 40, 40, 40, 40]);
+  expect([laptop.home.network.connected.length, homes.changes, homes.errors]).toEqual([3, [], []]);
+});
+
+it("both ends notice a link that goes silent within 35 s, and meet again", async () => {
+  const { homes, phone, peers } = await pair();
+  const waits = [];
+  for (const idle of [0, 5, 10, 15, 20]) {
+    const { packets } = phone.link.counts;
+    await homes.until(() => phone.link.counts.packets > packets);
+    await homes.pass(idle);
+    phone.link.rate = SILENT;
+    waits.push(await homes.until(() => peers() === 0));
+    phone.link.rate = { up: Infinity, down: Infinity };
+    expect(await homes.until(() => peers() === 2)).toBeLessThan(15);
+    await homes.pass(150);
+  }
+  console.info(`idle: a silent peer is noticed after ${waits.join(", ")} s`);
+  expect(Math.max(...waits)).toBeLessThan(35);
+});
+
+it("a peer whose connection closes for good is noticed within 30 s", async () => {
+  const { homes, laptop, phone } = await pair();
+  phone.link.cut();
+  phone.link.rate = SILENT;
+  expect(await homes.until(() => laptop.home.network.connected.length === 0)).toBeLessThanOrEqual(
+    30,
+  );
+});
+
+it("a peer stays online while its connection is replaced", async () => {
+  const { homes, phone } = await pair();
+  phone.link.cut();
+  phone.link.rate = SILENT;
+  await homes.pass(15);
+  phone.link.rate = { up: Infinity, down: Infinity };
+  await homes.pass(100);
+  expect([homes.changes, phone.link.counts.connections]).toEqual([[], 3]);
+});
+
+it("a call finds a peer that has been idle, at once", async () => {
+  const { homes, laptop, phone } = await pair();
+  await homes.pass(200);
+  const start = homes.time.epoch();
+  phone.home.handle(question, () => ({}));
+  const participants = { asker: "laptop", asked: "phone" };
+  const run = laptop.home.start(question, { participants, params: {} });
+  expect([await homes.run(run.result), homes.time.epoch() - start]).toEqual([{ text: "yes" }, 0]);
+});
