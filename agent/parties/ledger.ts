@@ -74,9 +74,12 @@ export function readEvents(encoded: readonly Uint8Array[]): readonly SignedEvent
 }
 
 /** The bytes of the first events that fit into one message. */
-export function firstBatch(events: readonly SignedEvent[]): Uint8Array[] {
+export function firstBatch(
+  events: readonly SignedEvent[],
+  maxBytes: number = 2 * EVENT_LIMITS.maxBytes,
+): Uint8Array[] {
   let size = 0;
-  const end = events.findIndex(({ bytes }) => (size += bytes.length) > 2 * EVENT_LIMITS.maxBytes);
+  const end = events.findIndex(({ bytes }) => (size += bytes.length) > maxBytes);
   return events.slice(0, end < 0 ? undefined : end).map(({ bytes }) => bytes);
 }
 

@@ -1,4 +1,5 @@
 /** Replicates a private ledger between two parties, over one connection after another. */
+import { EVENT_LIMITS } from "../../../runtime/event/envelope.ts";
 import type { SignedEvent } from "../../../runtime/event/envelope.ts";
 import { PartyLedger, firstBatch, readEvents } from "../ledger.ts";
 import type { Party } from "../../../runtime/parties/roster.ts";
@@ -75,7 +76,8 @@ export class Link {
   #sendAll(): void {
     this.#isFlushDue = false;
     do {
-      const events = firstBatch(this.#own.slice(this.#sent));
+      // No longer than one event can be: on a slow link, a browser hears nothing until a message is whole.
+      const events = firstBatch(this.#own.slice(this.#sent), EVENT_LIMITS.maxBytes);
       this.#sent += events.length;
       const hasMore = this.#sent < this.#own.length;
       const isDone = this.isDone && !hasMore;

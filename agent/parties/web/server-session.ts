@@ -146,8 +146,9 @@ export class ServerSession {
       const frame = readFrame(new Uint8Array(bytes));
       if (frame?.type !== "events" || !link.receive(frame))
         return this.#end("Rejected", "the client sent an invalid message");
+      // During a long upload, the client's pings wait behind its events.
+      if (frame.isDone || frame.events.length === 0 || time.epoch() > this.#heardAt) link.flush();
       this.#heardAt = time.epoch();
-      if (frame.isDone || frame.events.length === 0) link.flush();
     } catch {
       return this.#end("Rejected", "the client sent an unreadable message");
     }

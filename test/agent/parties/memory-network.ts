@@ -95,6 +95,16 @@ export class MemoryNetwork {
     return end !== undefined;
   }
 
+  /** Delivers so many of the delayed bytes, as a slow link does. */
+  carry(side: Side, bytes: number): void {
+    const end = this.#ends.find((each) => each.side === side && isWaiting(each));
+    const chunk = end?.inbox.shift();
+    if (end === undefined || chunk === undefined) return;
+    if (chunk !== null && chunk.length > bytes) end.inbox.unshift(chunk.subarray(bytes));
+    end.push(chunk?.subarray(0, bytes) ?? null);
+    if (chunk !== null && chunk.length < bytes) this.carry(side, bytes - chunk.length);
+  }
+
   /** Breaks every connection, and loses the bytes in flight. */
   drop(): void {
     for (const end of this.#ends.splice(0)) end.destroy();
