@@ -21,8 +21,8 @@ import type {
 
 import { AccountKeys } from "./keys.ts";
 import type { ApprovalOptions, CallOptions } from "./calls.ts";
-import { Counters } from "./operations/count.ts";
-import type { CountOptions } from "./operations/count.ts";
+import { respondToCounts } from "./operations/count-member.ts";
+import type { CountOptions, Counters } from "./operations/count.ts";
 import { Derivations } from "./operations/derive.ts";
 import type { DeriveOptions } from "./operations/derive.ts";
 import { Encryption } from "./operations/encrypt.ts";
@@ -39,8 +39,8 @@ import { loadInitiator } from "./operations/load-initiator.ts";
 import { Rewrap } from "./operations/rewrap.ts";
 import { Signing } from "./operations/sign.ts";
 import type { SignOptions } from "./operations/sign.ts";
-import { Tickets } from "./operations/tickets.ts";
-import type { TicketOptions } from "./operations/tickets.ts";
+import { supportRevocations } from "./operations/tickets-member.ts";
+import type { TicketOptions, Tickets } from "./operations/tickets.ts";
 import type {
   AccountDeviceOptions,
   OwnLockOptions,
@@ -90,10 +90,9 @@ export class AccountDevice {
   readonly #signing: Signing;
   readonly #derivations: Derivations;
   readonly #encryption: Encryption;
-  readonly #counters: Counters;
   readonly #linkEncryption: Encryption;
-  readonly #tickets: Tickets;
   readonly #rewrap: Rewrap;
+  #counters: Counters | undefined;
   #suspension: ProtocolError | undefined;
 
   constructor(options: AccountDeviceOptions) {
@@ -117,7 +116,7 @@ export class AccountDevice {
     this.keeper = keeper;
     this.shares = shares;
 
-    this.#locks = new Locks(context);
+    this.#locks = new Locks(context, loadInitiator);
     this.#locks.respond();
     this.#context = keyContext(context, this.#locks);
     contexts.set(this, this.#context);
@@ -130,10 +129,8 @@ export class AccountDevice {
     this.#derivations = new Derivations(context);
     this.#linkEncryption = new Encryption(context, rewrap, "link");
     respondToLinks(this.#context);
-    this.#counters = new Counters(context);
-    this.#counters.respond();
-    this.#tickets = new Tickets(context);
-    this.#tickets.respond();
+    respondToCounts(context);
+    supportRevocations(context);
 
     if (ledger.state.member(device.id) !== undefined) {
       agent.offerSealingKey().catch((error: unknown) => {
@@ -333,7 +330,8 @@ export class AccountDevice {
   /** Takes the next value of a named counter, or a range of values. A quorum of devices must be online. */
   async count(name: string, options?: CountOptions): Promise<CountedValues> {
     this.#recoveries.outcomes.requireNotReplaced("count");
-    return this.#counters.count(name, options);
+    const initiator = await loadInitiator();
+    return (this.#counters ??= new initiator.Counters(this.#context)).count(name, options);
   }
 
   /** Makes a signed, single-use offer to link with another account. Needs the `link` and `sig` keys. */
@@ -352,8 +350,8 @@ export class AccountDevice {
   }
 
   /** Issues a bearer token that shows this device's presence to any member. It replaces the device's previous one. */
-  issueTicket(options?: TicketOptions): Promise<Uint8Array> {
-    return this.#tickets.issue(options);
+  async issueTicket(options?: TicketOptions): Promise<Uint8Array> {
+    return (await this.#tickets()).issue(options);
   }
 
   /**
@@ -362,13 +360,13 @@ export class AccountDevice {
    * @throws ProtocolError `NotAdmitted` if the ticket is unknown, expired, replaced or revoked, or its device was
    *   removed
    */
-  checkTicket(ticket: Uint8Array, options?: CallOptions): Promise<PresenceTicket> {
-    return this.#tickets.check(ticket, options);
+  async checkTicket(ticket: Uint8Array, options?: CallOptions): Promise<PresenceTicket> {
+    return (await this.#tickets()).check(ticket, options);
   }
 
   /** Invalidates all tickets by bumping the session epoch, as a recovery does. A quorum of devices must be online. */
-  revokeTickets(options?: CallOptions): Promise<void> {
-    return this.#tickets.revoke(options);
+  async revokeTickets(options?: CallOptions): Promise<void> {
+    return (await this.#tickets()).revoke(options);
   }
 
   /**
@@ -389,6 +387,10 @@ export class AccountDevice {
 
   async #sponsor(): Promise<Sponsor> {
     return new (await loadInitiator()).Sponsor(this.#context, this.#recoveries);
+  }
+
+  async #tickets(): Promise<Tickets> {
+    return new (await loadInitiator()).Tickets(this.#context);
   }
 
   async #links(): Promise<Links> {

@@ -1,8 +1,17 @@
 /** Code that a page does not need in order to open a device. It is one module because each further one fragments a page's bundle. */
 export { nodeDisk } from "../../runtime/store/node-files.ts";
-export { KeyRequests, Links, PlanRunner, Sponsor } from "../account/operations/initiator.ts";
+export {
+  Counters,
+  KeyRequests,
+  Links,
+  PlanRunner,
+  Sponsor,
+  Tickets,
+  lockRefusal,
+} from "../account/operations/initiator.ts";
 export { openDataChannel } from "../network/data-channel.ts";
 export { listenForDevices } from "../network/listen.ts";
+export { dialDevice } from "../network/web-socket.ts";
 export { Contacts } from "./contacts.ts";
 export { DeviceInvitations } from "./invitations.ts";
 export { joinWithCode } from "./join.ts";

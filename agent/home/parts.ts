@@ -17,7 +17,6 @@ import { ROOM_KEY_BYTES } from "../network/place.ts";
 import { DeviceNetwork } from "../network/network.ts";
 import { connectRelay } from "../network/relay.ts";
 import type { RelayConnection } from "../network/relay.ts";
-import { dialDevice } from "../network/web-socket.ts";
 import { closeTimeoutMs } from "./drain.ts";
 import { readAccount, saveAccount, storeOf, upgradeAccount } from "./folder.ts";
 import type { Belonging } from "./folder.ts";
@@ -135,7 +134,8 @@ export async function openNetwork(
       ? async (signals: Signals, calls: boolean) =>
           (await loadOnDemand()).openDataChannel(signals, calls, options)
       : undefined;
-  const transports = { ...present({ address: listening?.address, findLine }), dial: dialDevice };
+  const dial = async (address: string) => (await loadNodeParts()).dialDevice(address);
+  const transports = { ...present({ address: listening?.address, findLine }), dial };
   const network = new DeviceNetwork({ ...options, ...transports, device, ledger, afterWriting });
   closers.unshift(
     () => network.close(),

@@ -10,7 +10,7 @@ import { respondTo } from "../context.ts";
 import type { AccountContext } from "../context.ts";
 import { AbandonedLocks } from "./abandoned.ts";
 import { OwnLocks } from "./held.ts";
-import { lockRefusal } from "./refusal.ts";
+import type * as refusal from "./refusal.ts";
 import type { OwnLock, OwnLockOptions } from "../options.ts";
 import { upgradedVoters } from "../voting.ts";
 
@@ -22,8 +22,10 @@ const MIN_LEASE = 4;
 export class Locks {
   readonly #context: AccountContext;
   readonly #held: OwnLocks;
+  readonly #loadRefusal: () => Promise<typeof refusal>;
 
-  constructor(context: AccountContext) {
+  constructor(context: AccountContext, loadRefusal: () => Promise<typeof refusal>) {
+    this.#loadRefusal = loadRefusal;
     this.#context = context;
     this.#held = new OwnLocks(context);
   }
@@ -94,9 +96,11 @@ export class Locks {
       inputs: { keeper },
       signal: call.signal,
     });
-    const { token, until } = await result.catch((error: unknown) => {
+    const { token, until } = await result.catch(async (error: unknown) => {
       const isRefusal = error instanceof ProtocolError && error.reason === "AbortStep";
-      throw isRefusal ? lockRefusal(this.#context, call, session.id, params) : error;
+      // A page that cannot load the explanation still learns of the refusal.
+      const loaded = isRefusal ? await this.#loadRefusal().catch(() => undefined) : undefined;
+      throw loaded?.lockRefusal(this.#context, call, session.id, params) ?? error;
     });
     return this.#held.add({ operation: params.operation, token, until });
   }

@@ -9,9 +9,9 @@ import { labelled, toHex } from "../../../runtime/crypto/hash.ts";
 import { epochsOf } from "../../../runtime/time/durations.ts";
 import { Call, voterIds } from "../calls.ts";
 import type { CallOptions } from "../calls.ts";
-import { respondTo } from "../context.ts";
 import type { AccountContext } from "../context.ts";
 import { silentVoters, upgradedVoters } from "../voting.ts";
+import { PREFIX } from "./count-member.ts";
 
 /** Options of `Home.count`. */
 export interface CountOptions extends CallOptions {
@@ -24,8 +24,6 @@ export interface CountOptions extends CallOptions {
   readonly lifetime?: number | Duration;
 }
 
-/** Marks the counters of this operation. An application that starts `countProtocol` itself also answers it itself. */
-const PREFIX = "61757261636e7472";
 const MAX_LIFETIME = 2 ** 20;
 
 export class Counters {
@@ -35,16 +33,6 @@ export class Counters {
 
   constructor(context: AccountContext) {
     this.#context = context;
-  }
-
-  respond(): void {
-    const { agent, keeper, device } = this.#context;
-    respondTo(this.#context, countProtocol, async (invitation) => {
-      const { params, participants } = invitation.session;
-      if (!params.relationship.startsWith(PREFIX)) return;
-      if (participants.counter === device.id) agent.decline(invitation, "the caller is gone");
-      else agent.join(invitation, { inputs: { keeper } });
-    });
   }
 
   async count(name: string, options: CountOptions = {}): Promise<CountedValues> {

@@ -9,6 +9,7 @@ import { Call, PEER_WAIT, voterIds } from "../calls.ts";
 import type { CallOptions } from "../calls.ts";
 import type { AccountContext } from "../context.ts";
 import { upgradedVoters } from "../voting.ts";
+import { missingVotes, voteToRevoke } from "./tickets-member.ts";
 
 /** Options of `Home.issueTicket`. */
 export interface TicketOptions extends CallOptions {
@@ -25,22 +26,6 @@ export class Tickets {
 
   constructor(context: AccountContext) {
     this.#context = context;
-  }
-
-  /** Supports another device's revocation. That needs no consent, since a device can always issue a new ticket. */
-  respond(): void {
-    const { reconciler, ledger, device } = this.#context;
-    reconciler.add({
-      kind: "revoke-tickets",
-      due: () => {
-        const to = ledger.state.sessionEpoch + 1;
-        const request = { session: ledger.account, step: "BumpSessionEpoch", iteration: to };
-        if (ledger.events(request).length === 0) return [];
-        const waitingFor = this.#missingVotes(to);
-        const run = waitingFor.includes(device.id) ? () => this.#vote(to) : undefined;
-        return [{ subject: `session epoch ${to}`, waitingFor, run }];
-      },
-    });
   }
 
   async issue(options: TicketOptions = {}): Promise<Uint8Array> {
@@ -108,26 +93,10 @@ export class Tickets {
     const needed = state.constitution.quorum;
     await upgradedVoters(context, call, { feature, voters: voterIds(context), needed });
     const to = state.sessionEpoch + 1;
-    await this.#vote(to);
-    const missing = (): readonly string[] => this.#missingVotes(to);
+    await voteToRevoke(context, to);
+    const missing = (): readonly string[] => missingVotes(context, to);
     if (!(await call.waitFor(() => state.sessionEpoch >= to, PEER_WAIT, missing)))
       throw call.unanswered("Timeout", missing(), needed);
-  }
-
-  #vote(to: number): Promise<unknown> {
-    return this.#context.keeper.vote(() => ({ type: "BumpSessionEpoch", payload: { to } }));
-  }
-
-  /** Votes count only under one constitution, so they are cast again after it changes. */
-  #missingVotes(to: number): readonly string[] {
-    const { ledger } = this.#context;
-    const votes = ledger
-      .events({ session: ledger.account, step: "BumpSessionEpoch", iteration: to })
-      .filter(
-        ({ authorization: by }) =>
-          by.kind === "vote" && by.constitution === ledger.state.constitution.hash,
-      );
-    return voterIds(this.#context).filter((id) => votes.every(({ author }) => author !== id));
   }
 }
 
