@@ -93,11 +93,12 @@ export class ReconnectingSocket {
     this.#silentIntervals = 0;
     socket.binaryType = "arraybuffer";
     // Node shows the bytes of a message that is not whole yet. A browser's WebSocket has no `once`.
-    socket.once?.("upgrade", ({ socket: stream }) =>
-      socket.once("open", () =>
-        stream.on("data", ({ length }) => isCurrent() && this.#count(length)),
-      ),
-    );
+    if ("once" in socket)
+      socket.once("upgrade", ({ socket: stream }) =>
+        socket.once("open", () =>
+          stream.on("data", ({ length }) => isCurrent() && this.#count(length)),
+        ),
+      );
     socket.addEventListener("open", () => reply(greeting()));
     socket.addEventListener("message", ({ data }) => {
       if (!isCurrent() || !(data instanceof ArrayBuffer)) return;

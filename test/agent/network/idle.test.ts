@@ -1,7 +1,10 @@
 /** What an idle device sends, and how soon it notices a peer that is gone. */
 import { expect, it } from "vitest";
 import { contact } from "../../../agent/index.ts";
+import type { TopicListener } from "../../../agent/network/relay-client.ts";
+import { seededEntropy } from "../../../runtime/crypto/entropy.ts";
 import { hear, protocolOf, say, scriptOf } from "../../runtime/scripts.ts";
+import { found } from "../../runtime/stage.ts";
 import { LinkedHomes } from "./links.ts";
 
 const SILENT = { up: 0, down: 0 };
@@ -10,8 +13,10 @@ const question = protocolOf({
   asked: scriptOf("asked", hear("Ask", "asker"), say("Answer", "yes")),
 });
 
-async function pair() {
+/** @param changes to the phone's listeners */
+async function pair(changes: Partial<TopicListener> = {}) {
   const homes = await LinkedHomes.start();
+  homes.alter = (id, listener) => (id === "phone" ? { ...listener, ...changes } : listener);
   const laptop = await homes.add("laptop");
   const phone = await homes.add("phone", laptop.home);
   await homes.pass(40);
@@ -78,6 +83,52 @@ it("a peer stays online while its connection is replaced", async () => {
   phone.link.rate = { up: Infinity, down: Infinity };
   await homes.pass(100);
   expect([homes.changes, phone.link.counts.connections]).toEqual([[], 3]);
+});
+
+it("a peer that leaves no notices, as version 0.2 does, stays online until it is silent", async () => {
+  const { homes, phone, peers } = await pair({ notices: undefined });
+  await homes.pass(200);
+  expect(homes.changes).toEqual([]);
+  phone.link.rate = SILENT;
+  expect(await homes.until(() => peers() === 0)).toBeLessThanOrEqual(35);
+});
+
+it("a peer whose notice was lost is noticed once it is needed", async () => {
+  const junk = Uint8Array.of(1);
+  const { homes, laptop, phone } = await pair({
+    notices: { busy: junk, closed: junk, silent: junk },
+  });
+  phone.link.rate = SILENT;
+  await homes.pass(100);
+  expect(laptop.home.network.connected).toEqual(["phone"]);
+  const participants = { asker: "laptop", asked: "phone" };
+  laptop.home.start(question, { participants, params: {} }).result.catch(() => undefined);
+  expect(await homes.until(() => laptop.home.network.connected.length === 0)).toBeLessThanOrEqual(
+    35,
+  );
+});
+
+it("devices meet and fall quiet after any series of outages", async () => {
+  const { homes, laptop, phone } = await pair();
+  const devices = [laptop, phone, await homes.add("tablet", laptop.home)];
+  const random = seededEntropy("outages");
+  for (let round = 0; round < 8; round += 1) {
+    for (let fault = 0; fault < 4; fault += 1) {
+      const [who = 0, how = 0, seconds = 0] = random(3);
+      const { link } = found(devices[who % 3]);
+      if (how & 4) link.cut();
+      link.rate = { up: how & 1 ? 0 : Infinity, down: how & 2 ? 0 : Infinity };
+      await homes.pass(seconds % 45);
+    }
+    for (const { link } of devices) link.rate = { up: Infinity, down: Infinity };
+    await homes.pass(40);
+    expect(devices.map(({ home }) => home.network.connected.length)).toEqual([2, 2, 2]);
+    // The relay pings a connection that a device has abandoned for three minutes.
+    await homes.pass(180);
+    for (const { link } of devices) link.counts.packets = 0;
+    await homes.pass(25);
+    expect(devices.map(({ link }) => link.counts.packets)).toEqual([2, 2, 2]);
+  }
 });
 
 it("a call finds a peer that has been idle, at once", async () => {

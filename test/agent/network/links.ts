@@ -10,6 +10,7 @@ import { PLATFORM, platformOf } from "../../../agent/home/platform.ts";
 import { Home, createAccount, joinAccount } from "../../../agent/index.ts";
 import { permanentLogs } from "../../../agent/network/connect.ts";
 import { WebSocketLogClient } from "../../../agent/network/log/client.ts";
+import type { TopicListener } from "../../../agent/network/relay-client.ts";
 import { SwitchingClient } from "../../../agent/network/switching-client.ts";
 import { systemEntropy, virtualClock } from "../../../runtime/index.ts";
 import type { Member } from "../../../runtime/index.ts";
@@ -95,6 +96,8 @@ export class LinkedHomes {
   /** Each change of a device's peers. */
   readonly changes: string[] = [];
   readonly clock = Object.assign(virtualClock(), { epochMs: 1 });
+  /** Changes what a device's listeners tell the relay. */
+  alter: (id: string, listener: TopicListener) => TopicListener = (_, listener) => listener;
   readonly #links: Link[] = [];
   #url = "";
 
@@ -171,7 +174,11 @@ export class LinkedHomes {
     const dial = (url: string) => {
       const settings = { clock, random: systemEntropy, onError, onAutomerge: () => undefined };
       const logs = new WebSocketLogClient({ ...settings, url: link.via(url) });
-      const client = new SwitchingClient(permanentLogs(logs, clock, onError));
+      const transport = permanentLogs(logs, clock, onError);
+      const client = new SwitchingClient({
+        ...transport,
+        topic: (name, listener) => transport.topic(name, this.alter(id, listener)),
+      });
       return Object.assign(client, { logs: () => logs });
     };
     return {
