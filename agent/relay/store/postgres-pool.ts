@@ -23,7 +23,8 @@ const GOODBYE_MS = 1000;
 
 /**
  * Set by a query, because PgBouncer refuses them as startup parameters. An older server skips those that it lacks. The
- * advisory lock marks the session as this pool's.
+ * advisory lock marks the session as this pool's. A plan that is cached while a table is nearly empty would scan all of it
+ * as it grows, so those scans are off; and so is JIT compilation, which their penalty in the planner would trigger.
  */
 const SESSION = `
   SELECT pg_try_advisory_lock_shared($1, $2), count(set_config(name, value, false))
@@ -31,6 +32,7 @@ const SESSION = `
     ('statement_timeout', '${STATEMENT_MS}'), ('idle_in_transaction_session_timeout', '${DEADLINE_MS}'),
     ('idle_session_timeout', '${2 * IDLE_MS}'), ('tcp_user_timeout', '${DEADLINE_MS + 2000}'),
     ('tcp_keepalives_idle', '4'), ('tcp_keepalives_interval', '1'), ('tcp_keepalives_count', '3'),
+    ('enable_seqscan', 'off'), ('jit', 'off'),
     ('synchronous_commit', replace(current_setting('synchronous_commit'), 'off', 'on'))
   ) AS wanted(name, value) USING (name)`;
 const END_OLD_SESSIONS = `

@@ -71,6 +71,15 @@ testWith(postgresBin)("every session has server-side deadlines, and durable comm
   expect(await ask(url, settings)).toEqual({ statement: "4s", idle: "5s", sync: "on" });
 });
 
+testWith(postgresBin)("a lookup uses its index even while the table is nearly empty", async () => {
+  const url = await (await postgres()).fresh();
+  await clientOf((await relayWith({ database: url })).url).append("c", bytesOf("one"));
+  await ask(url, "VACUUM ANALYZE aura_messages");
+  expect(await ask(url, "EXPLAIN SELECT FROM aura_messages WHERE digest = ''")).toEqual({
+    "QUERY PLAN": expect.stringContaining("aura_digests"),
+  });
+});
+
 testWith(postgresBin, findProgram("openssl"))("sslmode works as documented", async () => {
   const [server, port] = [await Postgres.create(), await freePort()];
   onTestFinished(() => server.remove());

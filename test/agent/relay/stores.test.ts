@@ -235,10 +235,13 @@ describe.each(stores)("operating on %s", (store, it) => {
     const admin = await openDatabase(one.folder, database, clock);
     const texts = Array.from({ length: 5000 }, (_, n) => `${n}`);
     for (const channel of ["c", "d"])
-      await admin.append(
-        texts.map((text) => newMessage("ada", channel, bytesOf(text), "retention")),
-        clock.epoch(),
-      );
+      for (let at = 0; at < texts.length; at += 250)
+        await admin.append(
+          texts
+            .slice(at, at + 250)
+            .map((text) => newMessage("ada", channel, bytesOf(text), "retention")),
+          clock.epoch(),
+        );
     await admin.close();
     const used = async () => (await one.credentials.list())[0]?.usedBytes ?? 0;
     const [full, seen] = [await used(), new Set<number>()];
