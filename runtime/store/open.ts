@@ -3,6 +3,7 @@
 import { ProtocolError } from "../../dsl/errors.ts";
 import { fileError } from "../../dsl/file-error.ts";
 import { DEVICE_ID, eventHash } from "../event/envelope.ts";
+import type { SignedEvent } from "../event/envelope.ts";
 import type { AccountRoster } from "../account/authority.ts";
 import type { KeepPolicy } from "../ledger/archive/finished.ts";
 import type { MemoryLedger } from "../ledger/memory.ts";
@@ -182,15 +183,7 @@ class FolderLedger {
       archive,
       roster,
       checkpoint: archive.checkpoint(),
-      store: (events) => {
-        try {
-          this.#log.append(events.map(({ bytes }) => bytes));
-        } catch (error) {
-          throw fileError("Storage", `the event could not be stored in ${folder}`, error);
-        }
-        for (const { session } of events) this.#uncopied.add(session);
-        if (upkeep !== undefined) this.#later(() => this.#checkpointIfDue(false));
-      },
+      store: (events) => this.#store(events),
     });
     this.ledger = ledger;
     this.#unadmitted = found.unadmitted ?? [];
@@ -252,6 +245,16 @@ class FolderLedger {
       this.#uncopied.delete(session);
     }
     this.#writeState(this.#kept);
+  }
+
+  #store(events: readonly SignedEvent[]): void {
+    try {
+      this.#log.append(events.map(({ bytes }) => bytes));
+    } catch (error) {
+      throw fileError("Storage", `the event could not be stored in ${this.#folder}`, error);
+    }
+    for (const { session } of events) this.#uncopied.add(session);
+    if (this.#upkeep !== undefined) this.#later(() => this.#checkpointIfDue(false));
   }
 
   #compacted(ids: readonly string[]): void {
