@@ -56,7 +56,8 @@ export class SqliteFile {
       if (isExclusive) this.exec("PRAGMA locking_mode = EXCLUSIVE");
       if (statSync(this.#path).size === 0) this.exec("PRAGMA auto_vacuum = INCREMENTAL");
       this.exec("PRAGMA journal_mode = WAL; PRAGMA synchronous = FULL");
-      this.#transaction(READ, () => this.#space.holdReserve());
+      // The first read creates the index file, which may take the reserve.
+      this.#transaction(READ, () => undefined);
     });
   }
 

@@ -63,6 +63,7 @@ export async function openSqlite(
     file.close();
     throw error;
   });
+  new DiskSpace(path).holdReserve();
   // No device is waiting yet. The relay also works if that fails.
   await file.convert().catch(() => undefined);
   return databaseOf(file, unlock);
