@@ -8,7 +8,7 @@ import { openDatabase } from "../../../agent/relay/store/open.ts";
 import { wallClock } from "../../../runtime/index.ts";
 import { findProgram, testWith } from "../../tools.ts";
 import { selfSigned } from "./certificate.ts";
-import { bytesOf, clientOf, relayWith, temporaryFolder } from "./harness.ts";
+import { bytesOf, clientOf, readAll, relayWith, temporaryFolder } from "./harness.ts";
 import { Postgres, postgresBin } from "./postgres.ts";
 
 let cluster: Promise<Postgres> | undefined;
@@ -106,4 +106,17 @@ testWith(postgresBin, findProgram("openssl"))("sslmode works as documented", asy
   await clientOf(relay.url).append("c", bytesOf("over TLS"));
   await relay.close();
   expect(relay.errors).toEqual([]);
+});
+
+testWith(postgresBin)("tells listeners when broadcasts may have been lost", async () => {
+  const cluster = await postgres();
+  const { url } = await relayWith({ database: await cluster.fresh() });
+  const [client, lengths] = [clientOf(url), new Array<number>()];
+  const onMessage = ({ length }: Uint8Array): void => void lengths.push(length);
+  client.topic("t", { address: "a", onMessage, onConnect: () => undefined });
+  await readAll(client, "t");
+  await cluster.query(
+    "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE pid <> pg_backend_pid() AND usename = 'aura' AND datname IS NOT NULL",
+  );
+  await expect.poll(() => lengths).toEqual([0]);
 });
