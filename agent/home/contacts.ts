@@ -230,8 +230,8 @@ export class Contacts {
       take: (bytes) => this.#sessions.receive(bytes),
       group: this.#backlogs,
       onRead: () => this.#reads.notify(),
-      onCaughtUp: (isReconnection) => {
-        for (const session of this.#sessions.open.values()) session.resynchronise(isReconnection);
+      onCaughtUp: () => {
+        for (const session of this.#sessions.open.values()) session.resynchronise();
       },
     });
   }

@@ -19,7 +19,7 @@ interface InboxReaderOptions extends Pick<
   /** Called when the backlog may have been read. */
   readonly onRead: () => void;
   /** Called once per connection, when its backlog is stored. The relay may have lost messages before it. */
-  readonly onCaughtUp: (isReconnection: boolean) => void;
+  readonly onCaughtUp: () => void;
   /** The backlogs of all inboxes, which this one joins. */
   readonly group: Set<RelayBacklog>;
 }
@@ -41,7 +41,7 @@ export class InboxReader {
   readonly #stops: (() => void)[] = [];
   #cancelRetry: (() => void) | undefined;
   #isClosed = false;
-  #connection: "first" | "later" | "caught-up" = "first";
+  #hasCaughtUp = false;
 
   constructor(options: InboxReaderOptions) {
     this.#options = options;
@@ -75,8 +75,7 @@ export class InboxReader {
     const logs = (this.#logs = client.logs?.());
     if (logs === undefined || this.#isClosed) return client;
     const onConnect = (): void => {
-      if (this.#connection === "caught-up") this.#connection = "later";
-      this.#isCurrent = false;
+      [this.#hasCaughtUp, this.#isCurrent] = [false, false];
       this.#backlog.noteConnection();
     };
     this.#read();
@@ -102,10 +101,9 @@ export class InboxReader {
     try {
       for (; this.#pages[0] !== undefined; this.#pages.shift()) await this.#take(this.#pages[0]);
       this.#backlog.update();
-      const connection = this.#connection;
-      if (!this.#isCurrent || this.#isClosed || connection === "caught-up") return;
-      this.#connection = "caught-up";
-      onCaughtUp(connection === "later");
+      if (!this.#isCurrent || this.#isClosed || this.#hasCaughtUp) return;
+      this.#hasCaughtUp = true;
+      onCaughtUp();
     } catch (error) {
       if (this.#isClosed) return;
       this.#unsubscribe?.();

@@ -80,11 +80,11 @@ export class OpenSession {
   }
 
   /** Makes up for messages that this device's relay may have lost, in both directions. */
-  resynchronise(isReconnection: boolean): void {
+  resynchronise(): void {
     if (this.isUnsolicited) return;
     for (const [to, outbox] of this.#outboxes) {
       const isGone = this.#hasEnded(to.id);
-      if (isReconnection && !isGone) outbox.repeat();
+      if (!isGone) outbox.repeat();
       // An end can arrive although earlier events were lost.
       if (!isGone || !this.#isOver()) outbox.request();
     }

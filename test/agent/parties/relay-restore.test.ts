@@ -105,6 +105,17 @@ describe.each([
   });
 });
 
+it("repeats an invitation that was lost before the sender had first read its own inbox", async () => {
+  const { world, open, order, finishes } = await market("relay.invalid", "relay.invalid");
+  const restore = world.relay.backup();
+  world.relay.stalled.add("relay.invalid");
+  await order();
+  restore();
+  world.relay.stalled.clear();
+  await open("shop");
+  await finishes();
+});
+
 it("waits on one connection for all sessions with a contact, without sending, until it answers", async () => {
   const { world, visit, order } = await market("ann.invalid", "shop.invalid");
   for (const item of ["tea", "milk"]) await order(item);
