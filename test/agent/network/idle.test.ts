@@ -5,6 +5,7 @@ import type { TopicListener } from "../../../agent/network/relay-client.ts";
 import { seededEntropy } from "../../../runtime/crypto/entropy.ts";
 import { hear, protocolOf, say, scriptOf } from "../../runtime/scripts.ts";
 import { found } from "../../runtime/stage.ts";
+import { World } from "../world/world.ts";
 import { LinkedHomes } from "./links.ts";
 
 const SILENT = { up: 0, down: 0 };
@@ -139,4 +140,16 @@ it("a call finds a peer that has been idle, at once", async () => {
   const participants = { asker: "laptop", asked: "phone" };
   const run = laptop.home.start(question, { participants, params: {} });
   expect([await homes.run(run.result), homes.time.epoch() - start]).toEqual([{ text: "yes" }, 0]);
+});
+
+it("an invitation keeps the connection that it shares, when the account moves to another relay", async () => {
+  const world = new World();
+  const laptop = await world.account(["laptop"]);
+  const { code, joined, withdraw } = await world.run(laptop.invite());
+  await world.run(laptop.moveRelay("ws://other.invalid"));
+  await world.pass(60);
+  await world.run(world.join("phone", code));
+  expect(await world.run(joined)).toBe("phone");
+  await world.run(withdraw());
+  expect(world.relay.hasClients("relay.invalid")).toBe(false);
 });

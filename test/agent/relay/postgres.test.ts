@@ -109,13 +109,13 @@ testWith(postgresBin, findProgram("openssl"))("sslmode works as documented", asy
 });
 
 testWith(postgresBin)("tells listeners when broadcasts may have been lost", async () => {
-  const cluster = await postgres();
-  const { url } = await relayWith({ database: await cluster.fresh() });
+  const server = await postgres();
+  const { url } = await relayWith({ database: await server.fresh() });
   const [client, lengths] = [clientOf(url), new Array<number>()];
   const onMessage = ({ length }: Uint8Array): void => void lengths.push(length);
   client.topic("t", { address: "a", onMessage, onConnect: () => undefined });
   await readAll(client, "t");
-  await cluster.query(
+  await server.query(
     "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE pid <> pg_backend_pid() AND usename = 'aura' AND datname IS NOT NULL",
   );
   await expect.poll(() => lengths).toEqual([0]);
