@@ -7,10 +7,9 @@ import { Assembler, piecesOf } from "./pieces.ts";
 /** The transport of a connection. A direct connection is preferred to one through the relay. */
 export type Way = "direct" | "relayed";
 
-/** What a message is about: its first byte says it. Version 0.2 and earlier ignore the last three. */
-export const [LEDGER, APPLICATION, ADDRESS, SIGNAL, PING, PONG, DIGEST, SAME, PIECE] = [
-  0, 1, 2, 3, 4, 5, 6, 7, 8,
-];
+/** What a message is about: its first byte says it. Version 0.2 and earlier ignore those above 5. */
+export const [LEDGER, APPLICATION, ADDRESS, SIGNAL, DIGEST, SAME] = [0, 1, 2, 3, 6, 7];
+const [PING, PONG, PIECE] = [4, 5, 8];
 
 /** A direct line is pinged so often, in epochs, and closed after so many pings without a word. `Meeting` watches the others. */
 const PING_EVERY = 2;
