@@ -1,5 +1,5 @@
 /** The command `aura relay`: runs a relay and manages its credentials. */
-import { existsSync, readFileSync } from "node:fs";
+import { readFileSync, statSync } from "node:fs";
 import { resolve } from "node:path";
 import { InvalidArgumentError, Option } from "commander";
 import type { Command } from "commander";
@@ -77,7 +77,7 @@ function addCredentialCommands(relay: Command, host: CommandHost): void {
   const manage = async <T>(work: (credentials: RelayCredentials) => Promise<T>): Promise<T> => {
     const flags = relay.opts<RelayFlags>();
     const folder = resolve(host.cwd, flags.folder);
-    if (flags.database === undefined && !existsSync(resolve(folder, SQLITE_FILE)))
+    if (flags.database === undefined && isMissing(resolve(folder, SQLITE_FILE)))
       throw invalid(
         `${folder} has no relay database`,
         "Pass the relay's --folder or --database, or run `aura relay` first",
@@ -125,6 +125,14 @@ function addCredentialCommands(relay: Command, host: CommandHost): void {
       ]);
       for (const line of aligned([["name", "state", "used", "quota"], ...rows])) host.out(line);
     });
+}
+
+function isMissing(path: string): boolean {
+  try {
+    return statSync(path, { throwIfNoEntry: false }) === undefined;
+  } catch (error) {
+    throw fileError("Storage", `${path} cannot be opened`, error);
+  }
 }
 
 function tlsOf(

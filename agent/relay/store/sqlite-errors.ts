@@ -5,9 +5,9 @@ import { errorCode } from "../../../runtime/store/node-host.ts";
 import { unusable } from "./database.ts";
 import type { Fault } from "./database.ts";
 
-export const DISK_FULL: Fault = {
+export const NO_ROOM_FOR_MESSAGES: Fault = {
   what: "the disk is full",
-  todo: "Free a few MB on that disk, or delete an account's messages with `aura relay revoke NAME --purge`",
+  todo: "Free space on that disk, or delete an account's messages with `aura relay revoke NAME --purge`",
 };
 export const REPLACED: Fault = {
   what: "the file was moved, replaced or deleted while it was open",
@@ -40,8 +40,16 @@ const FAULTS: ReadonlyMap<number, Fault> = new Map([
   ],
   [CORRUPT, { what: "it is damaged", todo: RESTORE }],
   [NOTADB, { what: "it is not a SQLite database", todo: RESTORE }],
-  [FULL, DISK_FULL],
+  [FULL, noRoomToWrite(0)],
 ]);
+
+/** A checkpoint may need as much space again as the log has. */
+export function noRoomToWrite(logBytes: number): Fault {
+  return {
+    what: "the disk is full",
+    todo: `Free ${Math.ceil(logBytes / 1e6) + 4} MB on that disk, and end any long read of the database by another program`,
+  };
+}
 
 export function isBusy(error: unknown): boolean {
   return resultCode(error) === BUSY;

@@ -11,7 +11,14 @@ import * as v from "valibot";
 import { getOrMake } from "../../../runtime/get-or-make.ts";
 import type { TimeSource } from "../../../runtime/time/time-source.ts";
 import { CLOSED, DEADLINE_MS, pause, unusable } from "./database.ts";
-import { DISK_FULL, REPLACED, isBusy, mayLackSpace, sqliteError } from "./sqlite-errors.ts";
+import {
+  NO_ROOM_FOR_MESSAGES,
+  REPLACED,
+  isBusy,
+  mayLackSpace,
+  noRoomToWrite,
+  sqliteError,
+} from "./sqlite-errors.ts";
 import { DiskSpace, RESERVE_FILE_BYTES } from "./sqlite-space.ts";
 
 const READ = "BEGIN; PRAGMA schema_version";
@@ -20,12 +27,17 @@ const WRITE = "BEGIN IMMEDIATE";
 const [POLL_MS, PAUSE_MS] = [2, 6];
 /** Rewriting this much blocks other writers for about a second. */
 const QUICK_VACUUM_BYTES = 100e6;
+/** A log grows past this only through a long reader, a restore or a rewrite. */
+const MAX_KEPT_LOG_BYTES = 8e6;
 const MIN_RECLAIMED_BYTES = 1e6;
 const USAGE = `
   SELECT page_count * page_size AS total, freelist_count * page_size AS unused, auto_vacuum AS canShrink
   FROM pragma_page_count, pragma_freelist_count, pragma_page_size, pragma_auto_vacuum`;
 const usage = v.tuple([v.object({ total: v.number(), unused: v.number(), canShrink: v.number() })]);
 type Usage = v.InferOutput<typeof usage>[0];
+
+/** With `exclusive`, SQLite needs no index file, but no other connection can use the database. */
+export type Access = "serve" | "manage" | "exclusive";
 
 export class SqliteFile {
   readonly #path: string;
@@ -50,13 +62,13 @@ export class SqliteFile {
     this.#sqlite = new Sqlite(path, { timeout: 0 });
   }
 
-  /** With `isExclusive`, SQLite needs no index file, but no other connection can use the database. */
-  async configure(isExclusive: boolean): Promise<void> {
-    await this.#attempt(true, () => {
-      if (isExclusive) this.exec("PRAGMA locking_mode = EXCLUSIVE");
+  async configure(access: Access): Promise<void> {
+    await this.#attempt(access === "serve", () => {
+      if (access === "exclusive") this.exec("PRAGMA locking_mode = EXCLUSIVE");
       if (statSync(this.#path).size === 0) this.exec("PRAGMA auto_vacuum = INCREMENTAL");
       this.exec("PRAGMA journal_mode = WAL; PRAGMA synchronous = FULL");
-      // The first read creates the index file, which may take the reserve.
+      this.exec(`PRAGMA journal_size_limit = ${MAX_KEPT_LOG_BYTES}`);
+      // The first read creates the index file, for which only a relay takes the reserve.
       this.#transaction(READ, () => undefined);
     });
   }
@@ -83,8 +95,8 @@ export class SqliteFile {
   grow<T>(bytes: number, work: () => T): Promise<T> {
     return this.#inTurn(false, () => {
       const result = this.#transaction(WRITE, () => {
-        if (!this.#space.canGrow(bytes) && this.#usage().unused < bytes)
-          throw unusable(this.#path, DISK_FULL);
+        if (!this.#space.canStore(bytes, () => this.#usage()))
+          throw unusable(this.#path, NO_ROOM_FOR_MESSAGES);
         return work();
       });
       // The reserve must cover a checkpoint, should another program fill the disk.
@@ -106,6 +118,7 @@ export class SqliteFile {
       if (canShrink !== 0) await this.#freePages();
       else if (total - unused <= QUICK_VACUUM_BYTES) await this.#vacuum(total - unused);
     }
+    if (this.#space.logBytes > MAX_KEPT_LOG_BYTES) await this.#truncateFiles();
     this.#space.holdReserve();
   }
 
@@ -119,8 +132,7 @@ export class SqliteFile {
     if (!this.#sqlite.open) return;
     this.#statements.clear();
     // libsql keeps the file open until its statements are collected, so closing alone would not checkpoint.
-    if (identityOf(this.#path) === this.#identity)
-      this.#checkpoint(this.#space.isLow ? "PASSIVE" : "TRUNCATE");
+    if (identityOf(this.#path) === this.#identity) this.#emptyLog();
     this.#sqlite.close();
   }
 
@@ -144,16 +156,16 @@ export class SqliteFile {
     await this.#truncateFiles();
   }
 
-  /** The database file shrinks at a checkpoint. On a full disk the log keeps its space, for the next deletion. */
+  /** The database file shrinks at a checkpoint. */
   #truncateFiles(): Promise<void> {
-    return this.#inTurn(true, () => this.#checkpoint(this.#space.isLow ? "PASSIVE" : "TRUNCATE"));
+    return this.#inTurn(true, () => this.#emptyLog());
   }
 
   #inTurn<T>(mayUseReserve: boolean, work: () => T): Promise<T> {
     const deadline = this.#clock.epoch() + DEADLINE_MS;
     const write = (): T => {
       // After a checkpoint the log is overwritten from its start, and needs no new space.
-      if (this.#space.isLow) this.#checkpoint("PASSIVE");
+      if (this.#space.isLow) this.#emptyLog();
       return work();
     };
     const result = this.#writes.then(() => this.#attempt(mayUseReserve, write, deadline));
@@ -174,7 +186,8 @@ export class SqliteFile {
       } catch (error) {
         if (mayLackSpace(error)) {
           if (mayUseReserve && this.#space.releaseReserve()) continue;
-          if (this.#space.freeBytes < RESERVE_FILE_BYTES) throw unusable(this.#path, DISK_FULL);
+          if (this.#space.freeBytes < RESERVE_FILE_BYTES)
+            throw unusable(this.#path, noRoomToWrite(this.#space.logBytes));
         }
         if (!isBusy(error) || this.#clock.epoch() >= deadline) throw sqliteError(this.#path, error);
       }
@@ -194,6 +207,12 @@ export class SqliteFile {
       if (!isBusy(error)) this.#statements.clear();
       throw error;
     }
+  }
+
+  /** On a full disk a log of ordinary size keeps its space, for the next deletion. */
+  #emptyLog(): void {
+    const isKept = this.#space.isLow && this.#space.logBytes <= MAX_KEPT_LOG_BYTES;
+    this.#checkpoint(isKept ? "PASSIVE" : "TRUNCATE");
   }
 
   #checkpoint(mode: "PASSIVE" | "TRUNCATE"): void {

@@ -1,6 +1,7 @@
 /** Keeps a second relay off a SQLite database: the two would not forward messages between their devices. */
 import { dirname } from "node:path";
 import { ProtocolError } from "../../../dsl/errors.ts";
+import { fileError } from "../../../dsl/file-error.ts";
 import { lockFolder } from "../../../runtime/store/folder-lock.ts";
 import { nodeFiles } from "../../../runtime/store/node-files.ts";
 import type { TimeSource } from "../../../runtime/time/time-source.ts";
@@ -28,7 +29,8 @@ export async function lockForServing(path: string, clock: TimeSource): Promise<(
       return lockFolder(`${path}.lock`, inUse);
     } catch (error) {
       if (mayLackSpace(error) && new DiskSpace(path).releaseReserve()) continue;
-      if (error !== refusal || clock.epoch() >= deadline) throw error;
+      if (error !== refusal || clock.epoch() >= deadline)
+        throw fileError("Storage", `the relay cannot take its lock in ${path}.lock`, error);
     }
     await pause(clock, POLL_MS);
   }

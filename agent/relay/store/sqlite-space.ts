@@ -41,13 +41,28 @@ export class DiskSpace {
 
   /** How many rows one transaction can delete without filling the disk with its log. */
   get batchSize(): number {
-    const room = this.freeBytes + sizeOf(`${this.#path}-wal`) + sizeOf(this.#reserve);
+    const room = this.freeBytes + this.logBytes + sizeOf(this.#reserve);
     return Math.max(MIN_BATCH, Math.min(MAX_BATCH, Math.floor(room / LOGGED_BYTES)));
   }
 
-  /** Whether the database may grow by this much: once in the log, and again at the checkpoint. */
-  canGrow(bytes: number): boolean {
-    return this.holdReserve() && this.freeBytes >= 2 * bytes + MARGIN_BYTES;
+  get logBytes(): number {
+    return sizeOf(`${this.#path}-wal`);
+  }
+
+  /**
+   * Whether messages of this size can be logged and then checkpointed, along with all that the log holds already: a long
+   * reader can hold the checkpoint back.
+   */
+  canStore(
+    bytes: number,
+    usage: () => { readonly total: number; readonly unused: number },
+  ): boolean {
+    const [hasReserve, free] = [this.holdReserve(), this.freeBytes - MARGIN_BYTES];
+    if (hasReserve && free >= this.logBytes + 2 * bytes) return true;
+    const { total, unused } = usage();
+    const owed = total - sizeOf(this.#path);
+    if (unused >= bytes) return owed <= 0 || free >= owed + bytes;
+    return hasReserve && free >= Math.max(0, owed) + 2 * bytes;
   }
 
   /** It needs more than its own size, so that it does not take back the space that another process has just released. */

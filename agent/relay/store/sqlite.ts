@@ -1,4 +1,5 @@
 /** The embedded database, for one relay process. */
+import { existsSync, lstatSync, realpathSync } from "node:fs";
 import * as v from "valibot";
 import { refuseNewer } from "../../../runtime/format.ts";
 import type { TimeSource } from "../../../runtime/time/time-source.ts";
@@ -13,6 +14,7 @@ import {
 import type { Appended, Database, NewMessage } from "./database.ts";
 import { sqliteError } from "./sqlite-errors.ts";
 import { SqliteFile } from "./sqlite-file.ts";
+import type { Access } from "./sqlite-file.ts";
 import { lockForServing } from "./sqlite-lock.ts";
 import { DiskSpace } from "./sqlite-space.ts";
 
@@ -46,15 +48,17 @@ const plan = v.optional(
 );
 
 export async function openSqlite(
-  path: string,
+  name: string,
   clock: TimeSource,
   use: "serve" | "manage",
 ): Promise<Database> {
-  const file = await openFile(path, clock, false)
+  // SQLite keeps its log beside the target of a link, so the space that counts is there.
+  const path = existsSync(name) && lstatSync(name).isSymbolicLink() ? realpathSync(name) : name;
+  const file = await openFile(path, clock, use)
     .catch((error: unknown) => {
       // Without room for SQLite's index file, a command can still have the database to itself.
       if (use === "manage" && new DiskSpace(path).freeBytes < INDEX_FILE_BYTES)
-        return openFile(path, clock, true);
+        return openFile(path, clock, "exclusive");
       throw error;
     })
     .catch((error: unknown) => Promise.reject(sqliteError(path, error)));
@@ -70,11 +74,7 @@ export async function openSqlite(
 }
 
 /** An existing database is only read, so that it opens while it is locked or the disk is full. */
-async function openFile(
-  path: string,
-  clock: TimeSource,
-  isExclusive: boolean,
-): Promise<SqliteFile> {
+async function openFile(path: string, clock: TimeSource, access: Access): Promise<SqliteFile> {
   const file = new SqliteFile(path, clock);
   const hasTables = (): boolean => {
     if (file.prepared(HAS_SETTINGS).all([]).length === 0) return false;
@@ -83,7 +83,7 @@ async function openFile(
     return stored !== undefined;
   };
   try {
-    await file.configure(isExclusive);
+    await file.configure(access);
     if (!(await file.read(hasTables)))
       await file.write(
         () => hasTables() || file.exec(`${SETTINGS_TABLE}; ${tables("BLOB")} ${TRIGGERS}`),
