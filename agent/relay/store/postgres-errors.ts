@@ -15,7 +15,10 @@ const ADVICE: readonly (readonly [codes: RegExp, todo: string])[] = [
   [/^28P01$/, `Check the URL's user name and password. ${ENCODE}`],
   [/^28000$/, "Check the URL's user name and sslmode against the server's roles and pg_hba.conf"],
   [/^3D000$/, "Create that database, or correct its name in the URL"],
-  [/^(?:42501|3F000)$/, "Grant the user CREATE on its schema, and access to the aura_* tables"],
+  [
+    /^(?:42501|3F000)$/,
+    "Grant the user CONNECT on the database, CREATE on its schema, and access to the aura_* tables",
+  ],
   [/^42P01$/, "Finish restoring the database, or restart the relay to create empty tables"],
   [
     /^53100$/,
@@ -30,8 +33,9 @@ const ADVICE: readonly (readonly [codes: RegExp, todo: string])[] = [
   [/^57P0/, "Wait until the server has restarted"],
   [/^ERR_TLS_CERT_ALTNAME_INVALID$/, "Use the host name that the server's certificate has"],
   [/^CERT_(?:HAS_EXPIRED|NOT_YET_VALID)$/, "Renew the server's certificate, or correct this clock"],
+  [/^ERR_OSSL/, "Check that sslcert and sslkey name a PEM certificate and its unencrypted key"],
   [/CERT|SIGNATURE/, "Add sslrootcert=FILE to the URL, with the certificate of the server's CA"],
-  [/^E[A-Z_]+$/, REACH],
+  [/^E(?!RR_)[A-Z_]+$/, REACH],
   [/^[\dA-Z]{5}$/, "See the server's log"],
 ];
 const OTHERWISE =
@@ -66,11 +70,21 @@ export class PostgresErrors {
 }
 
 /** The error for a URL that `pg` refuses before it connects. It reads the certificate files then. */
-export function urlError(cause: unknown): ProtocolError {
+export function urlError(url: string, cause: unknown): ProtocolError {
   const code = errorCode(cause);
   if (cause instanceof Error && "syscall" in cause) {
-    const file = "path" in cause && code !== "ENAMETOOLONG" ? ` ${String(cause.path)}` : "";
-    return fileError("Storage", `the database URL's TLS file${file} cannot be read`, cause);
+    // Reading a folder fails without a path. A value that is no path may be the key itself.
+    const given = [...url.matchAll(/[?&]ssl(?:root)?(?:cert|key)=([^&#]*)/g)].map(
+      ([, path]) => path,
+    );
+    const paths = "path" in cause ? String(cause.path) : given.join(" or ");
+    if (paths.includes("-----"))
+      return new ProtocolError({
+        code: "Storage",
+        what: "a TLS parameter of the database URL does not name a file",
+        todo: "Pass the path of a PEM file, not its contents",
+      });
+    return fileError("Storage", `the database URL's TLS file ${paths} cannot be read`, cause);
   }
   const isSyntax = code === "ERR_INVALID_URL" || cause instanceof URIError;
   return new ProtocolError({

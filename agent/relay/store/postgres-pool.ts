@@ -75,7 +75,7 @@ export class PostgresPool {
       const { host, port, database } = new Client(url);
       this.#errors = new PostgresErrors(url, `${database} at ${host}:${port}`);
     } catch (error) {
-      throw urlError(error);
+      throw urlError(url, error);
     }
   }
 
