@@ -29,7 +29,14 @@ const TRUNCATE = deleteBatch(
   "seq",
 );
 const PURGE = deleteBatch("account = $2 AND seq < $3", "channel, seq");
-const EXPIRE = deleteBatch("lifetime = 'retention' AND stored_at < $2", "stored_at");
+const EXPIRED = "lifetime = 'retention' AND stored_at < $2";
+const EXPIRE = deleteBatch(EXPIRED, "stored_at");
+/** In PostgreSQL, locking several accounts could deadlock with an append. */
+const EXPIRE_ONE_ACCOUNT = deleteBatch(
+  EXPIRED,
+  "stored_at",
+  "WHERE account = (SELECT min(account) FROM batch)",
+);
 
 const rows = v.array(
   v.object({
@@ -115,7 +122,8 @@ export async function purge(database: Database, account: string, below: number):
 
 /** Deletes some of the messages stored before that second, and returns how many. */
 export async function expireSome(database: Database, before: number): Promise<number> {
-  return (await database.query(EXPIRE, [await database.nextBatch(), before])).length;
+  const sql = database.isShared ? EXPIRE_ONE_ACCOUNT : EXPIRE;
+  return (await database.query(sql, [await database.nextBatch(), before])).length;
 }
 
 /** In batches: one long statement would miss its deadline, and hold up every append. */
@@ -130,14 +138,14 @@ async function deleteAll(
   }
 }
 
-/** Deletes up to `$1` messages, all of one account: locking several could deadlock with an append. */
-function deleteBatch(condition: string, order: string): string {
+/** Deletes up to `$1` messages. */
+function deleteBatch(condition: string, order: string, filter = ""): string {
   return `
     WITH batch AS (SELECT account, channel, seq, stored_at, size, digest FROM aura_messages
       WHERE ${condition} ORDER BY ${order} LIMIT $1)
     DELETE FROM aura_messages WHERE digest IN (
       SELECT digest FROM (
         SELECT digest, sum(size) OVER (ORDER BY ${order} ROWS UNBOUNDED PRECEDING) - size AS earlier
-        FROM batch WHERE account = (SELECT min(account) FROM batch)
+        FROM batch ${filter}
       ) sized WHERE earlier < ${BATCH_BYTES}) RETURNING seq`;
 }
