@@ -49,6 +49,8 @@ export class Clients {
       );
     };
     stream.on("error", ignore);
+    // A database that has just been restored may still accept a revoked token.
+    if (!(await watch.checkForRestore())) return refuse(503);
     const inbox = await this.#inboxes.find(url).catch(report);
     if (inbox !== null) {
       if (inbox === undefined || this.isStopping) return refuse(503);
@@ -60,8 +62,6 @@ export class Clients {
       );
     }
     const hash = hashToken(url.slice(1));
-    // The token may be new, or revoked in a database that has just been restored.
-    if (!watch.knows(hash) && !(await watch.check())) return refuse(503);
     const valid = await authenticate(database, [hash]).catch(report);
     if (valid === undefined || this.isStopping) return refuse(503);
     const account = valid.get(hash);

@@ -10,6 +10,7 @@ import {
   allAccounts,
   queryAccounts,
   recordChange,
+  recordPurge,
   stampOf,
 } from "./store/accounts.ts";
 import type { AccountRow } from "./store/accounts.ts";
@@ -52,13 +53,19 @@ const ISSUE = `
   INSERT INTO aura_accounts (name, token_hash, quota, last_seq) VALUES ($1, $2, $3, $5)
   ON CONFLICT (name) DO UPDATE SET token_hash = $2, quota = CASE WHEN $4 = 1 THEN $3 ELSE aura_accounts.quota END,
     ${recordChange("$5")}
-  WHERE aura_accounts.token_hash IS NULL RETURNING name`;
+  WHERE aura_accounts.token_hash IS NULL RETURNING *`;
+
+/** How a running relay learns of its own changes. */
+interface ChangeListener {
+  readonly onChange: (row: AccountRow) => Promise<void>;
+  readonly onPurge: () => Promise<unknown>;
+}
 
 /** `clock` counts milliseconds. */
 export function credentialsIn(
   database: Database,
   clock: TimeSource,
-  onChange?: () => Promise<unknown>,
+  listener?: ChangeListener,
 ): RelayCredentials {
   const update = async (
     name: string,
@@ -72,36 +79,40 @@ export function credentialsIn(
     );
     if (changed === undefined)
       throw invalid(`there is no credential named ${name}`, "See `aura relay list` for the names");
-    await onChange?.();
+    await listener?.onChange(changed);
     return changed;
   };
   return {
     issue: async (name, { quotaBytes } = {}) => {
       const token = newToken();
       const quota = storedQuota(quotaBytes ?? DEFAULT_QUOTA_BYTES);
-      const issued = await database.query(ISSUE, [
+      const [issued] = await queryAccounts(database, ISSUE, [
         validName(name),
         hashToken(token),
         quota,
         Number(quotaBytes !== undefined),
         stampOf(clock),
       ]);
-      if (issued.length === 0)
+      if (issued === undefined)
         throw invalid(
           `the credential ${name} exists already`,
           "Choose another name, or revoke it first",
         );
-      await onChange?.();
+      await listener?.onChange(issued);
       return token;
     },
     revoke: async (name, options = {}) => {
       const { last_seq } = await update(name, "token_hash", null);
       if (options.purge !== true) return;
       // The messages of a token that is issued meanwhile have higher numbers.
-      await purge(database, name, last_seq + CHANGE_STEP).catch((error: unknown) =>
-        Promise.reject(purgeStopped(name, error)),
-      );
-      await onChange?.();
+      const below = last_seq + CHANGE_STEP;
+      try {
+        await recordPurge(database, name, below);
+        await listener?.onPurge();
+        await purge(database, name, below);
+      } catch (error) {
+        throw purgeStopped(name, error);
+      }
     },
     setQuota: async (name, quotaBytes) =>
       void (await update(name, "quota", storedQuota(quotaBytes))),

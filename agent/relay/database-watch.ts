@@ -1,12 +1,12 @@
 /**
  * Notices what others do to the database: changes of credentials, and a restore or failover. After a restore it repeats
- * the changes of credentials that the copy lacks. Devices repeat the messages, once they are made to reconnect.
+ * the changes of credentials and the purges that the copy lacks. Devices repeat the messages, once they are made to reconnect.
  */
-import { CHANGE_STEP, allAccounts } from "./store/accounts.ts";
+import { CHANGE_STEP, allAccounts, allPurges, recordPurge } from "./store/accounts.ts";
 import type { AccountRow } from "./store/accounts.ts";
 import type { Database } from "./store/database.ts";
 import { purge } from "./store/messages.ts";
-import { readSetting } from "./store/settings.ts";
+import { readSetting, writeSetting } from "./store/settings.ts";
 
 export interface WatchListener {
   readonly onChange: () => Promise<void>;
@@ -15,29 +15,31 @@ export interface WatchListener {
   readonly report: (error: unknown) => undefined;
 }
 
-/** One row that changes with any credential, and with a finished purge. */
+/** One row that changes with any credential or purge. */
 const SUMMARY = `
   SELECT count(*) AS accounts, count(token_hash) AS active, sum(last_seq / ${CHANGE_STEP}) AS changes,
-    count(CASE WHEN token_hash IS NULL AND used = 0 THEN 1 END) AS purged
+    (SELECT sum(CAST(value AS BIGINT) / ${CHANGE_STEP}) FROM aura_settings WHERE name LIKE 'purged %') AS purges
   FROM aura_accounts`;
 const REPEAT = `
   INSERT INTO aura_accounts (name, token_hash, quota, last_seq) VALUES ($1, $2, $3, $4)
   ON CONFLICT (name) DO UPDATE SET token_hash = $2, quota = $3, last_seq = $4 WHERE aura_accounts.last_seq < $4`;
 
-/** What this process last saw. */
-interface Seen {
+interface Snapshot {
   readonly summary: string;
   readonly incarnation: string;
-  /** The default token, which tells a copy of this database from another relay's. */
-  readonly identity: string | undefined;
-  readonly accounts: readonly AccountRow[];
-  readonly hashes: ReadonlySet<string | null>;
+  readonly defaultToken: string | undefined;
+  readonly accounts: ReadonlyMap<string, AccountRow>;
+  readonly purges: ReadonlyMap<string, number>;
 }
 
 export class DatabaseWatch {
   readonly #database: Database;
   readonly #listener: WatchListener;
-  #seen: Seen | undefined;
+  #seen: Snapshot | undefined;
+  /** This process's changes, until a snapshot has them. */
+  readonly #noted = new Map<string, AccountRow>();
+  readonly #purgesDue = new Map<string, number>();
+  #purging: Promise<void> | undefined;
   #running: Promise<unknown> = Promise.resolve();
   #next: Promise<boolean> | undefined;
 
@@ -50,9 +52,14 @@ export class DatabaseWatch {
     this.#seen = await this.#look();
   }
 
-  /** Whether the token was valid at the last check. */
-  knows(tokenHash: string): boolean {
-    return this.#seen?.hashes.has(tokenHash) === true;
+  note(row: AccountRow): void {
+    this.#noted.set(row.name, row);
+  }
+
+  /** Handles a restore that has not been noticed yet. Resolves with whether the database answered. */
+  async checkForRestore(): Promise<boolean> {
+    const incarnation = await this.#database.incarnation().catch(this.#listener.report);
+    return incarnation !== undefined && (incarnation === this.#seen?.incarnation || this.check());
   }
 
   /** Resolves after a check that began after the call, with whether the database answered. */
@@ -66,42 +73,62 @@ export class DatabaseWatch {
   }
 
   async #check(): Promise<void> {
-    const before = this.#seen;
-    if (before === undefined) return this.start();
+    if (this.#seen === undefined) return this.start();
+    const [seen, noted] = [this.#seen, [...this.#noted]];
     const [summary, incarnation] = [await this.#summary(), await this.#database.incarnation()];
-    if (summary === before.summary && incarnation === before.incarnation) return;
+    if (summary !== seen.summary || incarnation !== seen.incarnation) {
+      await this.#compare({ ...seen, accounts: new Map([...seen.accounts, ...noted]) });
+      for (const [name, row] of noted) if (this.#noted.get(name) === row) this.#noted.delete(name);
+    }
+    // A purge may take long, and nobody needs to wait for it.
+    this.#purging ??= this.#purge()
+      .catch(this.#listener.report)
+      .finally(() => (this.#purging = undefined));
+  }
+
+  async #compare(before: Snapshot): Promise<void> {
     const now = await this.#look();
-    const numbers = new Map(now.accounts.map(({ name, last_seq }) => [name, last_seq]));
     const isRestored =
       now.incarnation !== before.incarnation ||
-      before.accounts.some(({ name, last_seq }) => (numbers.get(name) ?? Infinity) < last_seq);
-    if (isRestored && now.identity === before.identity)
-      await this.#repeat(before.accounts, now.accounts);
+      [...now.accounts].some(([name, row]) => isEarlier(row, before.accounts.get(name)));
+    // A shared database keeps its default token for good, so one with another token is not a copy of this one.
+    const isAnother =
+      this.#database.isShared && (now.defaultToken ?? before.defaultToken) !== before.defaultToken;
+    if (isRestored && !isAnother) await this.#repeat(before, now);
     this.#seen = isRestored ? { ...(await this.#look()), incarnation: now.incarnation } : now;
     await this.#listener.onChange();
     if (isRestored) this.#listener.onRestore();
   }
 
-  async #repeat(remembered: readonly AccountRow[], restored: readonly AccountRow[]): Promise<void> {
-    const rows = new Map(restored.map((row) => [row.name, row]));
-    for (const { name, token_hash, quota, last_seq } of remembered)
-      if ((rows.get(name)?.last_seq ?? -1) < last_seq)
-        await this.#database.query(REPEAT, [name, token_hash, quota, last_seq]);
-    // A purge may take long, and nobody needs to wait for it.
-    for (const { name, token_hash, used, last_seq } of remembered)
-      if (token_hash === null && used === 0 && (rows.get(name)?.used ?? 0) > 0)
-        void purge(this.#database, name, last_seq + 1).catch(this.#listener.report);
+  async #repeat(before: Snapshot, restored: Snapshot): Promise<void> {
+    if (before.defaultToken !== undefined && before.defaultToken !== restored.defaultToken)
+      await writeSetting(this.#database, "token", before.defaultToken);
+    for (const [name, row] of before.accounts) {
+      const copy = restored.accounts.get(name);
+      if (copy === undefined || isEarlier(copy, row))
+        await this.#database.query(REPEAT, [name, row.token_hash, row.quota, row.last_seq]);
+    }
+    for (const [name, below] of before.purges) {
+      // The copy may have been taken in the middle of the purge.
+      if ((restored.accounts.get(name)?.used ?? 0) > 0) this.#purgesDue.set(name, below);
+      if ((restored.purges.get(name) ?? 0) < below) await recordPurge(this.#database, name, below);
+    }
+  }
+
+  async #purge(): Promise<void> {
+    for (const [name, below] of this.#purgesDue) {
+      await purge(this.#database, name, below);
+      this.#purgesDue.delete(name);
+    }
   }
 
   /** The incarnation is read last, so rows from after a restore never come with the one from before it. */
-  async #look(): Promise<Seen> {
-    const summary = await this.#summary();
-    const accounts = await allAccounts(this.#database);
+  async #look(): Promise<Snapshot> {
     return {
-      summary,
-      accounts,
-      hashes: new Set(accounts.map(({ token_hash }) => token_hash)),
-      identity: await readSetting(this.#database, "token"),
+      summary: await this.#summary(),
+      accounts: new Map((await allAccounts(this.#database)).map((row) => [row.name, row])),
+      purges: await allPurges(this.#database),
+      defaultToken: await readSetting(this.#database, "token"),
       incarnation: await this.#database.incarnation(),
     };
   }
@@ -109,4 +136,8 @@ export class DatabaseWatch {
   async #summary(): Promise<string> {
     return JSON.stringify(await this.#database.query(SUMMARY));
   }
+}
+
+function isEarlier(row: AccountRow, other: AccountRow | undefined): boolean {
+  return other !== undefined && row.last_seq < other.last_seq;
 }

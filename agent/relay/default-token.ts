@@ -6,9 +6,11 @@ import { fileError } from "../../dsl/file-error.ts";
 import { utf8ToBytes } from "../../runtime/crypto/hash.ts";
 import { writeWhole } from "../../runtime/store/files.ts";
 import { nodeFiles } from "../../runtime/store/node-files.ts";
+import type { TimeSource } from "../../runtime/time/time-source.ts";
 import { authenticate, hashToken, newToken } from "./credentials.ts";
+import { recordChange, stampOf } from "./store/accounts.ts";
 import type { Database } from "./store/database.ts";
-import { initSetting } from "./store/settings.ts";
+import { initSetting, writeSetting } from "./store/settings.ts";
 
 export const DEFAULT_ACCOUNT = "default";
 
@@ -20,6 +22,7 @@ export const DEFAULT_ACCOUNT = "default";
 export async function defaultToken(
   database: Database,
   folder: string,
+  clock: TimeSource,
   onError: (error: Error) => void,
 ): Promise<string | undefined> {
   const file = join(folder, "token");
@@ -33,10 +36,10 @@ export async function defaultToken(
   );
   if (token !== stored) {
     await database.query(
-      "UPDATE aura_accounts SET token_hash = $2 WHERE name = $1 AND token_hash IS NOT NULL",
-      account,
+      `UPDATE aura_accounts SET token_hash = $2, ${recordChange("$3")} WHERE name = $1 AND token_hash IS NOT NULL`,
+      [...account, stampOf(clock)],
     );
-    await database.query("UPDATE aura_settings SET value = $1 WHERE name = 'token'", [token]);
+    await writeSetting(database, "token", token);
   } else if (inFile !== "" && inFile !== token) {
     const what = `${file} is ignored, because the database already has another token`;
     onError(

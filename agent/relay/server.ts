@@ -57,7 +57,7 @@ export async function startRelay(options: RelayServerOptions = {}): Promise<Rela
   let isClosed = false;
   try {
     const context = contextOf(database, time, (error) => isClosed || onError(error));
-    const token = await defaultToken(database, folder, onError);
+    const token = await defaultToken(database, folder, clock, onError);
     await importOnce(join(folder, "documents"), context, onError);
     const [logs, topics] = [new Logs(context), new Topics(database, context.metrics)];
     await followPeers(database, logs, topics);
@@ -85,7 +85,8 @@ export async function startRelay(options: RelayServerOptions = {}): Promise<Rela
       http.close();
       stopMaintenance();
       const cancel = clock.at(clock.epoch() + DEADLINE_MS, () => void closeDatabase());
-      await clients.close();
+      // Only this process may know what a restore has just undone.
+      await Promise.all([clients.close(), watch.checkForRestore()]);
       cancel();
       http.closeAllConnections();
       await closeDatabase();
@@ -93,7 +94,13 @@ export async function startRelay(options: RelayServerOptions = {}): Promise<Rela
     let closing: Promise<void> | undefined;
     return {
       url: `${origin}/${token ?? ""}`,
-      credentials: credentialsIn(database, clock, () => watch.check()),
+      credentials: credentialsIn(database, clock, {
+        onChange: async (row) => {
+          watch.note(row);
+          if (row.token_hash === null) await clients.disconnectRevoked();
+        },
+        onPurge: () => watch.check(),
+      }),
       close: () => (closing ??= close()),
     };
   } catch (error) {

@@ -5,6 +5,7 @@
 import * as v from "valibot";
 import type { TimeSource } from "../../../runtime/time/time-source.ts";
 import type { Database } from "./database.ts";
+import { writeSetting } from "./settings.ts";
 
 /** More messages than an account stores between two checks of the credentials. */
 export const CHANGE_STEP = 1_000_000;
@@ -21,6 +22,8 @@ const rows = v.array(
     last_seq: count,
   }),
 );
+
+const purges = v.array(v.object({ name: v.string(), value: count }));
 
 export interface AccountRow {
   readonly name: string;
@@ -39,6 +42,18 @@ export async function queryAccounts(
 
 export function allAccounts(database: Database): Promise<readonly AccountRow[]> {
   return queryAccounts(database, "SELECT * FROM aura_accounts ORDER BY name");
+}
+
+/** Records that the account's messages below this sequence number are to be deleted, in any copy of the database. */
+export function recordPurge(database: Database, name: string, below: number): Promise<void> {
+  return writeSetting(database, `purged ${name}`, String(below));
+}
+
+export async function allPurges(database: Database): Promise<ReadonlyMap<string, number>> {
+  const found = await database.query(
+    "SELECT substr(name, 8) AS name, value FROM aura_settings WHERE name LIKE 'purged %'",
+  );
+  return new Map(v.parse(purges, found).map(({ name, value }) => [name, value]));
 }
 
 /** The time of a change, from a clock in milliseconds. */

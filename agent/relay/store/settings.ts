@@ -19,3 +19,10 @@ export async function initSetting(
   ]);
   return (await readSetting(database, name)) ?? value;
 }
+
+export async function writeSetting(database: Database, name: string, value: string): Promise<void> {
+  await database.query(
+    "INSERT INTO aura_settings VALUES ($1, $2) ON CONFLICT (name) DO UPDATE SET value = $2",
+    [name, value],
+  );
+}

@@ -50,7 +50,7 @@ export async function onSqlite(hasSmallDisk: boolean): Promise<Deployment> {
       return () => void relay.kill("SIGCONT");
     },
     fill: async () => (disk?.fill(), () => disk?.empty()),
-    backUp: async () => (sqlite3(`.backup ${backup}`), () => sqlite3(`.restore ${backup}`)),
+    backUp: async () => (sqlite3(`VACUUM INTO '${backup}'`), () => sqlite3(`.restore ${backup}`)),
     connections: async () => 0,
   };
 }
@@ -84,7 +84,15 @@ export async function onPostgres(server: Postgres, hasSmallDisk: boolean): Promi
     backUp: async () => {
       await server.tool("pg_dump", "--format=custom", "--file", dump, name);
       const restore = () =>
-        server.tool("pg_restore", "--clean", "--single-transaction", "--dbname", name, dump);
+        server.tool(
+          "pg_restore",
+          "--clean",
+          "--if-exists",
+          "--single-transaction",
+          "--dbname",
+          name,
+          dump,
+        );
       // Dropping the tables can deadlock with a write, and either may be the one that is cancelled.
       return () => restore().catch(() => sleep(100).then(restore));
     },

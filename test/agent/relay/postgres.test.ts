@@ -57,8 +57,9 @@ testWith(postgresBin)("a failed start names the server and the cause", async () 
     ],
     [url.replace("/postgres?", "/none?"), 'database "none" does not exist. Create that database'],
     [url.replace("aura@", "nobody@"), 'role "nobody" does not exist. Check the URL\'s user name'],
-    [url.replace("aura@", "guest@"), "Grant the user CREATE"],
+    [url.replace("aura@", "guest@"), "Grant the user .*CREATE on its schema"],
     [`${url}&sslmode=verify-full`, "does not support SSL.*sslmode"],
+    [`${url}&sslrootcert=/usr`, "/usr cannot be read: it is a folder"],
     [`${url}&sslrootcert=/none/ca.pem`, "/none/ca.pem cannot be read: there is no such file"],
   ] as const)
     expect(await failureOf(database)).toMatch(new RegExp(said));
@@ -78,6 +79,18 @@ testWith(postgresBin)("a lookup uses its index even while the table is nearly em
   expect(await ask(url, "EXPLAIN SELECT FROM aura_messages WHERE digest = ''")).toEqual({
     "QUERY PLAN": expect.stringContaining("aura_digests"),
   });
+});
+
+testWith(postgresBin)("a running relay writes its credentials into emptied tables", async () => {
+  const database = await (await postgres()).fresh();
+  const { url, issue, credentials } = await relayWith({ database });
+  const [ada] = await Promise.all([issue("ada"), issue("bob")]);
+  await credentials.revoke("bob");
+  await ask(database, "TRUNCATE aura_accounts, aura_messages");
+  await ask(database, "DELETE FROM aura_settings WHERE name = 'token'");
+  for (const token of [ada, url]) await clientOf(token).append("c", bytesOf("new"));
+  expect(await credentials.list()).toMatchObject([{ name: "ada" }, { revoked: true }, {}]);
+  expect(new URL((await relayWith({ database })).url).pathname).toBe(new URL(url).pathname);
 });
 
 testWith(postgresBin, findProgram("openssl"))("sslmode works as documented", async () => {

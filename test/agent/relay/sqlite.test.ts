@@ -1,4 +1,5 @@
 /** The relay's SQLite file: locks, disk space and unusable folders. */
+import { execFileSync } from "node:child_process";
 import { cpSync, mkdirSync, renameSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import Sqlite from "libsql";
@@ -8,7 +9,7 @@ import { newMessage } from "../../../agent/relay/store/messages.ts";
 import { openDatabase } from "../../../agent/relay/store/open.ts";
 import { systemEntropy } from "../../../runtime/crypto/system-entropy.ts";
 import { virtualClock, wallClock } from "../../../runtime/index.ts";
-import { testWith } from "../../tools.ts";
+import { findProgram, testWith } from "../../tools.ts";
 import { bytesOf, clientOf, eventually, readAll, relayWith, temporaryFolder } from "./harness.ts";
 import { mount, smallDisk } from "./small-disk.ts";
 
@@ -113,6 +114,34 @@ describe("on a full disk", () => {
       await clientOf(url).append("c", new Uint8Array(500_000));
     });
 
+  testWith(mount)(
+    "it stores again once a long reader that held the log back has ended",
+    async () => {
+      const { folder } = smallDisk(60);
+      const { issue, url, credentials } = await relayWith({ folder });
+      await issue("big");
+      const [relay, reader] = [await manage(folder), new Sqlite(join(folder, "relay.db"))];
+      reader.exec("BEGIN; SELECT count(*) FROM aura_accounts");
+      const flood = async (): Promise<void> => {
+        for (;;) await relay.store("big", 10, 100_000);
+      };
+      await expect(flood()).rejects.toThrow("the disk is full");
+      reader.exec("COMMIT");
+      await relay.store("big", 100, 100_000);
+      await credentials.revoke("big", { purge: true });
+      await clientOf(url).append("c", new Uint8Array(500_000));
+    },
+  );
+
+  testWith(mount)("list leaves the reserve of a stopped relay alone", async () => {
+    const { folder } = await stoppedOnFullDisk(["token", "relay.db", "relay.db.reserve"]);
+    const admin = await manage(folder);
+    expect(await admin.list()).toHaveLength(2);
+    expect(statSync(join(folder, "relay.db.reserve")).size).toBeGreaterThan(2e6);
+    await admin.revoke("big", { purge: true });
+    expect(sizeOf(folder)).toBeLessThan(4e6);
+  });
+
   /** A copy has no index file, like the folder of a relay that has stopped. */
   async function stoppedOnFullDisk(files: readonly string[]) {
     const [relay, disk] = [await relayWith(), smallDisk(16)];
@@ -143,10 +172,54 @@ describe("on a full disk", () => {
     const { folder, empty } = await stoppedOnFullDisk(["token", "relay.db"]);
     const admin = await manage(folder);
     expect(await admin.list()).toHaveLength(2);
-    await expect(admin.revoke("big")).rejects.toThrow("the disk is full. Free a few MB");
+    await expect(admin.revoke("big")).rejects.toThrow("the disk is full. Free 4 MB");
     empty();
     await admin.revoke("big");
   });
+});
+
+describe("a restore under a running relay", () => {
+  async function backedUp() {
+    const [time, backup] = [virtualClock(), join(temporaryFolder(), "backup.db")];
+    const relay = await relayWith({ time });
+    const sqlite3 = (command: string) =>
+      execFileSync("sqlite3", [join(relay.folder, "relay.db"), command]);
+    await clientOf(await relay.issue("ada")).append("c", bytesOf("old"));
+    sqlite3(`VACUUM INTO '${backup}'`);
+    return { ...relay, time, restore: () => sqlite3(`.restore ${backup}`) };
+  }
+
+  testWith(findProgram("sqlite3"))(
+    "keeps a revocation and a new default token, even if the relay stops at once",
+    async () => {
+      const { folder, close, restore, time } = await backedUp();
+      await close();
+      rmSync(join(folder, "token"));
+      const rotated = await relayWith({ folder, time });
+      await rotated.credentials.revoke("ada");
+      restore();
+      await clientOf(rotated.url).append("c", bytesOf("new"));
+      restore();
+      await rotated.close();
+      expect(await (await manage(folder)).list()).toMatchObject([
+        { name: "ada", revoked: true },
+        {},
+      ]);
+    },
+  );
+
+  testWith(findProgram("sqlite3"))(
+    "repeats the purge of a name that was issued again",
+    async () => {
+      const { credentials, issue, restore } = await backedUp();
+      await credentials.revoke("ada", { purge: true });
+      const url = await issue("ada");
+      restore();
+      const ada = clientOf(url);
+      await ada.append("c", bytesOf("new"));
+      await eventually(async () => (await readAll(ada, "c")).texts).toEqual(["new"]);
+    },
+  );
 });
 
 describe("a relay's folder", () => {
