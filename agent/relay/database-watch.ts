@@ -39,7 +39,7 @@ export class DatabaseWatch {
   /** This process's changes, until a snapshot has them. */
   readonly #noted = new Map<string, AccountRow>();
   readonly #purgesDue = new Map<string, number>();
-  #purging: Promise<void> | undefined;
+  #isPurging = false;
   #running: Promise<unknown> = Promise.resolve();
   #next: Promise<boolean> | undefined;
 
@@ -81,9 +81,7 @@ export class DatabaseWatch {
       for (const [name, row] of noted) if (this.#noted.get(name) === row) this.#noted.delete(name);
     }
     // A purge may take long, and nobody needs to wait for it.
-    this.#purging ??= this.#purge()
-      .catch(this.#listener.report)
-      .finally(() => (this.#purging = undefined));
+    if (!this.#isPurging) void this.#purge();
   }
 
   async #compare(before: Snapshot): Promise<void> {
@@ -116,10 +114,16 @@ export class DatabaseWatch {
   }
 
   async #purge(): Promise<void> {
-    for (const [name, below] of this.#purgesDue) {
-      await purge(this.#database, name, below);
-      this.#purgesDue.delete(name);
+    this.#isPurging = true;
+    try {
+      for (const [name, below] of this.#purgesDue) {
+        await purge(this.#database, name, below);
+        this.#purgesDue.delete(name);
+      }
+    } catch (error) {
+      this.#listener.report(error);
     }
+    this.#isPurging = false;
   }
 
   /** The incarnation is read last, so rows from after a restore never come with the one from before it. */
