@@ -1,9 +1,12 @@
 /** Scripts of an earlier choreography: a run of them would say nothing of the one that is there. */
 import { existsSync, statSync } from "node:fs";
 import { dirname, relative, resolve } from "node:path";
+import { openProject } from "../codegen/compile.ts";
 import { hasCurrentFormat1Scripts } from "../codegen/format1-scripts.ts";
 import { generate } from "../codegen/generate.ts";
 import { sourcesIn } from "../codegen/generated.ts";
+import { readChoreographies } from "../codegen/read/choreography.ts";
+import { requireReadableImports } from "../codegen/warnings.ts";
 import { ProtocolError } from "../dsl/index.ts";
 
 /**
@@ -25,6 +28,13 @@ export function expectCurrent(path: string, cwd: string): void {
   if (problem !== undefined) throw problem;
   const old = outcomes.find(({ status }) => status !== "current");
   if (old === undefined) return;
+  const project = openProject();
+  requireReadableImports(
+    files.flatMap((file) =>
+      readChoreographies(project.addSourceFileAtPath(resolve(cwd, file)), []),
+    ),
+    (file) => relative(cwd, file),
+  );
   throw new ProtocolError({
     code: "InvalidInput",
     what: `${old.path} is out of date`,

@@ -26,8 +26,9 @@ export function durationWarnings(
     const name = step.verb === "wait" ? "epochs" : "within";
     const value = optionAt(source.getProject(), places.get(step), name);
     if (value === undefined || INTENDED.test(value.parent.getFullText())) return [];
-    const epochs = numberIn(value, graphOf(source), []);
-    if (!looksLikeMilliseconds(epochs)) return [];
+    const literals: number[] = [];
+    const epochs = numberIn(value, graphOf(source), [], literals);
+    if (!looksLikeMilliseconds(epochs) || countsSeconds(literals)) return [];
     const { file: path, line, column } = placeOfNode(value);
     return (
       `${named(path)}:${line}:${column}: ${name} is ${epochs} epochs, which is ${inWords(epochs)} at one second each. ` +
@@ -41,6 +42,15 @@ export function durationWarnings(
 function looksLikeMilliseconds(count: number): boolean {
   const isHours = count % 3600 === 0 && count % 10_000 !== 0 && count % 45_000 !== 0;
   return count >= 1000 && count % 500 === 0 && !isHours;
+}
+
+/** As in `25 * 60`: minutes, hours or days, and no factor of a thousand. */
+function countsSeconds(literals: readonly number[]): boolean {
+  return (
+    literals.length > 1 &&
+    literals.some((n) => n % 60 === 0) &&
+    !literals.some((n) => n % 1000 === 0)
+  );
 }
 
 function inWords(seconds: number): string {
@@ -72,14 +82,22 @@ function optionAt(
 
 /**
  * The value of arithmetic on literals and constants, or of a function that returns it. It is `NaN` if it cannot be
- * known, or if a constant is marked as intended.
+ * known, or if a constant is marked as intended. The numbers that it meets are added to `literals`.
  */
-function numberIn(code: ts.Node, graph: ModuleGraph, open: readonly ts.Node[]): number {
+function numberIn(
+  code: ts.Node,
+  graph: ModuleGraph,
+  open: readonly ts.Node[],
+  literals: number[],
+): number {
   const node = unwrapped(code);
   if (open.includes(node)) return Number.NaN;
   const inner = (each: ts.Node | undefined): number =>
-    each === undefined ? Number.NaN : numberIn(each, graph, [...open, node]);
-  if (ts.isNumericLiteral(node)) return Number(node.text);
+    each === undefined ? Number.NaN : numberIn(each, graph, [...open, node], literals);
+  if (ts.isNumericLiteral(node)) {
+    literals.push(Number(node.text));
+    return Number(node.text);
+  }
   if (ts.isArrowFunction(node) || ts.isFunctionDeclaration(node)) return inner(node.body);
   if (ts.isBlock(node)) return inner(node.statements[0]);
   if (ts.isReturnStatement(node)) return inner(node.expression);

@@ -1,4 +1,5 @@
 /** The risks in choreographies that do not stop generation. */
+import { ProtocolError } from "../dsl/errors.ts";
 import { durationWarnings } from "./check-durations.ts";
 import { localTimeWarnings } from "./check-local-time.ts";
 import { schemaWarnings } from "./check-schemas.ts";
@@ -15,6 +16,21 @@ export function warningsIn(
   return [
     ...new Set(choreographies.flatMap((each) => finders.flatMap((find) => find(each, named)))),
   ];
+}
+
+/** Scripts that seem out of date may be right: regenerating them without an import's code would spoil their digest. */
+export function requireReadableImports(
+  choreographies: readonly SourceChoreography[],
+  named: (path: string) => string,
+): void {
+  const [first] = choreographies.flatMap((each) => digestOf(each).unread);
+  if (first === undefined) return;
+  const { file, line, column } = placeOfNode(first.use);
+  throw new ProtocolError({
+    code: "InvalidInput",
+    what: `the scripts are out of date, or only seem so because ${first.cause} at ${named(file)}:${line}:${column}`,
+    todo: "Install or build it, or correct the import. If they are still out of date then, run aura generate",
+  });
 }
 
 function importWarnings(

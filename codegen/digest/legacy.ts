@@ -13,22 +13,51 @@ import { scriptFile } from "../script-names.ts";
 import { digestOf } from "./digest.ts";
 import { hashOf, structureOf } from "./structure.ts";
 
-const carried = new WeakMap<SourceChoreography, string | undefined>();
+interface Digests {
+  readonly digest: string | undefined;
+  readonly legacy: string | undefined;
+}
+
+interface Carried {
+  readonly legacy: string | undefined;
+  /** The digests from before an import stopped resolving, as a comment for the script. */
+  readonly remembered?: string | undefined;
+}
+
+const REMEMBERED = "// Before an import stopped resolving:";
+const carried = new WeakMap<SourceChoreography, Carried>();
 
 /**
  * The legacy digest to write into scripts. It sees layout and misses helpers, so the existing scripts decide: it
- * survives reformatting, and is dropped after a change that it cannot see.
+ * survives reformatting, and is dropped after a change that it cannot see. An unbuilt package looks like such a change,
+ * so it returns if the complete build has the earlier digest.
  */
-export function carriedLegacyDigest(choreography: SourceChoreography): string | undefined {
-  if (isBuiltIn(choreography.file)) return undefined;
-  if (!carried.has(choreography)) carried.set(choreography, nextLegacyDigest(choreography));
-  return carried.get(choreography);
+export function carriedLegacyDigest(choreography: SourceChoreography): Carried {
+  if (isBuiltIn(choreography.file)) return { legacy: undefined };
+  const next = carried.get(choreography) ?? nextCarried(choreography);
+  carried.set(choreography, next);
+  return next;
 }
 
-function nextLegacyDigest(choreography: SourceChoreography): string | undefined {
-  const before = generatedDigests(choreography);
-  if (before.digest === digestOf(choreography).digest) return before.legacy;
-  const legacy = legacyDigestOf(choreography.global);
+function nextCarried(choreography: SourceChoreography): Carried {
+  const { digest, unread } = digestOf(choreography);
+  const { complete, ...before } = generatedDigests(choreography);
+  const computed = legacyDigestOf(choreography.global);
+  if (unread.length === 0) {
+    const isBack = complete?.digest === digest || complete?.digest === computed;
+    return { legacy: nextLegacyDigest(isBack ? complete : before, digest, computed) };
+  }
+  const kept = complete ?? before;
+  const legacy = kept.digest === computed ? computed : kept.legacy;
+  const isAtRisk = legacy !== undefined && kept.digest !== digest;
+  return {
+    legacy: nextLegacyDigest(before, digest, computed),
+    remembered: isAtRisk ? `${REMEMBERED} ${kept.digest} ${legacy}` : undefined,
+  };
+}
+
+function nextLegacyDigest(before: Digests, digest: string, legacy: string): string | undefined {
+  if (before.digest === digest) return before.legacy;
   if (before.digest === undefined || before.digest === legacy) return legacy;
   return before.legacy === undefined || before.legacy === legacy ? undefined : legacy;
 }
@@ -41,11 +70,13 @@ export function hasLegacyScripts(choreography: SourceChoreography): boolean {
 function generatedDigests({
   file,
   global,
-}: SourceChoreography): Record<"digest" | "legacy", string | undefined> {
+}: SourceChoreography): Digests & { readonly complete: Digests | undefined } {
   const roles = Object.keys(global.roles);
   const name = `${scriptFile(global.name, roles[0] ?? "", roles)}.ts`;
   const script = ts.sys.readFile(posix.join(posix.dirname(file), generatedFolder, name)) ?? "";
+  const [, digest, legacy] = new RegExp(`${REMEMBERED} (\\w{64}) (\\w{64})`).exec(script) ?? [];
   return {
+    complete: digest === undefined ? undefined : { digest, legacy },
     digest: /\bdigest:\s*["'](\w{64})/.exec(script)?.[1],
     legacy: /\blegacyDigest:\s*["'](\w{64})/.exec(script)?.[1],
   };

@@ -13,10 +13,19 @@ export interface UnreadImport {
 /** Why `node`, which refers to `targets`, does not lead to the code that will run. */
 export function whyUnread(node: ts.Node, targets: readonly Target[]): string | undefined {
   const absent = targets.find((target) => target.kind === "library" && target.isAbsent);
-  if (absent?.kind === "library") return `the import "${absent.module}" does not resolve`;
+  // A query, as in "./terms.md?raw", is a bundler's: no build makes it a module.
+  if (absent?.kind === "library")
+    return absent.module.includes("?")
+      ? undefined
+      : `the import "${absent.module}" does not resolve`;
   const specifier = specifierOf(node) ?? importOf(node);
   if (specifier === undefined) return undefined;
-  const files = targets.flatMap((each) => (each.kind === "code" ? each.part.getSourceFile() : []));
+  // The declaration of an enum has its values.
+  const files = targets.flatMap((each) =>
+    each.kind === "code" && !ts.findAncestor(each.part, ts.isEnumDeclaration)
+      ? each.part.getSourceFile()
+      : [],
+  );
   // An unfinished or outdated build: only declarations, an empty file, or no such export.
   const isUnbuilt =
     files.some(

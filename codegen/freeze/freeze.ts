@@ -13,6 +13,7 @@ import type { SourceChoreography } from "../read/choreography.ts";
 import { moduleExtension } from "../read/extension.ts";
 import { generatedFolder } from "../read/source.ts";
 import { makeFolder, onDisk } from "../text-file.ts";
+import { requireReadableImports } from "../warnings.ts";
 import { Copies } from "./copy.ts";
 import { isWithin, sourcesFrom } from "./sources.ts";
 import type { Source } from "./sources.ts";
@@ -107,6 +108,7 @@ function currentChoreographies(path: string, cwd: string): readonly SourceChoreo
   if (choreographies.length === 0) throw noChoreography(file);
   const { outcomes } = generate({ files: [file], cwd, check: true });
   if (outcomes.every(({ status }) => status !== "outdated")) return choreographies;
+  requireReadableImports(choreographies, (each) => relative(cwd, each));
   throw invalid(
     `the scripts of ${file} are not current`,
     `To freeze a deployed version, restore its sources first; to freeze these sources, run aura generate ${file}`,

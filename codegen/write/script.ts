@@ -63,10 +63,11 @@ export function printScript(script: ProjectedRole<SourceChoreography>, format: 1
 }
 
 function versionLines(choreography: SourceChoreography): readonly string[] {
-  const legacy = carriedLegacyDigest(choreography);
+  const { legacy, remembered } = carriedLegacyDigest(choreography);
   return [
     `  digest: "${digestOf(choreography).digest}",`,
     ...(legacy === undefined ? [] : [`  legacyDigest: "${legacy}",`]),
+    ...(remembered === undefined ? [] : [`  ${remembered}`]),
     // Built-in protocols run with format 1 devices, and verify their results cryptographically.
     ...(isBuiltIn(choreography.file) ? [] : ["  format: 2,"]),
   ];

@@ -1,7 +1,9 @@
 /** The generator warns of waits that look like milliseconds, and of a digest that lacks an import's code. */
-import { symlinkSync } from "node:fs";
+import { readFileSync, rmSync, symlinkSync } from "node:fs";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
+import { expectCurrent } from "../../cli/current.ts";
+import { freeze } from "../../codegen/freeze/freeze.ts";
 import { generate } from "../../codegen/index.ts";
 import { warningCases } from "../cli/check-cases.ts";
 import { edited, workbench } from "./workbench.ts";
@@ -49,9 +51,19 @@ export const AUDIT = 30_000;`;
     expect(warningsOf(waiting(option))).toEqual(saying(`write within: "${duration}"`));
   });
 
-  it.each(["500", "3600", "36_000", "30 * 86_400", '"30000s"', "limits.long", "AUDIT"])(
-    "of %s gets no warning",
-    (value) => expect(warningsOf(waiting(`within: ${value}`))).toEqual([]),
+  it.each([
+    "500",
+    "3600",
+    "36_000",
+    "30 * 86_400",
+    "25 * 60",
+    "25 * 86_400",
+    "100 * 24 * 60 * 60",
+    '"30000s"',
+    "limits.long",
+    "AUDIT",
+  ])("of %s gets no warning", (value) =>
+    expect(warningsOf(waiting(`within: ${value}`))).toEqual([]),
   );
 
   it("is checked in a wait step too", () => {
@@ -91,6 +103,30 @@ describe("an import", () => {
     expect(warningsOf(source)).toEqual([]);
   });
 
+  it("that is unbuilt for a while costs the scripts nothing, and no command advises regenerating", async () => {
+    const script = () => readFileSync(join(bench.folder, "generated/poll.chair.ts"), "utf8");
+    const build = (n: number) => bench.write("lib/tax.ts", `export const tax = () => ${n};`);
+    const unbuild = () => rmSync(join(bench.folder, "lib/tax.ts"));
+    const regenerate = () => (warningsOf(using("./lib/tax.ts")), script());
+    build(1);
+    const built = regenerate();
+    expect(built).toContain("legacyDigest");
+    unbuild();
+    expect(() => expectCurrent("poll.ts", bench.folder)).toThrow('"./lib/tax.ts" does not resolve');
+    expect(() => freeze({ file: "poll.ts", version: "v1", share: [], cwd: bench.folder })).toThrow(
+      "does not resolve",
+    );
+    const unbuilt = regenerate();
+    expect(unbuilt).not.toBe(built);
+    expect(regenerate()).toBe(unbuilt);
+    build(1);
+    expect(regenerate()).toBe(built);
+    unbuild();
+    regenerate();
+    build(2);
+    expect(regenerate()).not.toContain(/legacyDigest: "(\w+)/.exec(built)?.[1]);
+  });
+
   it.each(["./missing.ts", "@/tax", "#tax", "uninstalled"])("of %s is warned of", (specifier) => {
     bench.write("tsconfig.json", '{ "compilerOptions": { "paths": { "@/*": ["./built/*"] } } }');
     const cause = saying(`"${specifier}" does not resolve`);
@@ -103,6 +139,7 @@ describe("an import", () => {
     bench.write("node_modules/native/package.json", '{ "main": "addon.node" }');
     expect(warningsOf(using("native"))).toEqual([]);
     expect(warningsOf(using("bun:tax"))).toEqual([]);
+    expect(warningsOf(using("./terms.md?raw"))).toEqual([]);
     expect(warningsOf(using("./missing.ts", "payload: ask"))).toEqual([]);
   });
 });
