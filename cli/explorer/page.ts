@@ -1,6 +1,7 @@
 /** Makes the explorer's page of a protocol, with a run of it where it can run. */
 import { resolve } from "node:path";
 import { compile, openProject } from "../../codegen/compile.ts";
+import { hasCurrentFormat1Scripts } from "../../codegen/format1-scripts.ts";
 import { existing, noChoreography } from "../../codegen/generate.ts";
 import { onDisk } from "../../codegen/text-file.ts";
 import { ownModules } from "../../codegen/read/reach.ts";
@@ -53,7 +54,8 @@ export async function explorerPage(
   const played: ShownRun[] = [];
   let simulator: string | undefined;
   try {
-    if (isWrong(shown)) throw unfinished;
+    // The scripts of version 0.1 run, even if their choreography breaks a later rule.
+    if (isWrong(shown) && !hasCurrentFormat1Scripts(sourcePath(protocol, cwd))) throw unfinished;
     if (worlds.length > 0) {
       expectCurrent(protocol, cwd);
       const { trial, modules } = await findTrial(protocol, cwd);
@@ -78,7 +80,7 @@ export function choreographyIn(
   cwd: string,
   name?: string,
 ): Omit<Explored, "runs" | "doubts"> {
-  const [path = ""] = existing([choreographyFile(resolve(cwd, protocol)) ?? protocol], cwd);
+  const path = sourcePath(protocol, cwd);
   const source = onDisk(protocol, () => openProject().addSourceFileAtPath(path));
   ownModules(source);
   const compiled = compile(source);
@@ -88,6 +90,10 @@ export function choreographyIn(
   if (choreography !== undefined) return explored(choreography, compiled, commentAtHead(source));
   const [problem] = compiled.problems;
   throw problem === undefined ? noChoreography(protocol) : errorOf(problem);
+}
+
+function sourcePath(protocol: string, cwd: string): string {
+  return existing([choreographyFile(resolve(cwd, protocol)) ?? protocol], cwd)[0] ?? "";
 }
 
 const unfinished = new ProtocolError({
