@@ -37,8 +37,11 @@ export function readAddress(pasted: string, access: RelayAccess): string {
  * so each code is returned as its words, without the prefix.
  */
 export function codesIn(message: unknown, prefix: string): readonly (readonly string[])[] {
-  // Also reply marks, Markdown's escapes and the soft line breaks of quoted-printable mail.
-  const spaced = String(message).replaceAll(/[\s\p{Cf}>|\\=]+/gu, " ");
+  // Also reply marks, Markdown's escapes and the soft line breaks of quoted-printable mail, and escapes in HTML, JSON and links.
+  const spaced = String(message)
+    .replaceAll(/%3A/gi, ":")
+    .replaceAll(/<br ?\/?>|\\[nr]/gi, " ")
+    .replaceAll(/[\s\p{Cf}>|\\=]+/gu, " ");
   const start = new RegExp(`${prefix.split("").join(" ?")}(?=([\\w -]{0,4000}))`, "gi");
   return [...spaced.matchAll(start)]
     .map(([, rest = ""]) => rest)
@@ -53,8 +56,13 @@ export function readWords<T>(
 ): T | undefined {
   let code = "";
   for (const word of words) {
-    const found = read((code += word));
-    if (found !== undefined) return found;
+    code += word;
+    // Markdown's emphasis and a dash are in the code's alphabet.
+    for (let end = code.length; end >= code.length - 3; end -= 1) {
+      const found = read(code.slice(0, end));
+      if (found !== undefined) return found;
+      if (!/[_-]/.test(code.charAt(end - 1))) break;
+    }
   }
   return undefined;
 }
