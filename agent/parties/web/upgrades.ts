@@ -28,7 +28,7 @@ export function route(
     const all = new Map<string, Route>();
     return { routes: all, listener: dispatcher(server, all) };
   });
-  const name = `${subprotocol} ${path ?? ""}`;
+  const name = `${subprotocol} ${path === undefined ? "" : requested(path)}`;
   if (routes.get(name)?.isClosing() === false)
     throw new ProtocolError({
       code: "InvalidState",
@@ -41,6 +41,11 @@ export function route(
     if (routes.get(name) === target && routes.delete(name) && routes.size === 0)
       server.off("upgrade", listener);
   };
+}
+
+/** The path as a client sends it, without a query. */
+function requested(path: string): string {
+  return new URL(`http://host${path}`).pathname;
 }
 
 function dispatcher(server: Server, routes: ReadonlyMap<string, Route>): Upgrade {

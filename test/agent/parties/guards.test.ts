@@ -306,6 +306,13 @@ describe("serve", () => {
     expect(() => void Reflect.apply(serve, null, [protocol, options])).toThrow(message);
   });
 
+  it.each(["/tea shop", "/thé", "/shop?from=mail"])("serves at the path %s", async (path) => {
+    const { network, pass, buy } = openShop(plainShop, { path });
+    const order = buy({ url: network.url + path });
+    await pass();
+    expect(order.value).toEqual(PAID);
+  });
+
   it("shares upgrades with other services and the application's own listener", async () => {
     const { network, pass, settings, service, buy } = openShop(plainShop, { path: "/shop" });
     const status = async (path: string, subprotocol: string) => {
