@@ -2,7 +2,7 @@
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import type { KeyStore } from "../agent/disk/key-store.ts";
-import { unlock } from "../agent/disk/ledger-readers.ts";
+import { keysFolder, unlock } from "../agent/disk/ledger-readers.ts";
 import { isKeyChangeCommitted } from "../agent/disk/vault-key.ts";
 import { readAccount } from "../agent/home/folder.ts";
 import type { AccountRoster } from "../runtime/account/authority.ts";
@@ -11,7 +11,7 @@ import { nodeFiles } from "../runtime/store/node-files.ts";
 
 export function accessToLedger(ledger: string): LedgerAccess {
   const { store, keys } = unlock(ledger, {});
-  return { keys, roster: savedRoster(store, join(ledger, "../keys")) };
+  return { keys, roster: savedRoster(store, keysFolder(ledger)) };
 }
 
 /** A locked or damaged key store must not prevent an inspection. */

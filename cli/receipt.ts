@@ -20,6 +20,7 @@ interface ReceiptFlags {
   readonly check?: string;
   readonly out?: string;
   readonly force?: boolean;
+  readonly passphrase?: boolean;
   readonly page?: string;
 }
 
@@ -51,6 +52,11 @@ function write(folder: string, begins: string, flags: ReceiptFlags, host: Comman
   const [id, other] = ids.filter((each) => each.startsWith(begins));
   if (id === undefined || other !== undefined) {
     const what = id === undefined ? "no session" : "more than one session";
+    if (flags.passphrase === true && !/^[\da-f]+$/.test(begins))
+      throw refused(
+        "the session id is not hexadecimal",
+        "Pass --passphrase without a value: it asks for one",
+      );
     throw refused(`${what} here begins with ${begins}`, "`aura ledger inspect` lists them");
   }
   const receipt = makeReceipt(ledger, id);

@@ -146,7 +146,7 @@ function tlsOf(
       return readFileSync(resolve(cwd, file));
     } catch (error) {
       // The argument may be the key itself, as PEM or in base64.
-      if (/-----|\n|^[A-Za-z\d+/=]{60,}$/.test(file))
+      if (/-----|\n|^(?:LS0t|M[A-I])[A-Za-z\d+/=]{50,}$/.test(file))
         throw invalid(
           `${flag} does not name a file`,
           "Pass the path of a PEM file, not its contents",

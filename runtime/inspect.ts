@@ -129,7 +129,7 @@ function identity(folder: string, { state, events }: FolderContents) {
   throw new ProtocolError({
     code: "Storage",
     what: `${folder} holds no ledger, or its account record is missing`,
-    todo: "name the folder that a ledger was opened in",
+    todo: "Name the folder that a ledger was opened in. A device's is the folder `ledger` inside its own",
   });
 }
 

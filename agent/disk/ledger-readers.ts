@@ -1,4 +1,5 @@
 /** Reads a device's ledger folder, with the keys from the key store beside it. */
+import { existsSync, realpathSync } from "node:fs";
 import { join } from "node:path";
 import { ProtocolError } from "../../dsl/errors.ts";
 import { present } from "../../dsl/present.ts";
@@ -53,14 +54,18 @@ export function unlock(
   ledger: string,
   options: ReadLedgerOptions | Files,
 ): { readonly store: KeyStore; readonly keys?: LedgerKeys } {
-  const [files, folder] = [filesOf(options), join(ledger, "../keys")];
-  const given = "passphrase" in options ? options.passphrase : undefined;
+  const [files, given] = [filesOf(options), passphraseOf(ledger, options)];
+  const folder = keysFolder(ledger, files);
+  const read = <T>(work: () => T): T => stored(`${folder} cannot be read`, work);
+  // The caller expects keys, so a folder that cannot be listed is the fault to report.
+  if (given !== undefined && existsSync(folder)) read(() => files.list(folder));
   const isEncrypted = hasLedgerKeys(files, folder);
-  const isProtected =
-    isEncrypted && stored(`${folder} cannot be read`, () => isPassphraseProtected(files, folder));
+  const isProtected = isEncrypted && read(() => isPassphraseProtected(files, folder));
   const text = given ?? process.env["AURA_PASSPHRASE"];
   const passphrase = isProtected && text !== "" ? text : undefined;
   const store = new KeyStore({ folder, random: systemEntropy, ...present({ passphrase }) }, files);
+  // Keys that no passphrase protects may have lost their vault key, which loading them reports.
+  if (isEncrypted && !isProtected && given !== undefined) ledgerKeys(store, systemEntropy, false);
   if (!isProtected || passphrase === undefined) return { store };
   try {
     return { store, keys: ledgerKeys(store, systemEntropy, false) };
@@ -71,14 +76,38 @@ export function unlock(
     throw new ProtocolError({
       code: "Storage",
       what,
-      todo: `${todo}. AURA_PASSPHRASE was used`,
+      todo: `${todo}. The prompt's answer or AURA_PASSPHRASE was used`,
       cause: error,
     });
   }
 }
 
+/** Beside the ledger, or else beside the target of a link to it. */
+export function keysFolder(ledger: string, files: Files = nodeFiles): string {
+  const beside = join(ledger, "../keys");
+  if (files !== nodeFiles || existsSync(beside) || !existsSync(ledger)) return beside;
+  return join(realpathSync(ledger), "../keys");
+}
+
+function passphraseOf(ledger: unknown, options: ReadLedgerOptions | Files): string | undefined {
+  const given: unknown = "passphrase" in options ? options.passphrase : undefined;
+  if (typeof ledger !== "string")
+    throw new ProtocolError({
+      code: "Storage",
+      what: "the ledger's folder is not given as a string",
+      todo: "Pass its path. For a file URL, use fileURLToPath",
+    });
+  if (given === undefined || typeof given === "string") return given;
+  throw new ProtocolError({
+    code: "InvalidInput",
+    what: "the passphrase is not a string",
+    todo: "Pass it as text, even if it is all digits",
+  });
+}
+
 function filesOf(options: ReadLedgerOptions | Files): Files {
-  if (typeof options === "object") return "read" in options ? options : nodeFiles;
+  if (typeof options === "object" && options !== null)
+    return "read" in options ? options : nodeFiles;
   throw new ProtocolError({
     code: "InvalidInput",
     what: "the second argument must be an object of options",

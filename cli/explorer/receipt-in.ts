@@ -26,8 +26,7 @@ export function signedRunIn(
   { name, steps }: Pick<Explored, "name" | "steps">,
 ): ShownRun {
   const folder = ledgerFolder(path);
-  const receipt =
-    folder === undefined ? checkReceipt(requireText(path, ".")) : lastIn(folder, name);
+  const receipt = folder === undefined ? receiptIn(path) : lastIn(folder, name);
   if (receipt === undefined) {
     const title = `the ledger holds no session of ${name}`;
     return { title, lanes: [], moments: [], arrows: [], waits: [], broken: [] };
@@ -38,6 +37,17 @@ export function signedRunIn(
     what: `there is no session of ${name} in ${path}`,
     todo: `It belongs to ${receipt.protocol}: name that protocol`,
   });
+}
+
+function receiptIn(path: string): Receipt {
+  const text = requireText(path, ".");
+  try {
+    return checkReceipt(text);
+  } catch (error) {
+    if (!(error instanceof ProtocolError)) throw error;
+    const { code, reason, what, todo } = error;
+    throw new ProtocolError({ code, reason, what: `${path}: ${what}`, todo, cause: error });
+  }
 }
 
 function lastIn(folder: string, protocol: string): Receipt | undefined {

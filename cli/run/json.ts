@@ -37,7 +37,7 @@ function requireExactNumbers(json: string, source: string): void {
     if (number === undefined || isExact(number)) continue;
     throw invalid(
       `${source}: the number${place} would lose digits as a JavaScript number`,
-      "Write it as a string, in double quotes, and read it with BigInt(), z.coerce.bigint() or a decimal library; or round it to 15 digits",
+      "Write it as a string, in double quotes, and read it with BigInt(), z.coerce.bigint() or a decimal library. A JSON number can have 15 digits in all",
     );
   }
 }

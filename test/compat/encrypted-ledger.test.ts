@@ -1,5 +1,5 @@
 /** Reading the ledger of a device that has a passphrase. */
-import { readFileSync } from "node:fs";
+import { existsSync, readFileSync, rmSync, symlinkSync } from "node:fs";
 import { join } from "node:path";
 import { Readable } from "node:stream";
 import { afterEach, describe, expect, it, vi } from "vitest";
@@ -34,6 +34,27 @@ describe.each<[string, (folder: string, options?: ReadLedgerOptions) => number]>
     expect(count(ledger, { passphrase })).toBe(events);
     vi.stubEnv("AURA_PASSPHRASE", passphrase);
     expect(count(ledger)).toBe(events);
+  });
+
+  it("follows a link to the ledger, and names a missing vault key", () => {
+    const { ledger, passphrase, events } = phone(2);
+    const [link, vault] = [join(ledger, "../../link"), join(ledger, "../keys/vault.key")];
+    symlinkSync(ledger, link, "junction");
+    expect(count(link, { passphrase })).toBe(events);
+    rmSync(vault);
+    expect(() => count(ledger, { passphrase })).toThrow(/vault\.key/);
+    expect(existsSync(vault)).toBe(false);
+  });
+
+  it.each([
+    [[undefined], "Storage"],
+    [[new URL("file:///ledger")], "Storage"],
+    [["ledger", null], "InvalidInput"],
+    [["ledger", { passphrase: 1234 }], "InvalidInput"],
+  ])("refuses the arguments %j", (given, code) => {
+    expect(() => void Reflect.apply(count, undefined, given)).toThrow(
+      expect.objectContaining({ code }),
+    );
   });
 
   it("ignores a passphrase for a ledger that is not encrypted", () => {

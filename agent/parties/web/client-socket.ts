@@ -84,7 +84,7 @@ export class ClientSocket {
         code: "InvalidState",
         reason: "Disconnected",
         what: `cannot connect to the server at ${new URL(url).host}${cause && ` (${printable(cause)})`}`,
-        todo: "Check that it is running, serves this protocol at that URL, and is below its limits.handshakes",
+        todo: "Check that it is running, serves this protocol at that URL (ws or wss), and is below its limits.handshakes",
       }),
     );
   }
