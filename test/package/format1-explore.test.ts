@@ -9,6 +9,7 @@ it("explores the scripts of version 0.1, although a later rule refuses their hel
   const cwd = temporaryFolder();
   for (const [path, text] of Object.entries({
     ...impure,
+    "tsconfig.json": "{}",
     "package.json": '{ "type": "module" }',
   })) {
     mkdirSync(dirname(join(cwd, path)), { recursive: true });
