@@ -20,7 +20,7 @@ import { VERSION } from "../parties/encoding.ts";
 import { withSealingSecret } from "../../runtime/parties/sealing.ts";
 import { requireAccountless } from "../../runtime/parties/requirements.ts";
 import { answerInvitations } from "../../runtime/session/open/answer-invitations.ts";
-import { signCard } from "../parties/contacts/card.ts";
+import { signCard } from "../parties/contacts/sign-card.ts";
 import type { FromContact } from "../parties/contacts/card.ts";
 import { inSeconds } from "../parties/seconds.ts";
 import { LIMITS } from "../parties/contacts/context.ts";

@@ -7,7 +7,7 @@ import type { Grant } from "../../../protocols/locking/rules.ts";
 import type { Call } from "../calls.ts";
 import { voterIds } from "../calls.ts";
 import type { AccountContext } from "../context.ts";
-import { silentVoters } from "../voting.ts";
+import { silentVoters } from "../silent-voters.ts";
 
 /** Smaller differences between event times may be network delay. */
 const NOTABLE_SKEW = 10;

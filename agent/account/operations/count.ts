@@ -10,7 +10,8 @@ import { epochsOf } from "../../../runtime/time/durations.ts";
 import { Call, voterIds } from "../calls.ts";
 import type { CallOptions } from "../calls.ts";
 import type { AccountContext } from "../context.ts";
-import { silentVoters, upgradedVoters } from "../voting.ts";
+import { silentVoters } from "../silent-voters.ts";
+import { upgradedVoters } from "../voting.ts";
 import { PREFIX } from "./count-member.ts";
 
 /** Options of `Home.count`. */

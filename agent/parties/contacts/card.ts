@@ -4,10 +4,9 @@ import { ProtocolError } from "../../../dsl/errors.ts";
 import { labelled, toHex } from "../../../runtime/crypto/hash.ts";
 import { SEALING_KEY_BYTES } from "../../../runtime/crypto/hpke.ts";
 import { signatures } from "../../../runtime/crypto/signature.ts";
-import { encode } from "../../../runtime/value/cbor.ts";
 import { DEVICE_ID } from "../../../runtime/event/envelope.ts";
 import { codesIn, readWords } from "../../network/pasted.ts";
-import { VERSION, binary, readAs } from "../encoding.ts";
+import { binary, readAs } from "../encoding.ts";
 
 /** A device of another account, identified by its card. */
 export interface Contact {
@@ -29,7 +28,7 @@ export interface FromContact {
   readonly contacts?: Readonly<Record<string, Contact>>;
 }
 
-interface CardBody {
+export interface CardBody {
   readonly name: string;
   readonly key: Uint8Array;
   readonly sealingKey: Uint8Array;
@@ -39,7 +38,7 @@ interface CardBody {
 export type Card = Contact & CardBody;
 
 export const CARD_PREFIX = "aura-card:";
-const LABEL = "aura/card/v1";
+export const CARD_LABEL = "aura/card/v1";
 /** Bounds the work on a message that repeats a card. */
 const MAX_COPIES = 4;
 const INBOX_URL = /^wss?:\/\/[^\s?#@]{1,500}\/inbox-[0-9a-f]{16}(?:-[0-9a-f]{32}){2}$/;
@@ -80,14 +79,6 @@ export function identify(name: string, key: Uint8Array): Pick<Contact, "id" | "f
   };
 }
 
-export function signCard(fields: CardBody, secretKey: Uint8Array): string {
-  const body = encode({ version: VERSION, ...fields });
-  const base64 = btoa(
-    String.fromCharCode(...signatures.sign(secretKey, labelled(LABEL, body)), ...body),
-  );
-  return CARD_PREFIX + base64.replaceAll("+", "-").replaceAll("/", "_").replaceAll("=", "");
-}
-
 /** Reads a card that a device sent or stored. */
 export function parseCard(text: string): Card {
   return leadingCard(text) ?? refuse();
@@ -116,7 +107,7 @@ function cardOf(base64: string): Card | undefined {
   const bytes = Uint8Array.from(decoded, (letter) => letter.charCodeAt(0));
   const fields = readAs(shape, bytes.slice(64), "the card");
   return fields !== undefined &&
-    signatures.verify(fields.key, labelled(LABEL, bytes.slice(64)), bytes.slice(0, 64))
+    signatures.verify(fields.key, labelled(CARD_LABEL, bytes.slice(64)), bytes.slice(0, 64))
     ? { ...fields, ...identify(fields.name, fields.key), card: CARD_PREFIX + base64 }
     : undefined;
 }

@@ -2,7 +2,8 @@
 import { assert, describe, expect, it, vi } from "vitest";
 import { refusalChannel } from "../../../agent/network/log/inbox-address.ts";
 import { relayCannotStore } from "../../../agent/network/relay-errors.ts";
-import { parseCard, signCard } from "../../../agent/parties/contacts/card.ts";
+import { parseCard } from "../../../agent/parties/contacts/card.ts";
+import { signCard } from "../../../agent/parties/contacts/sign-card.ts";
 import { ContactOutbox } from "../../../agent/parties/contacts/contact-outbox.ts";
 import { InboxConnections } from "../../../agent/parties/contacts/inbox-connections.ts";
 import { InboxReader } from "../../../agent/parties/contacts/inbox.ts";

@@ -1,5 +1,6 @@
 /** A party below `Home`: its sessions on a simulated disk, and the messages that another party could send it. */
-import { parseCard, signCard } from "../../../agent/parties/contacts/card.ts";
+import { parseCard } from "../../../agent/parties/contacts/card.ts";
+import { signCard } from "../../../agent/parties/contacts/sign-card.ts";
 import { LIMITS } from "../../../agent/parties/contacts/context.ts";
 import type { ContactsContext } from "../../../agent/parties/contacts/context.ts";
 import { SessionFiles } from "../../../agent/parties/contacts/files.ts";

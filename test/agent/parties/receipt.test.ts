@@ -1,6 +1,7 @@
 /** Receipts that one party makes alone, by declaring the other a family. */
 import { expect, it } from "vitest";
-import { parseCard, signCard } from "../../../agent/parties/contacts/card.ts";
+import { parseCard } from "../../../agent/parties/contacts/card.ts";
+import { signCard } from "../../../agent/parties/contacts/sign-card.ts";
 import { checkPartyReceipt } from "../../../agent/parties/contacts/receipt.ts";
 import { SEALING_KEY_BYTES } from "../../../runtime/crypto/hpke.ts";
 import { SessionCompleted, SessionOpened } from "../../../runtime/event/record.ts";
