@@ -14,6 +14,8 @@ export class LogSession implements Session {
   readonly #subscriptions = new Map<number, Partial<Reading & RelayTopic>>();
   /** By the id of a subscription to a topic. */
   readonly #notices = new Map<number, Notices>();
+  /** The subscriptions that have been told of a gap since the last forwarded message. */
+  readonly #gaps = new Set<number>();
   readonly #takesPieces: boolean;
 
   constructor(channels: Channels, { takesPieces = false }: Extract<ClientFrame, { type: "join" }>) {
@@ -97,7 +99,14 @@ export class LogSession implements Session {
   }
 
   #forward(id: number, message: Uint8Array): void {
-    if (!this.#channels.connection.isLossy) this.#send({ type: "message", id, message });
+    if (!this.#channels.connection.isLossy) {
+      this.#gaps.clear();
+      this.#send({ type: "message", id, message });
+    } else if (this.#notices.has(id) && !this.#gaps.has(id)) {
+      // The dropped message may be a notice, which nobody repeats.
+      this.#gaps.add(id);
+      this.#send({ type: "message", id, message: new Uint8Array() });
+    }
   }
 
   #send(frame: ServerFrame): void {

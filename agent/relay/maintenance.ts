@@ -2,6 +2,7 @@
 import type { Clients } from "./clients.ts";
 import { CHECK_SECONDS } from "./connection.ts";
 import type { DatabaseWatch } from "./database-watch.ts";
+import type { Heartbeats } from "./heartbeats.ts";
 import type { RelayContext } from "./logs.ts";
 import { expireSome } from "./store/messages.ts";
 
@@ -12,6 +13,7 @@ export function maintain(
   { database, metrics, time, report }: RelayContext,
   clients: Clients,
   watch: DatabaseWatch,
+  heartbeats: Heartbeats,
   retentionSeconds: number,
 ): () => void {
   let expiring: Promise<void> | undefined;
@@ -36,6 +38,7 @@ export function maintain(
   };
   const timers = [
     every(WATCH_SECONDS, () => watch.check()),
+    every(WATCH_SECONDS, () => database.isShared && heartbeats.beat()),
     every(CHECK_SECONDS, () => {
       checks += 1;
       clients.checkLiveness();

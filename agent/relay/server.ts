@@ -79,7 +79,7 @@ export async function startRelay(options: RelayServerOptions = {}): Promise<Rela
     http.on("upgrade", (request, _, head) => void clients.upgrade(request, head).catch(onError));
     const origin = await listen(http, options);
     http.on("error", onError);
-    const stopMaintenance = maintain(context, clients, watch, retention);
+    const stopMaintenance = maintain(context, clients, watch, topics.heartbeats, retention);
     const closeDatabase = (): Promise<void> => ((isClosed = true), database.close());
     const close = async (): Promise<void> => {
       http.close();
@@ -132,7 +132,7 @@ function followPeers(database: Database, { readers }: Logs, topics: Topics): Pro
     },
     onReconnect: () => {
       for (const reader of readers.all()) reader.wake();
-      topics.reportGap();
+      topics.heartbeats.noteConnection();
     },
     onBroadcast: (text) => topics.receive(text),
   });

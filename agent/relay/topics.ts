@@ -1,4 +1,5 @@
 /** Forwards messages between online devices, across processes, without storing them. */
+import { Heartbeats } from "./heartbeats.ts";
 import type { Metrics } from "./metrics.ts";
 import type { Database } from "./store/database.ts";
 import { Subscribers } from "./subscribers.ts";
@@ -13,11 +14,13 @@ interface Listener {
 }
 
 export class Topics {
+  readonly heartbeats: Heartbeats;
   readonly #listeners = new Subscribers<Listener>();
   readonly #database: Database;
   readonly #metrics: Metrics;
 
   constructor(database: Database, metrics: Metrics) {
+    this.heartbeats = new Heartbeats(database, () => this.#reportGap());
     this.#database = database;
     this.#metrics = metrics;
   }
@@ -35,7 +38,7 @@ export class Topics {
         own.hasMoved = false;
         const others = [...this.#listeners.of(account, channel)].filter((each) => each !== own);
         if (!this.#deliver(others, message, to) && this.#database.isShared)
-          this.#database.broadcast(
+          this.heartbeats.broadcast(
             [account, channel, address, to, Buffer.from(message).toString("base64")].join(" "),
           );
       },
@@ -44,6 +47,7 @@ export class Topics {
 
   /** Takes a message that another process has broadcast. */
   receive(text: string): void {
+    if (this.heartbeats.receive(text)) return;
     const [account = "", channel = "", from, to = "", base64 = ""] = text.split(" ");
     const listeners = [...this.#listeners.of(account, channel)];
     for (const listener of listeners) if (listener.address === from) listener.hasMoved = true;
@@ -51,7 +55,7 @@ export class Topics {
   }
 
   /** Tells the listeners, by an empty message, that broadcasts may have been lost. Idle devices would not notice. */
-  reportGap(): void {
+  #reportGap(): void {
     for (const { address, deliver } of this.#listeners.all())
       if (address !== "") deliver(new Uint8Array());
   }

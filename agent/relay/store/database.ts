@@ -56,8 +56,8 @@ export interface Database {
   readonly listen: (listener: PeerListener) => Promise<void>;
   /** Wakes the readers of a channel in the other processes. `append` does so by itself. */
   readonly wake: (account: string, channel: string) => Promise<void>;
-  /** Sends ASCII text to the other processes, in order and at most once. */
-  readonly broadcast: (text: string) => void;
+  /** Sends ASCII text to the other processes, in order and at most once. Returns false if it is dropped at once. */
+  readonly broadcast: (text: string) => boolean;
   /** Calls in progress fail. It can be called again. */
   readonly close: () => Promise<void>;
 }

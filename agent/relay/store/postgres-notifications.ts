@@ -41,8 +41,8 @@ export class Notifications {
     void this.#stayConnected(await this.#connect(listener), listener);
   }
 
-  broadcast(text: string): void {
-    if (this.#state !== "listening" || this.#queuedPieces > MAX_QUEUED_PIECES) return;
+  broadcast(text: string): boolean {
+    if (this.#state !== "listening" || this.#queuedPieces > MAX_QUEUED_PIECES) return false;
     const pieces: string[] = [];
     for (let at = 0; at < text.length; at += PIECE) {
       const end = at + PIECE < text.length ? "more" : "last";
@@ -52,6 +52,7 @@ export class Notifications {
     this.#queue.push(pieces);
     this.#queuedPieces += pieces.length;
     this.#changes.notify();
+    return true;
   }
 
   close(): void {

@@ -113,7 +113,7 @@ function databaseOf(file: SqliteFile, unlock: (() => void) | undefined): Databas
     incarnation: async () => JSON.stringify(await query(INCARNATION)),
     listen: async () => undefined,
     wake: async () => undefined,
-    broadcast: () => undefined,
+    broadcast: () => true,
     close: async () => {
       file.close();
       unlock?.();
