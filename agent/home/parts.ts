@@ -176,7 +176,7 @@ export async function openRelay(
     recoverySet: recoveryContents(storage),
     keep: (next) => save({ place: next }),
   });
-  closers.unshift(relay.leave);
+  closers.unshift(() => network.flush(), relay.leave);
   return relay;
 }
 

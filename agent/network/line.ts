@@ -7,8 +7,15 @@ import { Assembler, piecesOf } from "./pieces.ts";
 /** The transport of a connection. A direct connection is preferred to one through the relay. */
 export type Way = "direct" | "relayed";
 
+/** An `absent` peer is reported offline. Its channel stays open for a while, because its link may only have stalled. */
+export type Presence = "present" | "overdue" | "absent";
+
+export interface WatchedChannel extends Channel {
+  readonly onPresence?: (handle: (presence: Presence) => void) => void;
+}
+
 /** What a message is about: its first byte says it. Version 0.2 and earlier ignore those above 5. */
-export const [LEDGER, APPLICATION, ADDRESS, SIGNAL, DIGEST, SAME] = [0, 1, 2, 3, 6, 7];
+export const [LEDGER, APPLICATION, ADDRESS, SIGNAL, DIGEST, SAME, FLUSHED] = [0, 1, 2, 3, 6, 7, 9];
 const [PING, PONG, PIECE] = [4, 5, 8];
 
 /** A direct line is pinged so often, in epochs, and closed after so many pings without a word. `Meeting` watches the others. */
@@ -33,8 +40,9 @@ export class Line {
   readonly channel: Channel;
   /** The application's messages that wait for a stale line to answer. Nothing would send them again if it is dead. */
   readonly held: Uint8Array[] = [];
-  /** Whether the peer has sent a `DIGEST`, as each one does first that also understands `SAME` and `PIECE`. */
+  /** Whether the peer has sent a `DIGEST`, as each one does first that also understands `SAME`, `PIECE` and `FLUSHED`. */
   isModern = false;
+  isAbsent = false;
   readonly #options: LineOptions;
   readonly #assembler = new Assembler();
   #heardAt: number;
@@ -56,7 +64,8 @@ export class Line {
   send(kind: number, content: Uint8Array = new Uint8Array()): void {
     if (kind !== PONG && kind !== SAME) this.#awaitsAnswer = true;
     if (kind !== PING) this.probe(2);
-    if (kind === APPLICATION && this.#isStale()) return void this.held.push(content.slice());
+    if (kind === APPLICATION && this.isModern && this.#isStale())
+      return void this.held.push(content.slice());
     const message = concatBytes(Uint8Array.of(kind), content);
     if (!this.isModern || content.length <= PIECE_BYTES) return this.channel.send(message);
     for (const piece of piecesOf(message, PIECE_BYTES))

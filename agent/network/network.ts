@@ -3,7 +3,7 @@
  * which device it is; then the two ledgers are kept equal, and the application can send messages of its own.
  */
 import { ProtocolError } from "../../dsl/errors.ts";
-import { equalBytes, utf8ToBytes } from "../../runtime/crypto/hash.ts";
+import { concatBytes, equalBytes, utf8ToBytes } from "../../runtime/crypto/hash.ts";
 import type { Device } from "../../runtime/event/device.ts";
 import type { MemoryLedger } from "../../runtime/ledger/memory.ts";
 import { atOnce } from "../../runtime/store/files.ts";
@@ -14,8 +14,8 @@ import { replicate } from "../../runtime/sync/replicator.ts";
 import { secureChannel } from "../../runtime/sync/secure-channel.ts";
 import type { TimeSource } from "../../runtime/time/time-source.ts";
 import type { Signals } from "./data-channel.ts";
-import { ADDRESS, APPLICATION, DIGEST, LEDGER, Line, SAME, SIGNAL } from "./line.ts";
-import type { Way } from "./line.ts";
+import { ADDRESS, APPLICATION, DIGEST, FLUSHED, LEDGER, Line, SAME, SIGNAL } from "./line.ts";
+import type { WatchedChannel, Way } from "./line.ts";
 
 export type { Way };
 
@@ -52,6 +52,8 @@ const COMPARE_EVERY = 10;
 const [ANNOUNCE_AFTER, ANNOUNCE_EVERY] = [10, 3600];
 /** Of each way to one device; the oldest makes room. */
 const MOST_LINES = 4;
+/** A flushed message comes on each line, with a random tag that tells its copies from other messages. */
+const [TAG_BYTES, MOST_TAGS] = [8, 65_536];
 
 /** Of one message of the application: it fits a frame on every kind of line. */
 const MAX_MESSAGE_BYTES = 500_000;
@@ -73,6 +75,10 @@ export class DeviceNetwork {
   /** The last digest of this ledger that the peer on a line has confirmed to be that of its own. */
   readonly #agreed = new WeakMap<Line, Uint8Array>();
   readonly #inboxes = new Map<string, Inbox>();
+  /** Of the flushed messages that have been delivered. */
+  readonly #tags = new Set<string>();
+  /** The peers that `onChange` has announced. */
+  readonly #online = new Set<string>();
   /** Ids of the devices that it is about to reach directly. */
   readonly #dialled = new Set<string>();
   /** Gives up the connections whose other end is still to prove who it is. */
@@ -90,23 +96,23 @@ export class DeviceNetwork {
 
   /** Ids of the devices that this one is connected with. */
   get connected(): readonly string[] {
-    return [...this.#lines.keys()];
+    return [...this.#online];
   }
 
   /** Whether the connection to a device is direct or relayed; `undefined` if there is none. */
   wayTo(peer: string): Way | undefined {
-    return this.#lines.get(peer)?.[0]?.way;
+    return this.#online.has(peer) ? this.#lines.get(peer)?.[0]?.way : undefined;
   }
 
   /** Authenticates a new connection and uses it. It is closed if the other end is not a member of the account. */
-  add(channel: Channel, way: Way): void {
+  add(channel: WatchedChannel, way: Way): void {
     const { device, ledger, time, onRefusal, afterWriting } = this.#options;
     if (this.#isClosed) return channel.close();
     const giving = new AbortController();
     this.#unproved.add(giving);
     const cancel = time.at(time.epoch() + PROOF_WITHIN, () => giving.abort());
     secureChannel(heldBack(channel, afterWriting), { device, ledger, signal: giving.signal })
-      .then(({ peer, channel: secure }) => this.#addLine(peer, secure, way))
+      .then(({ peer, channel: secure }) => this.#addLine(peer, { ...channel, ...secure }, way))
       .catch((error: unknown) => onRefusal?.(error))
       .finally(() => {
         cancel();
@@ -141,11 +147,26 @@ export class DeviceNetwork {
     });
   }
 
+  /**
+   * Sends the messages that wait for an idle direct connection to answer, over every connection to their peer. They arrive
+   * once. `Home` calls it before it leaves the relay.
+   *
+   * @internal
+   */
+  flush(): void {
+    for (const lines of this.#lines.values())
+      for (const message of lines.flatMap(({ held }) => held.splice(0))) {
+        const tagged = concatBytes(this.#options.device.random(TAG_BYTES), message);
+        for (const line of lines) line.send(FLUSHED, tagged);
+      }
+  }
+
   /** Closes all connections and accepts no new ones. */
   close(): void {
     this.#isClosed = true;
     for (const giving of this.#unproved) giving.abort();
     this.#unsubscribe();
+    this.flush();
     for (const { channel } of [...this.#lines.values()].flat()) channel.close();
   }
 
@@ -155,19 +176,20 @@ export class DeviceNetwork {
     return inbox;
   }
 
-  #addLine(peer: string, channel: Channel, way: Way): void {
+  #addLine(peer: string, channel: WatchedChannel, way: Way): void {
     const signals = new Inbox();
     const lines = (): readonly Line[] => this.#lines.get(peer) ?? [];
     const onMessage = (kind: number | undefined, content: Uint8Array): void => {
       // The other device may take another line for the best.
       if (kind === LEDGER) this.#replicators.get(peer)?.inbox.receive(content);
       else if (kind === APPLICATION) this.#inboxOf(peer).receive(content);
+      else if (kind === FLUSHED) this.#receiveFlushed(peer, content);
       else if (kind === ADDRESS) this.#dial(peer, content);
       else if (kind === SIGNAL) signals.receive(content);
       else if (kind === SAME) this.#agreed.set(line, content);
       else if (kind === DIGEST && equalBytes(content, this.#digest())) line.send(SAME, content);
     };
-    const isBackedUp = (): boolean => !lines().every(isDirect);
+    const isBackedUp = (): boolean => lines().some((each) => !isDirect(each) && !each.isAbsent);
     const line = new Line({ way, channel, time: this.#options.time, onMessage, isBackedUp });
     line.send(DIGEST, this.#digest());
     // The newest first: the other device may have gone and come back before anybody noticed.
@@ -180,6 +202,11 @@ export class DeviceNetwork {
       this.#announce(peer, line);
       this.#findLine(peer, { send: (sdp) => line.send(SIGNAL, sdp), next: () => signals.next() });
     }
+    channel.onPresence?.((presence) => {
+      line.isAbsent = presence === "absent";
+      if (presence === "overdue") for (const each of lines()) each.probe(2);
+      this.#notePresence(peer);
+    });
     channel.onClose(() => {
       signals.close();
       this.#use(
@@ -189,6 +216,21 @@ export class DeviceNetwork {
       for (const each of lines()) each.probe(1);
       for (const message of line.held) lines()[0]?.send(APPLICATION, message);
     });
+  }
+
+  #receiveFlushed(peer: string, content: Uint8Array): void {
+    const [tags, tag] = [this.#tags, content.subarray(0, TAG_BYTES).join()];
+    if (tags.has(tag)) return;
+    if (tags.size >= MOST_TAGS) tags.clear();
+    tags.add(tag);
+    this.#inboxOf(peer).receive(content.subarray(TAG_BYTES));
+  }
+
+  #notePresence(peer: string): void {
+    const isOnline = this.#lines.get(peer)?.some(({ isAbsent }) => !isAbsent) === true;
+    if (isOnline === this.#online.has(peer)) return;
+    this.#online[isOnline ? "add" : "delete"](peer);
+    this.#options.onChange?.();
   }
 
   #digest(): Uint8Array {
@@ -245,8 +287,8 @@ export class DeviceNetwork {
     if (best === undefined) this.#lines.delete(peer);
     else this.#lines.set(peer, lines);
     const before = this.#replicators.get(peer);
+    this.#notePresence(peer);
     if (before?.line === best) return;
-    if (before === undefined || best === undefined) this.#options.onChange?.();
     before?.close();
     this.#replicators.delete(peer);
     if (best === undefined) return;

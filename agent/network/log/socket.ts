@@ -30,8 +30,8 @@ interface Listener {
 }
 
 const INTERVAL_MS = 5000;
-/** In intervals. Only a relay that watches shows progress soon enough for a single interval to answer in. */
-const [PING_EVERY, WATCHED_PING_EVERY] = [2, 5];
+/** In intervals. A link may stall for `ANSWER_WITHIN` and lose nothing, whereas closing it loses the messages on their way. */
+const [PING_EVERY, WATCHED_PING_EVERY, ANSWER_WITHIN] = [2, 5, 4];
 const [CONNECT_PATIENCE, MIN_PATIENCE, MAX_PATIENCE] = [4, 6, 96];
 const [MIN_RETRY_MS, MAX_RETRY_MS] = [100, 4000];
 const REPORT_AFTER_MS = 15_000;
@@ -49,6 +49,10 @@ export class LogSocket {
   #unansweredPings = 0;
   /** Since the last frame was sent; with a relay that does not watch, since the last ping. */
   #quietIntervals = 0;
+  /** Whether a frame has been sent since the last one came. */
+  #hasSpoken = false;
+  /** The silent interval in which the relay was first pinged. */
+  #askedIn = Infinity;
   #watches = false;
   readonly #assembler = new Assembler();
   #isClosed = false;
@@ -90,7 +94,10 @@ export class LogSocket {
       settings: OPTIONS,
       time: clock,
       pingInterval: INTERVAL_MS,
-      patience: () => (this.state === "open" ? this.#patience : CONNECT_PATIENCE),
+      patience: () =>
+        this.state === "open"
+          ? Math.max(this.#patience, this.#askedIn + ANSWER_WITHIN)
+          : CONNECT_PATIENCE,
       backoff: (failures) => {
         const [jitter = 0] = random(1);
         return Math.ceil(
@@ -118,6 +125,7 @@ export class LogSocket {
   /** The frame is dropped while there is no connection. */
   send(frame: ClientFrame): void {
     if (this.#watches) this.#quietIntervals = 0;
+    this.#hasSpoken = true;
     if (this.state === "open") this.#socket.send(encodeFrame(frame));
   }
 
@@ -130,8 +138,14 @@ export class LogSocket {
   /** Each end must hear from the other. Any frame will do, so a connection in use needs no pings. */
   #keepAlive(silentIntervals: number): void {
     this.#quietIntervals += 1;
-    if (this.#quietIntervals >= this.#pingEvery() || silentIntervals === WATCHED_PING_EVERY)
+    if (silentIntervals === 1) this.#askedIn = Infinity;
+    // A connection in use is asked early, so that a dead one is replaced early.
+    const limit = this.#hasSpoken || this.#unansweredPings > 0 ? PING_EVERY : WATCHED_PING_EVERY;
+    const isOverdue = silentIntervals >= limit && this.#askedIn === Infinity;
+    if (isOverdue || this.#quietIntervals >= this.#pingEvery()) {
+      this.#askedIn = Math.min(this.#askedIn, silentIntervals);
       this.#ping();
+    }
     if (silentIntervals === MIN_PATIENCE) this.#noteSilence();
   }
 
@@ -168,7 +182,7 @@ export class LogSocket {
   }
 
   #receive(frame: ServerFrame): void {
-    this.#heardAt = this.#options.clock.epoch();
+    [this.#heardAt, this.#hasSpoken] = [this.#options.clock.epoch(), false];
     if (this.state === "open") {
       // A greeting alone does not reset the back-off: the relay may close the connection right after it.
       if (frame.type === "pong" || frame.type === "result") this.#socket.failures = 0;

@@ -6,8 +6,8 @@ import type { Device } from "../../../runtime/event/device.ts";
 import { oneByOne } from "../../../runtime/event/one-by-one.ts";
 import type { MemoryLedger } from "../../../runtime/ledger/memory.ts";
 import { offeredBy } from "../../../runtime/session/sealing/offers.ts";
-import type { Channel } from "../../../runtime/sync/channel.ts";
 import type { TimeSource } from "../../../runtime/time/time-source.ts";
+import type { WatchedChannel } from "../line.ts";
 import { Board } from "./board.ts";
 import type { PositionStore } from "./mailbox-position.ts";
 import { Mailboxes } from "./mailboxes.ts";
@@ -43,7 +43,7 @@ export interface AccountRoomOptions {
   readonly kept: RoomSecret;
   /** Keeps where the account meets from now on. */
   readonly keep: (room: RoomSecret) => void;
-  readonly found: (channel: Channel) => void;
+  readonly found: (channel: WatchedChannel) => void;
   readonly onError: (error: unknown) => void;
   /** A device that is catching up after a restore asks for the channel key and does not rotate it. */
   readonly isRestoring?: () => boolean;

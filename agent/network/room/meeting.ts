@@ -9,10 +9,10 @@ import type { RandomBytes } from "../../../dsl/action.ts";
 import { toHex } from "../../../runtime/crypto/hash.ts";
 import { encode, readCbor } from "../../../runtime/value/cbor.ts";
 import { boolean, bytes, fits, optional, record, text } from "../../../runtime/schema.ts";
-import type { Channel } from "../../../runtime/sync/channel.ts";
 import { MAX_FRAME_BYTES } from "../../../runtime/sync/sync-frames.ts";
 import { Inbox } from "../../../runtime/sync/inbox.ts";
 import type { TimeSource } from "../../../runtime/time/time-source.ts";
+import type { Presence, WatchedChannel } from "../line.ts";
 import type { Notices, RelayClient, RelayTopic } from "../relay-client.ts";
 import type { Room } from "./room.ts";
 import { newerReporter } from "../../../runtime/value/newer-message.ts";
@@ -25,7 +25,7 @@ export interface MeetingOptions {
   readonly onError?: (error: unknown) => void;
   readonly random: RandomBytes;
   /** Is given a channel to each device that comes. Nobody has proved yet who that is. */
-  readonly found: (channel: Channel) => void;
+  readonly found: (channel: WatchedChannel) => void;
   /** Called after each reconnection to the relay. */
   readonly onConnect?: () => void;
 }
@@ -34,7 +34,7 @@ export interface MeetingOptions {
 const EVERY = 5;
 /** Who has said nothing while this device said so often that it is there is gone: its own sleep does not count. */
 const GONE_AFTER = 6;
-/** Epochs in which a device that is reported silent can answer, on a new connection. */
+/** Epochs after which a device that is reported silent counts as absent. Its channel stays, as it may only be delayed. */
 const GRACE = 4;
 /** Nobody who has got hold of the room's secret is to fill this device's memory. */
 const MOST = 128;
@@ -73,7 +73,9 @@ interface Other {
   isWatched: boolean;
   /** When the first message was sent to it since it was heard. */
   askedAt?: number | undefined;
+  /** Set while it is overdue or absent. */
   cancelGrace?: (() => void) | undefined;
+  onPresence?: (presence: Presence) => void;
 }
 
 export class Meeting {
@@ -99,7 +101,9 @@ export class Meeting {
       notices: this.#notices(),
       onSilence: (ms) => {
         const left = GONE_AFTER * EVERY - Math.ceil(ms / (options.time.epochMs ?? 1000));
-        for (const other of this.#others.values()) this.#expect(other, Math.max(0, left) + GRACE);
+        for (const other of this.#others.values()) this.#miss(other, Math.max(0, left) + GRACE);
+        // The answers come as soon as a stalled connection moves again.
+        this.#greet();
       },
     });
     this.#sayHello();
@@ -137,7 +141,11 @@ export class Meeting {
 
   /** Greetings and notices may have been lost, in both directions. */
   #callRoll(): void {
-    for (const other of this.#others.values()) other.isWatched = false;
+    for (const other of this.#others.values()) {
+      // A relay takes a round to notice that one of its processes has died.
+      if (other.isWatched) other.unheard = 2;
+      other.isWatched = false;
+    }
     this.#greet();
   }
 
@@ -169,13 +177,6 @@ export class Meeting {
     this.#topic.publish(sealed, said.to && toHex(said.to));
   }
 
-  /** Closes the channel unless the other is heard within so many epochs. */
-  #expect(other: Other, epochs: number): void {
-    const { time } = this.#options;
-    other.cancelGrace?.();
-    other.cancelGrace = time.at(time.epoch() + epochs, other.close, "deadline");
-  }
-
   readonly #hear = (sealed: Uint8Array): void => {
     if (sealed.length === 0) return this.#callRoll();
     const opened = this.#options.room.open(sealed);
@@ -186,7 +187,8 @@ export class Meeting {
     if (toHex(from) === own && lost !== undefined) return this.#callRoll();
     if (toHex(from) === own || (to !== undefined && toHex(to) !== own)) return;
     const known = this.#others.get(toHex(from));
-    if (lost !== undefined) return known && this.#miss(known, lost);
+    if (lost !== undefined)
+      return known && this.#miss(known, lost === "silent" ? GRACE : undefined);
     // A hidden tab's timers fire once a minute, but its messages arrive on time.
     const isLate = this.#options.time.epoch() >= this.#greetedAt + 2 * EVERY;
     if (isLate && this.#mustGreet()) this.#greet();
@@ -197,14 +199,21 @@ export class Meeting {
     this.#owesGreeting ||= other === undefined;
     if (other === undefined) return;
     other.cancelGrace?.();
-    [other.unheard, other.isWatched, other.askedAt] = [0, isOver === false, undefined];
+    other.cancelGrace = other.askedAt = undefined;
+    [other.unheard, other.isWatched] = [0, isOver === false];
+    other.onPresence?.("present");
     if (message !== undefined) other.inbox.receive(message);
   };
 
-  #miss(other: Other, lost: string): void {
+  /** Starts to count its rounds. Unless it is heard, it is absent after the epochs of `grace`. */
+  #miss(other: Other, grace: number | undefined): void {
+    const { time } = this.#options;
     other.isWatched = false;
     other.unheard ||= 1;
-    if (lost === "silent") this.#expect(other, GRACE);
+    if (grace === undefined || other.cancelGrace !== undefined) return;
+    const onAbsent = (): void => other.onPresence?.("absent");
+    other.cancelGrace = time.at(time.epoch() + grace, onAbsent, "deadline");
+    other.onPresence?.("overdue");
   }
 
   #meet(to: Uint8Array): Other | undefined {
@@ -223,7 +232,7 @@ export class Meeting {
     this.#say({ to });
     const send = (message: Uint8Array): void => {
       const now = this.#options.time.epoch();
-      // Its notice is lost if its process of the relay has crashed.
+      // Its notice may have been lost.
       if (now >= (other.askedAt ??= now) + EVERY) other.isWatched = false;
       this.#say({ to, message });
     };
@@ -234,7 +243,7 @@ export class Meeting {
       // It may still be there, as after a handshake that came before its admission.
       this.#owesGreeting = true;
     });
-    this.#options.found(channel);
+    this.#options.found({ ...channel, onPresence: (handle) => void (other.onPresence = handle) });
     return other;
   }
 }

@@ -3,6 +3,7 @@ import { expect, it } from "vitest";
 import { contact } from "../../../agent/index.ts";
 import type { TopicListener } from "../../../agent/network/relay-client.ts";
 import { seededEntropy } from "../../../runtime/crypto/entropy.ts";
+import { inProcessChannel } from "../../../runtime/index.ts";
 import { hear, protocolOf, say, scriptOf } from "../../runtime/scripts.ts";
 import { found } from "../../runtime/stage.ts";
 import { World } from "../world/world.ts";
@@ -65,6 +66,78 @@ it("both ends notice a link that goes silent within 35 s, and meet again", async
   }
   console.info(`idle: a silent peer is noticed after ${waits.join(", ")} s`);
   expect(Math.max(...waits)).toBeLessThan(35);
+});
+
+it.each([7, 12, 19])(
+  "a link that stalls for %i s loses no message, whenever it does",
+  async (stall) => {
+    const { homes, laptop, phone, peers } = await pair();
+    const heard = { laptop: new Array<number>(), phone: new Array<number>() };
+    const [down, up] = [laptop.home.network.connect("phone"), phone.home.network.connect("laptop")];
+    down.onMessage((message) => heard.laptop.push(...message));
+    up.onMessage((message) => heard.phone.push(...message));
+    const seconds = Array.from({ length: stall }, (_, second) => second);
+    for (const [idle, isBothWays] of [
+      [24, false],
+      [24, true],
+      [15, false],
+      [4, true],
+    ] as const) {
+      const { packets, connections } = phone.link.counts;
+      await homes.until(() => phone.link.counts.packets > packets);
+      await homes.pass(idle);
+      phone.link.rate = SILENT;
+      for (const second of seconds) {
+        down.send(Uint8Array.of(second));
+        if (isBothWays) up.send(Uint8Array.of(second));
+        await homes.pass(1);
+      }
+      phone.link.rate = { up: Infinity, down: Infinity };
+      await homes.pass(1);
+      expect([heard.phone.splice(0), heard.laptop.splice(0)]).toEqual([
+        seconds,
+        isBothWays ? seconds : [],
+      ]);
+      expect([peers(), phone.link.counts.connections]).toEqual([2, connections]);
+      await homes.pass(60);
+    }
+  },
+);
+
+it("a dead connection is replaced within 45 s, and within 30 s if it is in use", async () => {
+  for (const [isInUse, limit] of [
+    [false, 46],
+    [true, 31],
+  ] as const) {
+    const { homes, phone } = await pair();
+    const { packets, connections } = phone.link.counts;
+    await homes.until(() => phone.link.counts.packets > packets);
+    phone.link.rate = SILENT;
+    if (isInUse) phone.home.network.connect("laptop").send(Uint8Array.of(1));
+    // The second beyond the limit is the pause before the next attempt.
+    expect(
+      await homes.until(() => phone.link.counts.connections > connections),
+    ).toBeLessThanOrEqual(limit);
+    phone.link.rate = { up: Infinity, down: Infinity };
+  }
+});
+
+it("a peer whose notice was lost is noticed within 25 s of the relay's report of a gap", async () => {
+  const homes = await LinkedHomes.start();
+  const junk = Uint8Array.of(1);
+  const listeners: TopicListener[] = [];
+  homes.alter = (id, listener) => {
+    if (id === "laptop") listeners.push(listener);
+    return { ...listener, notices: { busy: junk, closed: junk, silent: junk } };
+  };
+  const laptop = await homes.add("laptop");
+  const phone = await homes.add("phone", laptop.home);
+  await homes.add("tablet", laptop.home);
+  await homes.pass(40);
+  phone.link.rate = SILENT;
+  for (const { onMessage } of listeners) onMessage(new Uint8Array());
+  await homes.pass(25);
+  expect(laptop.home.network.connected).toEqual(["tablet"]);
 });
 
 it("a peer whose connection closes for good is noticed within 30 s", async () => {
@@ -130,6 +203,23 @@ it("devices meet and fall quiet after any series of outages", async () => {
     await homes.pass(25);
     expect(devices.map(({ link }) => link.counts.packets)).toEqual([2, 2, 2]);
   }
+});
+
+it("a message sent just before closing takes the relay if the idle direct line is dead", async () => {
+  const { homes, laptop, phone } = await pair();
+  let isDead = false;
+  const [near, far] = inProcessChannel();
+  phone.home.network.add({ ...near, send: (bytes) => isDead || near.send(bytes) }, "direct");
+  laptop.home.network.add(far, "direct");
+  await homes.until(() => phone.home.network.wayTo("laptop") === "direct");
+  await homes.pass(50);
+  const heard: number[] = [];
+  laptop.home.network.connect("phone").onMessage((message) => heard.push(...message));
+  isDead = true;
+  phone.home.network.connect("laptop").send(Uint8Array.of(7));
+  await homes.run(phone.home.close());
+  await homes.pass(1);
+  expect(heard).toEqual([7]);
 });
 
 it("a call finds a peer that has been idle, at once", async () => {

@@ -78,13 +78,14 @@ function pair() {
   const of = (id: string) => networkOf(device(id), { ledger: ledger(id), time: clock });
   const [here, there] = [of("alice"), of("bob")];
   const link = (way: Way, theirs = way) => {
-    const line = { isCut: false, isClosed: false, sent: 0 };
+    const line = { isCut: false, isClosed: false, lingers: false, sent: 0 };
     const cuttable = (end: Channel): Channel => ({
       ...end,
       send: (message) => {
         line.sent += 1;
         if (!line.isCut) end.send(message);
       },
+      close: () => line.lingers || end.close(),
     });
     const [near, far] = inProcessChannel();
     near.onClose(() => (line.isClosed = true));
@@ -152,6 +153,22 @@ it.each([true, false])(
     for (const byte of [1, 2]) here.connect("bob").send(Uint8Array.of(byte));
     await pass(5);
     expect([heard, direct.isClosed]).toEqual([["1", "2"], isCut]);
+  },
+);
+
+it.each(["neither", "direct", "relayed"] as const)(
+  "messages sent on idle lines just before closing arrive once (cut: %s)",
+  async (cut) => {
+    const { here, there, pass, ...lines } = await idlePair();
+    const heard: string[] = [];
+    there.connect("alice").onMessage((message) => heard.push(message.join()));
+    if (cut !== "neither") lines[cut].isCut = true;
+    // A socket delivers what was sent before it closed, and an in-process channel does not.
+    lines.direct.lingers = lines.relayed.lingers = true;
+    for (const byte of [1, 1, 2]) here.connect("bob").send(Uint8Array.of(byte));
+    here.close();
+    await pass(1);
+    expect(heard).toEqual(["1", "1", "2"]);
   },
 );
 
