@@ -85,7 +85,7 @@ function pair() {
         line.sent += 1;
         if (!line.isCut) end.send(message);
       },
-      close: () => line.lingers || end.close(),
+      close: () => (line.lingers ? (line.isCut = true) : end.close()),
     });
     const [near, far] = inProcessChannel();
     near.onClose(() => (line.isClosed = true));
