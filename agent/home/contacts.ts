@@ -34,6 +34,7 @@ import { NewerMessages } from "../parties/contacts/newer-messages.ts";
 import type { OpenSession } from "../parties/contacts/open-session.ts";
 import type { Opening } from "../parties/contacts/opening.ts";
 import { RESTORED, Sessions } from "../parties/contacts/sessions.ts";
+import { RelayWatches } from "../parties/contacts/relay-watches.ts";
 import { StoredPartyLedger } from "../parties/contacts/stored-party-ledger.ts";
 
 /** Cards from before so many changes of the relay URL keep working, for as long as their relay does. */
@@ -64,9 +65,10 @@ export class Contacts {
     [this.#open, this.#starts] = [open, starts];
     this.#inboxId = toHex(partySecret(device, "inbox").subarray(0, 16));
     const access = relayAccess(options, disk);
+    const [connections, time] = [new InboxConnections(access), inSeconds(open.time)];
     this.#context = {
       device: withSealingSecret(partyDevice(device), sealingSecret),
-      time: inSeconds(open.time),
+      time,
       clock: open.clock,
       backlog: {
         // Not `some`, so that all inboxes are asked at once.
@@ -81,7 +83,8 @@ export class Contacts {
       ),
       limits: LIMITS,
       access,
-      connections: new InboxConnections(access),
+      connections,
+      watches: new RelayWatches({ connections, time, onError: options.onError }),
       observe: options.observe,
       onOrphan: options.onOrphan ?? ((orphan) => void reportOrphan(orphan, options)),
       onError: options.onError,
@@ -165,12 +168,14 @@ export class Contacts {
       agent: DeviceAgent,
       invitation: Invitation<Params, Who, Inputs, Result> & FromContact,
       signal: AbortSignal,
+      onJoined: () => void,
     ) => Promise<void>,
   ): void {
     const onError = (error: unknown): void => {
       if (!this.#open.isClosed) this.#context.onError(error);
     };
-    const offer = async ({ agent, stored, signal: ended }: OpenSession): Promise<void> => {
+    const offer = async (session: OpenSession): Promise<void> => {
+      const { agent, stored, signal: ended } = session;
       const signal = AbortSignal.any([stop, ended]);
       const [starter] = stored.cards;
       if (starter === undefined || stored.party.session?.protocol !== protocol.name) return;
@@ -181,7 +186,9 @@ export class Contacts {
           answered.abort();
           const refusal = refusalOf(invitation, agent.time.epoch());
           if (refusal !== undefined) return agent.decline(invitation, refusal);
-          return answer(agent, { ...invitation, from: starter.id, ...stored.parties }, signal);
+          return answer(agent, { ...invitation, from: starter.id, ...stored.parties }, signal, () =>
+            session.update(),
+          );
         },
         onError,
         signal: AbortSignal.any([signal, answered.signal]),

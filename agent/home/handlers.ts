@@ -94,8 +94,8 @@ export class Handlers {
     attach();
     const removed = new AbortController();
     this.#contacts.whenLoaded((contacts) =>
-      contacts.listen(protocol, removed.signal, (agent, invitation, signal) =>
-        this.#answer(agent, invitation, handler, signal),
+      contacts.listen(protocol, removed.signal, (agent, invitation, signal, onJoined) =>
+        this.#answer(agent, invitation, handler, signal, onJoined),
       ),
     );
     return () => {
@@ -116,6 +116,7 @@ export class Handlers {
     invitation: Invitation<Params, Who, Inputs, Result> & FromContact,
     handler: Handler<Params, Who, Inputs, Result>,
     stopped: AbortSignal,
+    onJoined?: () => void,
   ): Promise<void> {
     const signal = AbortSignal.any([stopped, this.#open.closing]);
     const { session, from, outdated, resumed } = invitation;
@@ -150,6 +151,7 @@ export class Handlers {
         invitation,
         withContact<Inputs, Result>({ ...answer, onOrphan }, invitation),
       );
+      onJoined?.();
       await (answer.onRun === undefined ? run.result : answer.onRun(run));
     } catch (error) {
       // An interrupted session stays open, so that a corrected program can finish it.

@@ -2,9 +2,9 @@
  * Sends one session's events to one party's inbox, in order. Third parties' events go along with this device's own, so that
  * the receiver has their causal past and can detect equivocation. After a restart, everything is sent again.
  *
- * A relay that is restored from a backup loses acknowledged messages, and closes its connections. A party that has joined
- * the session notices that at its own inbox, and requests what it lacks. One that has not joined cannot, so the sender
- * keeps a connection to its relay, and repeats its events on each reconnection.
+ * A relay that is restored from a backup loses acknowledged messages, and closes its connections. On reconnecting, the
+ * parties therefore compare counts, and send again what the other lacks. A repetition holds one event, so it fits where
+ * the original did, and it gives way to new events.
  */
 import { ProtocolError } from "../../../dsl/errors.ts";
 import type { SignedEvent } from "../../../runtime/index.ts";
@@ -12,14 +12,15 @@ import { Notifier } from "../../../runtime/time/notifier.ts";
 import { waitUntil } from "../../../runtime/time/wait-until.ts";
 import { inboxChannel } from "../../network/log/inbox-address.ts";
 import type { LogClient } from "../../network/log/log-client.ts";
-import { firstBatch } from "../ledger.ts";
 import { inSeconds } from "../seconds.ts";
 import type { Card } from "./card.ts";
 import { RETRY_SECONDS } from "./context.ts";
 import type { ContactsContext } from "./context.ts";
+import { patientPause } from "./inbox-connections.ts";
 import type { InboxUser } from "./inbox-connections.ts";
 import { writeMessage, writeRequest } from "./messages.ts";
 import type { Charter } from "./messages.ts";
+import { aborts, lacking, nextBatch, unbrokenCount, unconfirmed } from "./repetition.ts";
 
 interface OutboxOptions extends ContactsContext {
   readonly to: Card;
@@ -28,13 +29,20 @@ interface OutboxOptions extends ContactsContext {
   readonly events: readonly SignedEvent[];
   /** The index of the last event that must be delivered. */
   readonly lastDue: () => number;
-  /** Whether to stay connected with nothing to send. */
+  /** The number of events that count as sent at first. */
+  readonly sent?: number;
+  /** Whether to watch the receiver's relay for a restore. */
   readonly isWatching: () => boolean;
+  readonly isAborted?: () => boolean;
   readonly onSent: () => void;
 }
 
 const IDLE_SECONDS = 5;
 const CLOSE_WAIT_SECONDS = 3;
+
+function isFull(error: unknown): boolean {
+  return error instanceof ProtocolError && error.code === "Storage";
+}
 
 export class ContactOutbox {
   /** Settles when the current attempt is over. */
@@ -42,19 +50,30 @@ export class ContactOutbox {
   readonly #options: OutboxOptions;
   readonly #changes = new Notifier();
   readonly #user: InboxUser = {
-    onConnect: () => {
+    onConnect: () => this.#changes.notify(),
+    onError: (error) => {
+      this.#report(error);
       this.#changes.notify();
-      if (this.#options.isWatching()) this.repeat();
     },
-    onError: (error) => this.#report(error),
   };
-  /** The number of events that the relay has acknowledged in this pass, and in any pass. */
-  #sent = 0;
-  #acknowledged = 0;
-  /** Where the next pass starts. */
-  #repeatFrom = Infinity;
-  #isRequesting = false;
-  #isIdle = false;
+  readonly #onReconnect = (): void => {
+    if (this.#sent > 0 || this.#askedAt !== undefined) this.resynchronise();
+  };
+  /** The number of events that an earlier process may have sent. */
+  readonly #inherited: number;
+  /** The number of events that the relay has acknowledged. */
+  #sent: number;
+  /** The positions of the events to send again, in order. */
+  #repeats = new Set<number>();
+  /** The request that is due. One that compares also tells how many events this device has sent. */
+  #request: { readonly compares: boolean } | undefined;
+  /** How many of the receiver's events this device had at its last request. */
+  #askedAt: number | undefined;
+  /** Whether the receiver has sent a request. It then has the invitation, and asks for what it lacks. */
+  #canAsk = false;
+  #failures = 0;
+  /** After a failure: the last event that was due. Only a later one ends the pause early. */
+  #pausedAt: number | undefined;
   #cancelTimer: (() => void) | undefined;
   #isHurried = false;
   #isClosed = false;
@@ -62,35 +81,59 @@ export class ContactOutbox {
 
   constructor(options: OutboxOptions) {
     this.#options = options;
+    [this.#sent, this.#inherited] = [options.sent ?? 0, options.events.length];
   }
 
   get isEmpty(): boolean {
-    return this.#options.lastDue() < Math.min(this.#sent, this.#repeatFrom);
+    return !this.#hasNews() && this.#repeats.size === 0;
+  }
+
+  /** Whether no event of the receiver has arrived since the last request, which its relay may thus have lost. */
+  get isAsking(): boolean {
+    return this.#askedAt !== undefined && this.#askedAt === this.#received();
+  }
+
+  get hasAsked(): boolean {
+    return this.#askedAt !== undefined;
   }
 
   flush(): void {
-    if (this.#hasWork()) this.sending ??= this.#sendAll();
-    else if (this.#isIdle && !this.#options.isWatching()) void this.#disconnect();
+    const { to, watches, isWatching, lastDue } = this.#options;
+    if (this.#isClosed) return;
+    if (isWatching()) watches.add(to.inbox, this.#onReconnect);
+    else void watches.remove(to.inbox, this.#onReconnect);
+    if (this.#hasWork() && this.#pausedAt !== lastDue()) this.sending ??= this.#sendAll();
   }
 
-  /** Sends the events from this index again. By default, those since the receiver's last one. */
-  repeat(from: number = this.#lastOfReceiver() + 1): void {
-    if (from < this.#sent) this.#repeatFrom = Math.min(this.#repeatFrom, from);
-    this.flush();
+  /** Makes up for messages that a relay may have lost, in both directions. */
+  resynchronise(): void {
+    const { events, to } = this.#options;
+    const sent = events.slice(0, this.#sent);
+    this.#repeat(this.#canAsk ? aborts(sent) : unconfirmed(sent, to.id));
+    this.request(true);
   }
 
-  /** Asks the receiver to send its events again, if this device lacks any. */
-  request(): void {
-    this.#isRequesting = true;
-    this.flush();
+  /** Sends again what a receiver lacks that has so many of this device's events. */
+  answer(has: number): void {
+    const { events, device } = this.#options;
+    this.#canAsk = true;
+    this.#repeat(lacking(events.slice(0, this.#sent), device.id, has));
+    this.#resume();
+  }
+
+  /** Asks the receiver for the events that this device lacks, if any. */
+  request(compares: boolean = false): void {
+    this.#request = { compares: compares || this.#request?.compares === true };
+    this.#askedAt = this.#received();
+    this.#resume();
   }
 
   /** Gives unsent events a moment to leave, whatever pause a failure has called for, and closes. */
   async drain(): Promise<void> {
     const time = inSeconds(this.#options.clock);
-    [this.#isHurried, this.#isRequesting] = [true, false];
+    [this.#isHurried, this.#request] = [true, undefined];
     this.#changes.notify();
-    this.flush();
+    this.#resume();
     if (!this.isEmpty)
       await new Promise<void>((resolve) => {
         const cancel = time.at(time.epoch() + CLOSE_WAIT_SECONDS, resolve);
@@ -99,63 +142,123 @@ export class ContactOutbox {
     await this.close();
   }
 
-  close(): Promise<void> {
+  async close(): Promise<void> {
+    const { to, watches } = this.#options;
     this.#isClosed = true;
     this.#changes.notify();
     this.#cancelTimer?.();
-    return this.#disconnect();
+    await Promise.all([watches.remove(to.inbox, this.#onReconnect), this.#disconnect()]);
+  }
+
+  #resume(): void {
+    this.#pausedAt = undefined;
+    this.flush();
+  }
+
+  #hasNews(): boolean {
+    return this.#options.lastDue() >= this.#sent;
   }
 
   #hasWork(): boolean {
-    return !this.#isClosed && (!this.isEmpty || this.#isRequesting);
+    return !this.#isClosed && (!this.isEmpty || this.#request !== undefined);
   }
 
-  #lastOfReceiver(): number {
-    const { events, to } = this.#options;
-    return events.findLastIndex(({ author }) => author === to.id);
+  /** Whether all that is left has probably been delivered before, so that an unreachable relay is dialled rarely. */
+  #isPatient(): boolean {
+    const { lastDue, isAborted } = this.#options;
+    return !this.#hasNews() || (isAborted?.() === true && lastDue() < this.#inherited);
+  }
+
+  #received(): number {
+    return unbrokenCount(this.#options.events, this.#options.to.id);
+  }
+
+  #repeat(due: readonly number[]): void {
+    this.#repeats = new Set([...due, ...this.#repeats]);
   }
 
   async #sendAll(): Promise<void> {
-    const { time, onSent } = this.#options;
+    const { time, lastDue, onSent } = this.#options;
+    let [pause, due] = [IDLE_SECONDS, -1];
+    this.#pausedAt = undefined;
     this.#cancelTimer?.();
-    this.#isIdle = false;
     try {
       while (this.#hasWork()) {
-        const logs = await this.#connect();
-        await (this.isEmpty ? this.#sendRequest(logs) : this.#sendBatch(logs));
+        due = lastDue();
+        await this.#sendNext(await this.#connect());
       }
+      this.#failures = 0;
     } catch (error) {
-      this.#report(error, error instanceof ProtocolError && error.code === "Storage");
+      this.#report(error);
+      this.#pausedAt = due;
+      pause = this.#isPatient() ? patientPause(this.#failures++) : RETRY_SECONDS;
+      if (this.#isPatient()) void this.#disconnect();
     }
     this.sending = undefined;
     if (this.#isClosed) return;
-    const isDone = !this.#hasWork();
-    this.#cancelTimer = time.at(time.epoch() + (isDone ? IDLE_SECONDS : RETRY_SECONDS), () => {
-      this.#isIdle = isDone;
-      this.flush();
-    });
+    this.#cancelTimer = time.at(time.epoch() + pause, () =>
+      this.#hasWork() ? this.#resume() : void this.#disconnect(),
+    );
     onSent();
   }
 
+  /** Sends the most urgent message. One that does not fit lets the others pass, and is thrown afterwards. */
+  async #sendNext(logs: LogClient): Promise<void> {
+    const refusals: unknown[] = [];
+    const note = (error: unknown): void => {
+      if (!isFull(error)) throw error;
+      refusals.push(error);
+    };
+    if (this.#hasNews()) {
+      await this.#sendBatch(logs).catch(note);
+      if (refusals.length === 0) return;
+      this.#repeat(aborts(this.#options.events));
+    }
+    while (this.#repeats.size > 0) {
+      const before = refusals.length;
+      await this.#sendRepetition(logs).catch(note);
+      if (refusals.length === 0) return;
+      if (refusals.length > before) break;
+    }
+    await this.#sendRequest(logs);
+    if (refusals.length > 0) throw refusals[0];
+  }
+
   async #sendBatch(logs: LogClient): Promise<void> {
-    const { to, charter, events, device } = this.#options;
-    [this.#sent, this.#repeatFrom] = [Math.min(this.#sent, this.#repeatFrom), Infinity];
+    const { events, isAborted } = this.#options;
     // The receiver's own events are included: they tell a restored copy that it is behind.
-    const batch = firstBatch(events.slice(this.#sent));
-    const hasCharter = this.#sent > 0 || this.#lastOfReceiver() >= 0;
+    const { batch, count } = nextBatch(events.slice(this.#sent), isAborted?.() === true);
+    await this.#sendEvents(logs, batch, this.#sent);
+    this.#sent += count;
+  }
+
+  async #sendRepetition(logs: LogClient): Promise<void> {
+    const { events, isAborted } = this.#options;
+    const [at = 0] = this.#repeats;
+    // A receiver that has lost the opening ignores the abort, and would then carry the session out.
+    const event = at === 0 && isAborted?.() === true ? undefined : events[at];
+    if (event !== undefined) await this.#sendEvents(logs, [event.bytes], at);
+    this.#repeats.delete(at);
+  }
+
+  async #sendEvents(logs: LogClient, batch: readonly Uint8Array[], from: number): Promise<void> {
+    const { to, charter, events, device } = this.#options;
+    const hasCharter = from > 0 || events.some(({ author }) => author === to.id);
     await this.#append(
       logs,
       await writeMessage(charter, batch, hasCharter ? undefined : to.sealingKey, device),
     );
-    this.#sent += batch.length;
-    this.#acknowledged = Math.max(this.#acknowledged, this.#sent);
   }
 
   async #sendRequest(logs: LogClient): Promise<void> {
-    const { to, charter, events, device } = this.#options;
-    const has = events.filter(({ author }) => author === to.id).length;
-    await this.#append(logs, writeRequest(charter, { by: device.id, has }, device));
-    this.#isRequesting = false;
+    const [{ charter, events, device }, request] = [this.#options, this.#request];
+    if (request === undefined) return;
+    // The count must arrive after the repetitions, or the receiver would ask for them.
+    const isLast = this.#repeats.size === 0;
+    const sent = unbrokenCount(events.slice(0, this.#sent), device.id);
+    const counts = { has: this.#received(), ...(request.compares && isLast ? { sent } : {}) };
+    await this.#append(logs, writeRequest(charter, { by: device.id, ...counts }, device));
+    if (isLast && this.#request === request) this.#request = undefined;
   }
 
   #append(logs: LogClient, message: Uint8Array): Promise<void> {
@@ -173,8 +276,10 @@ export class ContactOutbox {
       return () => stops.forEach((stop) => stop?.());
     };
     const isDown = (): boolean => client.logs?.()?.isConnected() === false;
+    const givesUp = (): boolean => connection.failure !== undefined && this.#isPatient();
     if (isDown() && connection.failure !== undefined) this.#report(connection.failure);
-    await waitUntil(() => !isDown() || this.#isHurried || this.#isClosed, { watch });
+    await waitUntil(() => !isDown() || this.#isHurried || this.#isClosed || givesUp(), { watch });
+    if (isDown() && !this.#isHurried && givesUp()) throw connection.failure;
     const logs = client.logs?.();
     if (logs === undefined || this.#isClosed) throw new Error("the server has no inboxes");
     if (isDown()) logs.revive();
@@ -187,17 +292,17 @@ export class ContactOutbox {
   }
 
   /** A repetition or a request that cannot leave is no news: usually nothing was lost. */
-  #report(cause: unknown, isFull = false): void {
-    const { to, lastDue, onError } = this.#options;
-    if (this.#isClosed || this.#hasReported || lastDue() < this.#acknowledged) return;
+  #report(cause: unknown): void {
+    const { to, onError } = this.#options;
+    if (this.#isClosed || this.#hasReported || !this.#hasNews()) return;
     this.#hasReported = true;
-    const todo = isFull
+    const todo = isFull(cause)
       ? "Ask the contact to open its devices, or to have its relay quota raised"
       : "If the contact's relay or token has changed, start a new session with its new card";
     onError(
       new ProtocolError({
         code: "InvalidState",
-        what: `the inbox of ${to.id} at ${new URL(to.inbox).host} is ${isFull ? "full" : "unreachable"}`,
+        what: `the inbox of ${to.id} at ${new URL(to.inbox).host} is ${isFull(cause) ? "full" : "unreachable"}`,
         todo: `This device keeps trying. ${todo}`,
         missing: [to.id],
         cause,

@@ -6,6 +6,7 @@ import type { RelayAccess } from "../../network/place.ts";
 import type { FromContact } from "./card.ts";
 import type { SessionFiles } from "./files.ts";
 import type { InboxConnections } from "./inbox-connections.ts";
+import type { RelayWatches } from "./relay-watches.ts";
 
 export interface ContactsContext {
   /** With its name and keys as a party. */
@@ -20,6 +21,7 @@ export interface ContactsContext {
   readonly limits: typeof LIMITS;
   readonly access: RelayAccess;
   readonly connections: InboxConnections;
+  readonly watches: RelayWatches;
   readonly observe: Observer | undefined;
   readonly onOrphan: (orphan: Orphan & FromContact) => Awaitable<void>;
   readonly onError: (error: unknown) => void;

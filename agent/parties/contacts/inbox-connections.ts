@@ -10,6 +10,11 @@ export interface InboxUser {
   readonly onError: (error: unknown) => void;
 }
 
+/** Seconds until an unreachable relay is dialled again, if nothing new waits to be sent to it. */
+export function patientPause(failures: number): number {
+  return Math.min(5 * 2 ** failures, 600);
+}
+
 export class InboxConnection {
   readonly client: Promise<NegotiatedClient>;
   readonly users: Set<InboxUser> = new Set();

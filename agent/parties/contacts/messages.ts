@@ -32,10 +32,13 @@ export interface Message {
   readonly request?: Uint8Array | undefined;
 }
 
-/** Asks the receiver to send its events again, if it has written more than the sender has. */
+/** Asks the receiver for those of its events that the sender lacks. */
 export interface EventRequest {
   readonly by: string;
+  /** The number of the receiver's events that the sender has, up to the first gap. */
   readonly has: number;
+  /** The number of its own events that the sender has sent. A receiver that has fewer asks in turn, without this field. */
+  readonly sent?: number | undefined;
 }
 
 const LABEL = "aura/party/charter/v1";
@@ -52,7 +55,7 @@ const messageShape = v.object({
   events: binary(),
   request: v.optional(binary()),
 });
-const requestShape = v.object({ by: v.string(), has: v.number() });
+const requestShape = v.object({ by: v.string(), has: v.number(), sent: v.optional(v.number()) });
 
 /** Names a session at relays and on disk. */
 export function tagOf(session: string): string {

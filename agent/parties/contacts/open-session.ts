@@ -10,6 +10,8 @@ import { drive } from "../../../runtime/task.ts";
 import type { Card } from "./card.ts";
 import type { ContactsContext } from "./context.ts";
 import { ContactOutbox } from "./contact-outbox.ts";
+import type { EventRequest } from "./messages.ts";
+import { unbrokenCount } from "./repetition.ts";
 import { lastDue, relayOf } from "./routing.ts";
 import type { StoredPartyLedger } from "./stored-party-ledger.ts";
 
@@ -25,6 +27,8 @@ export class OpenSession {
   readonly #onArchived: () => void;
   #cancelTimer: (() => void) | undefined;
   #isChecking = false;
+  /** Whether events may have been lost before this device joined. An invitation alone must not make it ask. */
+  #asksOnJoining = false;
 
   constructor(context: ContactsContext, stored: StoredPartyLedger, onArchived: () => void) {
     const { device, time, observe, backlog, onOrphan, onError } = context;
@@ -51,7 +55,8 @@ export class OpenSession {
           events,
           lastDue: () => lastDue(stored, device.id, to),
           // At its own relay, the device has a connection already.
-          isWatching: () => relayOf(to.inbox) !== ownRelay && !this.#hasWritten(to),
+          isWatching: () => relayOf(to.inbox) !== ownRelay && this.#needsWatching(to),
+          isAborted: () => this.#isAborted(),
           onSent: () => this.update(),
         }),
       );
@@ -75,24 +80,32 @@ export class OpenSession {
 
   /** Sends new events, and archives the session if it is over. */
   update(): void {
+    if (this.#asksOnJoining && !this.isUnsolicited) this.resynchronise();
     for (const outbox of this.#outboxes.values()) outbox.flush();
     if (!this.#isChecking) this.#check().catch(this.#context.onError);
   }
 
   /** Makes up for messages that this device's relay may have lost, in both directions. */
   resynchronise(): void {
-    if (this.isUnsolicited) return;
+    this.#asksOnJoining = this.isUnsolicited;
+    if (this.#asksOnJoining) return;
     for (const [to, outbox] of this.#outboxes) {
-      const isGone = this.#hasEnded(to.id);
-      if (!isGone) outbox.repeat();
+      if (!this.#hasEnded(to.id)) outbox.resynchronise();
       // An end can arrive although earlier events were lost.
-      if (!isGone || !this.#isOver()) outbox.request();
+      else if (!this.#isOver()) outbox.request();
     }
   }
 
-  /** Sends all events to this party again. */
-  answer(to: Card): void {
-    this.#outboxes.get(to)?.repeat(0);
+  /** Sends the events that the party lacks, and asks for those that this device lacks. */
+  answer(to: Card, { has, sent = 0 }: EventRequest): void {
+    const outbox = this.#outboxes.get(to);
+    outbox?.answer(has);
+    const { events } = this.stored.party;
+    // A party that has heard nothing from this device repeats its invitation until it gets a request.
+    const isUnheard = sent > 0 && has === 0 && outbox?.hasAsked === false;
+    if (!isUnheard && sent <= unbrokenCount(events, to.id)) return;
+    if (this.isUnsolicited) this.#asksOnJoining = true;
+    else outbox?.request();
   }
 
   /** Ends the session without another event, because it could contradict one that this device has lost. */
@@ -153,14 +166,26 @@ export class OpenSession {
     return status === "Aborted" || status === "TimedOut";
   }
 
+  #isExpired(): boolean {
+    return this.#context.time.epoch() >= (this.stored.party.session?.expires ?? Infinity);
+  }
+
+  /** Whether the party's relay could lose a message that the party would not ask for: an invitation, its abort, or a request. */
+  #needsWatching(to: Card): boolean {
+    if (this.#outboxes.get(to)?.isAsking === true && !this.#isOver()) return true;
+    if (this.#hasWritten(to) || lastDue(this.stored, this.#context.device.id, to) < 0) return false;
+    return !this.#isExpired();
+  }
+
   /**
    * Whether a finished session stays open for this party, in case a relay loses messages: until the party's own end has
-   * arrived. A starter that gave up first stays for a party that might otherwise find the invitation without the abort.
+   * arrived. A starter that gave up first stays for a party that might otherwise find the invitation without the abort,
+   * in a backup that was made between the two. An expired invitation is harmless.
    */
   #staysFor(to: Card): boolean {
     if (!this.#isAborted()) return !this.#hasEnded(to.id);
     const [starter, ...others] = this.stored.cards;
-    if (starter?.id !== this.#context.device.id) return false;
+    if (starter?.id !== this.#context.device.id || this.#isExpired()) return false;
     return !this.#hasWritten(to) && !others.some(({ id }) => this.#hasEnded(id));
   }
 
@@ -186,8 +211,7 @@ export class OpenSession {
     while (this.agent.playing.length > 0)
       await Promise.allSettled(this.agent.playing.map(({ result }) => result));
     const isOver = this.#isOver();
-    const isExpired = time.epoch() >= (party.session?.expires ?? Infinity);
-    if ((isOver || isExpired) && !this.signal.aborted) {
+    if ((isOver || this.#isExpired()) && !this.signal.aborted) {
       // A restart looks only at open sessions, so this one stays open until its orphans are reported.
       await this.#eraseRoles().catch(onError);
       await this.agent.effects.drained();
@@ -202,7 +226,8 @@ export class OpenSession {
       (events.findLast(({ author }) => author === device.id)?.epoch ?? since) + PATIENCE_SECONDS;
     const isDone =
       isOver && [...this.#outboxes].every(([to, { isEmpty }]) => isEmpty && !this.#staysFor(to));
+    const expiry = this.#isExpired() ? Infinity : (party.session?.expires ?? Infinity);
     if (time.epoch() >= deadline || isDone) this.archive();
-    else this.#cancelTimer = time.at(deadline, () => this.update());
+    else this.#cancelTimer = time.at(Math.min(deadline, expiry), () => this.update());
   }
 }

@@ -138,10 +138,9 @@ export class Sessions {
     const request = requestIn(message, stored.charter);
     const to = stored.cards.find(({ id }) => id === request?.by && id !== self);
     if (request === undefined || to === undefined) return;
-    if (stored.party.events.filter(({ author }) => author === self).length <= request.has) return;
     const session = this.open.get(stored.tag);
-    if (session === undefined) this.#lateAnswers.send(stored, to);
-    else session.answer(to);
+    if (session === undefined) this.#lateAnswers.send(stored, to, request.has);
+    else session.answer(to, request);
   }
 
   async #invite(message: Message): Promise<void> {

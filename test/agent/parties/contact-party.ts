@@ -9,6 +9,7 @@ import { InboxConnections } from "../../../agent/parties/contacts/inbox-connecti
 import { signCharter, tagOf, writeMessage } from "../../../agent/parties/contacts/messages.ts";
 import type { Charter } from "../../../agent/parties/contacts/messages.ts";
 import { NewerMessages } from "../../../agent/parties/contacts/newer-messages.ts";
+import { RelayWatches } from "../../../agent/parties/contacts/relay-watches.ts";
 import { Sessions } from "../../../agent/parties/contacts/sessions.ts";
 import { sealingKeyOf } from "../../../runtime/crypto/hpke.ts";
 import type { SignedEvent } from "../../../runtime/event/envelope.ts";
@@ -88,6 +89,8 @@ export class ContactParty {
     const { device } = self;
     this.#self = self;
     const access = { connect: (url: string) => this.relay.connect(() => true, url) };
+    const connections = new InboxConnections(access);
+    const onError = (error: unknown) => void this.errors.push(error);
     this.context = {
       device,
       time: this.time,
@@ -96,10 +99,11 @@ export class ContactParty {
       files: new SessionFiles(this.disk, "/parties", new Uint8Array(32), device.random),
       limits: { ...LIMITS, ...limits },
       access,
-      connections: new InboxConnections(access),
+      connections,
+      watches: new RelayWatches({ connections, time: this.time, onError }),
       observe: undefined,
       onOrphan: () => undefined,
-      onError: (error) => this.errors.push(error),
+      onError,
     };
     this.sessions = this.restart();
   }

@@ -2,6 +2,7 @@
 import { describe, expect, it } from "vitest";
 import { contact, createAccount } from "../../../agent/index.ts";
 import { checkout } from "../../../examples/42-checkout/generated/checkout.protocol.ts";
+import type { SessionRun } from "../../../runtime/index.ts";
 import { DAY, World } from "../world/world.ts";
 
 /** Ann and a shop, which is closed. Whoever is open resumes its sessions. */
@@ -91,6 +92,32 @@ describe.each([
     expect(await world.within(isCompleted, 5)).toBe(true);
     expect(world.errors).toEqual([]);
   });
+
+  it.each(["declined", "aborted"])(
+    "request comes again, so that a party learns that the other has %s",
+    async (how) => {
+      const { world, open, order } = await market(annHost, shopHost);
+      const restores = [annHost, shopHost].map((host) => world.relay.backup(host));
+      let failure: unknown;
+      (await order()).result.catch((error: unknown) => (failure = error));
+      const runs: SessionRun<unknown>[] = [];
+      world.offline("ann");
+      (await world.open("shop")).handle(checkout, () =>
+        how === "declined"
+          ? { decline: "no" }
+          : { inputs: {}, onRun: (run) => void runs.push(run) },
+      );
+      await world.pass(60);
+      for (const run of runs) run.cancel();
+      await world.pass(60);
+      await world.close("shop");
+      world.online("ann");
+      for (const restore of restores) await Promise.resolve(restore()).then(() => world.pass(60));
+      await open("shop");
+      expect(await world.within(() => failure !== undefined, 5)).toBe(true);
+      expect(failure).toMatchObject({ code: "Aborted" });
+    },
+  );
 
   it("cancellation comes again, so that the restored order is not carried out", async () => {
     const { world, offers, visit, order } = await market(annHost, shopHost);
