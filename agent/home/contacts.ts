@@ -187,7 +187,7 @@ export class Contacts {
           const refusal = refusalOf(invitation, agent.time.epoch());
           if (refusal !== undefined) return agent.decline(invitation, refusal);
           return answer(agent, { ...invitation, from: starter.id, ...stored.parties }, signal, () =>
-            session.update(),
+            session.noteJoined(),
           );
         },
         onError,

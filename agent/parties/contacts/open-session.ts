@@ -29,6 +29,7 @@ export class OpenSession {
   #isChecking = false;
   /** Whether events may have been lost before this device joined. An invitation alone must not make it ask. */
   #asksOnJoining = false;
+  #wasJoined = false;
 
   constructor(context: ContactsContext, stored: StoredPartyLedger, onArchived: () => void) {
     const { device, time, observe, backlog, onOrphan, onError } = context;
@@ -70,24 +71,24 @@ export class OpenSession {
 
   /** Whether this device has neither started nor joined it. */
   get isUnsolicited(): boolean {
-    const { id } = this.#context.device;
-    const { events } = this.stored.party;
-    return (
-      this.agent.playing.length === 0 &&
-      events.every(({ author, step }) => author !== id || recordStep(step)?.kind === "aborted")
-    );
+    return this.agent.playing.length === 0 && !this.#hasTakenPart();
+  }
+
+  /** Call it when the handler has joined. A running role does not show that, because a decline runs one too. */
+  noteJoined(): void {
+    this.#wasJoined = true;
+    if (this.#asksOnJoining) this.resynchronise();
   }
 
   /** Sends new events, and archives the session if it is over. */
   update(): void {
-    if (this.#asksOnJoining && !this.isUnsolicited) this.resynchronise();
     for (const outbox of this.#outboxes.values()) outbox.flush();
     if (!this.#isChecking) this.#check().catch(this.#context.onError);
   }
 
   /** Makes up for messages that this device's relay may have lost, in both directions. */
   resynchronise(): void {
-    this.#asksOnJoining = this.isUnsolicited;
+    this.#asksOnJoining = !this.#mayAsk();
     if (this.#asksOnJoining) return;
     for (const [to, outbox] of this.#outboxes) {
       if (!this.#hasEnded(to.id)) outbox.resynchronise();
@@ -104,7 +105,7 @@ export class OpenSession {
     // A party that has heard nothing from this device repeats its invitation until it gets a request.
     const isUnheard = sent > 0 && has === 0 && outbox?.hasAsked === false;
     if (!isUnheard && sent <= unbrokenCount(events, to.id)) return;
-    if (this.isUnsolicited) this.#asksOnJoining = true;
+    if (!this.#mayAsk()) this.#asksOnJoining = true;
     else outbox?.request();
   }
 
@@ -150,6 +151,16 @@ export class OpenSession {
 
   #roles(id: string = this.#context.device.id): readonly string[] {
     return rolesPlayedBy(this.stored.party.session?.participants ?? {}, id);
+  }
+
+  #hasTakenPart(): boolean {
+    const { id } = this.#context.device;
+    const { events } = this.stored.party;
+    return events.some(({ author, step }) => author === id && recordStep(step)?.kind !== "aborted");
+  }
+
+  #mayAsk(): boolean {
+    return this.#wasJoined || this.#hasTakenPart();
   }
 
   #hasWritten({ id }: Card): boolean {
