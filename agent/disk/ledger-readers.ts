@@ -105,7 +105,7 @@ function passphraseOf(ledger: unknown, options: ReadLedgerOptions | Files): stri
   });
 }
 
-function filesOf(options: ReadLedgerOptions | Files): Files {
+function filesOf(options: ReadLedgerOptions | Files | null): Files {
   if (typeof options === "object" && options !== null)
     return "read" in options ? options : nodeFiles;
   throw new ProtocolError({
