@@ -19,6 +19,9 @@ export class AutomergeSession implements Session {
   readonly #topics = new Map<string, RelayTopic>();
   #client: string | undefined;
   #count = 0;
+  /** Both since the last check. */
+  #isUploading = false;
+  #hasSent = false;
 
   constructor(channels: Channels) {
     this.#channels = channels;
@@ -28,19 +31,22 @@ export class AutomergeSession implements Session {
     const message = readRelayMessage(bytes);
     if (message?.type === "join") {
       // The stock adapter repeats its greeting if the answer is slow.
-      if ((this.#client ??= message.senderId) === message.senderId) this.heartbeat();
+      if ((this.#client ??= message.senderId) === message.senderId) this.#greet();
       else this.#channels.connection.close();
     } else if (message === undefined || message.type === "peer" || this.#client === undefined)
       this.#channels.connection.close();
     else if (message.senderId === this.#client) this.#answer(message);
   }
 
+  /** The only message that fits is the greeting, which the stock adapter takes for a new connection. So it waits for `check`. */
   heartbeat(): void {
-    this.#send({ type: "peer", peerMetadata: { isEphemeral: true }, selectedProtocolVersion: "1" });
+    this.#isUploading = true;
   }
 
-  /** The protocol cannot refuse a change. After a reconnection, the client offers it again. */
   check(): void {
+    if (this.#isUploading && !this.#hasSent) this.#greet();
+    [this.#isUploading, this.#hasSent] = [false, false];
+    // The protocol cannot refuse a change. After a reconnection, the client offers it again.
     if ([...this.#documents.values()].some(({ hasRefused }) => hasRefused))
       this.#channels.connection.close(CLOSE.stopping, "a message was not stored");
   }
@@ -83,11 +89,16 @@ export class AutomergeSession implements Session {
     });
   }
 
+  #greet(): void {
+    this.#send({ type: "peer", peerMetadata: { isEphemeral: true }, selectedProtocolVersion: "1" });
+  }
+
   #send(message: object): void {
     this.#channels.connection.send(this.#encode(message));
   }
 
   #encode(message: object): Uint8Array {
+    this.#hasSent = true;
     return cbor.encode({ ...message, senderId: this.#id, targetId: this.#client });
   }
 }

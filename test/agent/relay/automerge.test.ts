@@ -216,3 +216,25 @@ it.each(["ours", "stock"] as const)(
     await visit(url).hears("after");
   },
 );
+
+it("greets a busy client once, and again only during an upload that gets no other answer", async () => {
+  const time = virtualClock();
+  const socket = await joined((await relayWith({ time })).url);
+  const types: unknown[] = [];
+  socket.on("message", (data: Buffer) => types.push(readRelayMessage(data)?.type));
+  const roundTrip = async (): Promise<void> => {
+    socket.ping();
+    await once(socket, "pong");
+  };
+  const data = cbor.encode(new Uint8Array(50_000));
+  const upload = async (): Promise<void> => {
+    socket.send(cbor.encode({ type: "ephemeral", ...about, sessionId: "s", count: 1, data }));
+    await roundTrip();
+    time.advance(10);
+    await roundTrip();
+  };
+  await upload();
+  expect(types).toEqual([]);
+  await upload();
+  expect(types).toEqual(["peer"]);
+});
