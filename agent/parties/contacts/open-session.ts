@@ -183,7 +183,8 @@ export class OpenSession {
 
   /** Whether the party's relay could lose a message that the party would not ask for: an invitation, its abort, or a request. */
   #needsWatching(to: Card): boolean {
-    if (this.#outboxes.get(to)?.isAsking === true && !this.#isOver()) return true;
+    if (this.#outboxes.get(to)?.isAsking === true && (!this.#isOver() || this.#staysFor(to)))
+      return true;
     if (this.#hasWritten(to) || lastDue(this.stored, this.#context.device.id, to) < 0) return false;
     return !this.#isExpired();
   }

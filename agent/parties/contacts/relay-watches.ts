@@ -15,6 +15,11 @@ interface WatchOptions {
   readonly onError: (error: unknown) => void;
 }
 
+/** In seconds. An attempt is then no more frequent than the ping of an open connection. */
+const LONGEST_PAUSE = 25;
+/** After so many connections in a row that lasted less than so many seconds, a crowded inbox is evicting its senders. */
+const [CROWDED_AFTER, BRIEF] = [3, 60];
+
 export class RelayWatches {
   readonly #options: WatchOptions;
   readonly #watches = new Map<string, RelayWatch>();
@@ -44,6 +49,8 @@ class RelayWatch {
   #inbox: string;
   #user: InboxUser | undefined;
   #failures = 0;
+  #connectedAt = -Infinity;
+  #briefConnections = 0;
   #cancelTimer: (() => void) | undefined;
 
   constructor(options: WatchOptions, inbox: string) {
@@ -69,14 +76,22 @@ class RelayWatch {
 
   #notify(): void {
     this.#failures = 0;
+    const now = this.#options.time.epoch();
+    const isReconnection = this.#connectedAt !== -Infinity;
+    if (isReconnection)
+      this.#briefConnections = now < this.#connectedAt + BRIEF ? this.#briefConnections + 1 : 0;
+    this.#connectedAt = now;
     for (const listener of this.listeners.keys()) listener();
+    if (isReconnection && this.#briefConnections >= CROWDED_AFTER && this.listeners.size > 0)
+      this.#pause(patientPause(this.#briefConnections - CROWDED_AFTER));
   }
 
   /** The next attempt is at another inbox, because this one's token may have been revoked. */
-  #pause(): void {
+  #pause(seconds = Math.min(patientPause(this.#failures++), LONGEST_PAUSE)): void {
     const { time } = this.#options;
     void this.stop();
-    this.#cancelTimer = time.at(time.epoch() + patientPause(this.#failures++), () => {
+    this.#connectedAt = -Infinity;
+    this.#cancelTimer = time.at(time.epoch() + seconds, () => {
       const inboxes = [...new Set(this.listeners.values())];
       this.#inbox = inboxes[(inboxes.indexOf(this.#inbox) + 1) % inboxes.length] ?? this.#inbox;
       this.#connect().then(

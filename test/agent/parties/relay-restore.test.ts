@@ -132,6 +132,22 @@ describe.each([
   });
 });
 
+it("repeats a lost request for the last event, after its own role has finished", async () => {
+  const { world, open, visit, order } = await market("ann.invalid", "shop.invalid");
+  const { session } = await order();
+  await world.close("ann");
+  for (const name of ["shop", "ann", "shop", "ann"]) await visit(name);
+  world.relay.wipe("shop.invalid");
+  const shop = await open("shop");
+  await world.pass(60);
+  world.relay.wipe("ann.invalid");
+  await world.pass(60);
+  const isCompleted = () => shop.receipt(session.id).outcome.status === "completed";
+  expect(isCompleted()).toBe(false);
+  await open("ann");
+  expect(await world.within(isCompleted, 5)).toBe(true);
+});
+
 it("repeats an invitation that was lost before the sender had first read its own inbox", async () => {
   const { world, open, order, finishes } = await market("relay.invalid", "relay.invalid");
   const restore = world.relay.backup();

@@ -216,7 +216,7 @@ describe("a relay that is gone is dialled ever more rarely", () => {
     const [watches, listener] = [new RelayWatches(context), vi.fn<() => void>()];
     watches.add(shop.card.inbox, listener);
     onTestFinished(() => watches.remove(shop.card.inbox, listener));
-    expect(await pauses()).toEqual(PAUSES);
+    expect(await pauses()).toEqual(PAUSES.map((pause) => Math.min(pause, 25)));
   });
 
   it("for a request", async () => {
@@ -234,4 +234,25 @@ describe("a relay that is gone is dialled ever more rarely", () => {
     box.request();
     expect(await pauses()).toEqual(PAUSES);
   });
+});
+
+it("a watch that is evicted again and again comes back ever later", async () => {
+  const [party, shop] = [new ContactParty(ann), await identity("shop", "ws://127.0.0.1:1")];
+  const connections = new InboxConnections({ connect: () => new Promise<never>(() => undefined) });
+  const use = vi.spyOn(connections, "use");
+  const [watches, listener] = [
+    new RelayWatches({ ...party.context, connections }),
+    vi.fn<() => void>(),
+  ];
+  watches.add(shop.card.inbox, listener);
+  const connect = (times: number): void => {
+    for (let n = 0; n < times; n += 1) use.mock.lastCall?.[1].onConnect();
+  };
+  const pauses = [4, 2, 2].map((times) => {
+    connect(times);
+    const before = party.time.epoch();
+    party.time.jump();
+    return party.time.epoch() - before;
+  });
+  expect([pauses, listener.mock.calls.length]).toEqual([[5, 10, 20], 8]);
 });
