@@ -90,6 +90,20 @@ function keepWriting(urls: readonly string[]) {
   };
 }
 
+/** Returns how to stop and get the highest count. No query outlasts the test, whose end closes the connection. */
+function countConnections({ connections }: Deployment): () => Promise<number> {
+  const stopped = new AbortController();
+  const count = async (): Promise<number> => {
+    let most = 0;
+    for (; !stopped.signal.aborted; await sleep(100)) most = Math.max(most, await connections());
+    return most;
+  };
+  const counted = count();
+  const stop = (): Promise<number> => (stopped.abort(), counted);
+  onTestFinished(async () => void (await stop()));
+  return stop;
+}
+
 function namesOf(texts: readonly string[]): string[] {
   return texts.map((text) => text.trim());
 }
@@ -143,12 +157,7 @@ describe.each(stores)("a relay on %s", (store, program, deploy) => {
       await aura("revoke", "a");
       const writers = keepWriting(urls);
       await eventually(writers.progress()).toBe(true);
-      let connections = 0;
-      const counter = setInterval(
-        () => void deployment.connections().then((n) => (connections = Math.max(connections, n))),
-        100,
-      );
-      onTestFinished(() => clearInterval(counter));
+      const mostConnections = countConnections(deployment);
 
       const end = await deployment[fault]();
       const revoked = aura("revoke", "b").catch((error: Error) => error);
@@ -170,6 +179,8 @@ describe.each(stores)("a relay on %s", (store, program, deploy) => {
       const acknowledged = await writers.stop();
       for (const seen of writers.live)
         await eventually(() => namesOf(seen).toSorted()).toEqual(acknowledged.toSorted());
+      const connections = await mostConnections();
+      expect(connections).toBeGreaterThanOrEqual(store === "SQLite" ? 0 : 2);
       expect(connections).toBeLessThanOrEqual(2 * 7);
       if (revocation instanceof Error) expect(revocation.message).toMatch(cause);
 
