@@ -10,6 +10,7 @@ import type { Observer } from "../runtime/index.ts";
 import { Keyboard } from "./device/keyboard.ts";
 import { secondsUpTo } from "./flags.ts";
 import { untilInterrupted } from "./interrupt.ts";
+import { followsFlag, takesNoValue } from "./passphrase.ts";
 
 interface DeviceFlags {
   readonly folder?: string;
@@ -45,17 +46,17 @@ export const addDevice: AddCommand = (program, host) => {
   command("create <name>", "create an account with this device, and run it")
     .option("--relay <address>", "the URL printed by `aura relay`")
     .option("--passphrase", PASSPHRASE)
-    .action((name: string, flags: DeviceFlags) =>
-      runDevice(name, flags, host, async (home) => {
+    .action((name: string, _: unknown, called: Command) =>
+      runDevice(name, called, host, async (home) => {
         const { createAccount } = await import("../agent/index.ts");
-        await createAccount(home, name, flags.relay);
+        await createAccount(home, name, called.opts<DeviceFlags>().relay);
       }),
     );
   // The shell splits a code that was wrapped across lines.
   command("join <name> <code...>", "join an account with an invitation code, and run the device")
     .option("--passphrase", PASSPHRASE)
-    .action((name: string, code: readonly string[], flags: DeviceFlags) =>
-      runDevice(name, flags, host, async (home) => {
+    .action((name: string, code: readonly string[], _: unknown, called: Command) =>
+      runDevice(name, called, host, async (home) => {
         const { joinAccount } = await import("../agent/index.ts");
         const onFingerprint = (digits: string): void =>
           host.out(`Asking to join. Type yes on the other devices, if they show ${digits}.`);
@@ -71,15 +72,16 @@ export const addDevice: AddCommand = (program, host) => {
     .option("--relay <address>", "use and save this relay URL, if the old one has changed")
     .option("--restored", "catch up before writing, as after restoring a disk image")
     .option("--no-restored", "treat a copied folder as the device's latest state")
-    .action((name: string, flags: DeviceFlags) => runDevice(name, flags, host));
+    .action((name: string, _: unknown, called: Command) => runDevice(name, called, host));
 };
 
 async function runDevice(
   name: string,
-  flags: DeviceFlags,
+  called: Command,
   host: CommandHost,
   setUp?: (home: HomeFolder) => Promise<void>,
 ): Promise<void> {
+  const flags = called.opts<DeviceFlags>();
   const { needsPassphrase } = await import("../agent/index.ts");
   const { DeviceConsole } = await import("./device/console.ts");
   const keyboard = new Keyboard(process.stdin, (line) => host.out(line));
@@ -91,6 +93,8 @@ async function runDevice(
       passphrase ??= await keyboard.secret("Passphrase:");
     else if (setUp === undefined) passphrase = undefined;
     else if (flags.passphrase === true) passphrase ??= await keyboard.newPassphrase();
+    if (passphrase === name && followsFlag(called, name))
+      throw takesNoValue("the passphrase would also be the device's name, which is not secret");
     const home = { folder, ...present({ passphrase }) };
     await setUp?.(home);
     const { restored, relay, cooldown, yes: agrees = false } = flags;

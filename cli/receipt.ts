@@ -13,7 +13,7 @@ import { readWith } from "../runtime/inspect.ts";
 import { nodeFiles } from "../runtime/store/node-files.ts";
 import { forceFlag, writeOutput } from "./output.ts";
 import { pageOf } from "./page.ts";
-import { addPassphraseFlag } from "./passphrase.ts";
+import { addPassphraseFlag, takesNoValue } from "./passphrase.ts";
 import { accessToLedger } from "./ledger-keys.ts";
 
 interface ReceiptFlags {
@@ -53,10 +53,7 @@ function write(folder: string, begins: string, flags: ReceiptFlags, host: Comman
   if (id === undefined || other !== undefined) {
     const what = id === undefined ? "no session" : "more than one session";
     if (flags.passphrase === true && !/^[\da-f]+$/.test(begins))
-      throw refused(
-        "the session id is not hexadecimal",
-        "Pass --passphrase without a value: it asks for one",
-      );
+      throw takesNoValue("the session id is not hexadecimal");
     throw refused(`${what} here begins with ${begins}`, "`aura ledger inspect` lists them");
   }
   const receipt = makeReceipt(ledger, id);

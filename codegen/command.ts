@@ -41,6 +41,8 @@ export async function runCommand(
     .configureOutput({
       writeOut: (text) => host.out(text.trimEnd()),
       writeErr: (text) => host.error(text.trimEnd()),
+      // The value of a mistyped option may be a secret.
+      outputError: (text, write) => write(text.replace(/(unknown option '-[^=']*=).*'/s, "$1…'")),
     });
   const called = args.find((word) => word !== "help" && !word.startsWith("-"));
   const exit = (code: number): void => void (exitCode = code);
