@@ -4,11 +4,7 @@ import { relative, resolve } from "node:path";
 import { decodeText } from "./decode-text.ts";
 import { ProtocolError } from "../dsl/errors.ts";
 import { fileError, fileFault, makeFolders } from "../dsl/file-error.ts";
-
-interface Unreadable {
-  readonly what: string;
-  readonly todo: string;
-}
+import type { Fault } from "../dsl/file-error.ts";
 
 const BROKEN_LINK = "it is a link that leads nowhere";
 
@@ -22,7 +18,7 @@ export function readSource(path: string): string {
  *
  * @param todo the advice if the path names nothing, or a folder
  */
-function whyNoFile(path: string, todo: string): Unreadable | undefined {
+function whyNoFile(path: string, todo: string): Fault | undefined {
   try {
     const found = statSync(path, { throwIfNoEntry: false });
     if (found !== undefined)
@@ -35,7 +31,7 @@ function whyNoFile(path: string, todo: string): Unreadable | undefined {
 }
 
 /** The text of a file, or why it cannot be read. */
-export function readText(path: string): string | Unreadable {
+export function readText(path: string): string | Fault {
   const todo = "Name a text file that can be read";
   let bytes: Uint8Array;
   try {

@@ -2,7 +2,7 @@
 import { ProtocolError } from "./errors.ts";
 import type { ProtocolErrorInit } from "./errors.ts";
 
-type Fault = Pick<ProtocolErrorInit, "what" | "todo">;
+export type Fault = Pick<ProtocolErrorInit, "what" | "todo">;
 
 const CORRECT = "Correct the path";
 const MOVE = "Move it away, or use another path";

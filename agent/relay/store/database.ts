@@ -1,6 +1,6 @@
 /** What differs between SQLite and PostgreSQL. All other queries are shared. */
 import { ProtocolError } from "../../../dsl/errors.ts";
-import type { ProtocolErrorInit } from "../../../dsl/errors.ts";
+import type { Fault } from "../../../dsl/file-error.ts";
 import type { TimeSource } from "../../../runtime/time/time-source.ts";
 import type { Lifetime } from "../../network/log/log-client.ts";
 
@@ -80,8 +80,6 @@ export function tables(bytesType: string): string {
     CREATE INDEX aura_expiry ON aura_messages (stored_at) WHERE lifetime = 'retention';
     INSERT INTO aura_settings VALUES ('version', '${SCHEMA_VERSION}');`;
 }
-
-export type Fault = Pick<ProtocolErrorInit, "what" | "todo">;
 
 export const CLOSED: Fault = { what: "the relay has been closed", todo: "Start it again" };
 

@@ -1,9 +1,9 @@
 /** What a PostgreSQL failure means for a relay's operator. No error repeats any part of the password. */
 import { ProtocolError } from "../../../dsl/errors.ts";
 import { fileError } from "../../../dsl/file-error.ts";
+import type { Fault } from "../../../dsl/file-error.ts";
 import { errorCode } from "../../../runtime/store/node-host.ts";
 import { unusable } from "./database.ts";
-import type { Fault } from "./database.ts";
 
 const ENCODE =
   "Percent-encode the user name and password: # is %23, / is %2F, ? is %3F, @ is %40 and % is %25";

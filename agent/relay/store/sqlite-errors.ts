@@ -1,9 +1,9 @@
 /** What SQLite's result codes mean for a relay's operator. */
 import { ProtocolError } from "../../../dsl/errors.ts";
 import { fileFault } from "../../../dsl/file-error.ts";
+import type { Fault } from "../../../dsl/file-error.ts";
 import { errorCode } from "../../../runtime/store/node-host.ts";
 import { unusable } from "./database.ts";
-import type { Fault } from "./database.ts";
 
 export const NO_ROOM_FOR_MESSAGES: Fault = {
   what: "the disk is full",
