@@ -1,13 +1,15 @@
 /** The command `aura relay`: runs a relay and manages its credentials. */
-import { readFileSync, statSync } from "node:fs";
+import { readFileSync } from "node:fs";
 import { resolve } from "node:path";
 import { InvalidArgumentError, Option } from "commander";
 import type { Command } from "commander";
+import { CredentialJournal } from "../agent/relay/credential-journal.ts";
 import { credentialsIn } from "../agent/relay/credentials.ts";
 import type { RelayCredentials } from "../agent/relay/credentials.ts";
 import { startRelay } from "../agent/relay/server.ts";
 import { SQLITE_FILE, openDatabase } from "../agent/relay/store/open.ts";
 import type { AddCommand, CommandHost } from "../codegen/command.ts";
+import { lookUp } from "../codegen/text-file.ts";
 import { secondsOf } from "../dsl/duration.ts";
 import { ProtocolError } from "../dsl/errors.ts";
 import { fileError } from "../dsl/file-error.ts";
@@ -77,7 +79,10 @@ function addCredentialCommands(relay: Command, host: CommandHost): void {
   const manage = async <T>(work: (credentials: RelayCredentials) => Promise<T>): Promise<T> => {
     const flags = relay.opts<RelayFlags>();
     const folder = resolve(host.cwd, flags.folder);
-    if (flags.database === undefined && isMissing(resolve(folder, SQLITE_FILE)))
+    if (
+      flags.database === undefined &&
+      lookUp(resolve(folder, SQLITE_FILE), host.cwd) === undefined
+    )
       throw invalid(
         `${folder} has no relay database`,
         "Pass the relay's --folder or --database, or run `aura relay` first",
@@ -85,7 +90,12 @@ function addCredentialCommands(relay: Command, host: CommandHost): void {
     const clock = wallClock({ epochMs: 1 });
     const database = await openDatabase(folder, flags.database, clock);
     try {
-      return await work(credentialsIn(database, clock));
+      if (database.isShared) return await work(credentialsIn(database, clock));
+      const warn = ({ message }: Error): void => host.error(message);
+      const journal = new CredentialJournal(database, folder, "manage", warn);
+      await journal.reconcile();
+      const record = journal.record.bind(journal);
+      return await work(credentialsIn(database, clock, { onChange: record, onPurge: record }));
     } finally {
       await database.close();
     }
@@ -125,14 +135,6 @@ function addCredentialCommands(relay: Command, host: CommandHost): void {
       ]);
       for (const line of aligned([["name", "state", "used", "quota"], ...rows])) host.out(line);
     });
-}
-
-function isMissing(path: string): boolean {
-  try {
-    return statSync(path, { throwIfNoEntry: false }) === undefined;
-  } catch (error) {
-    throw fileError("Storage", `${path} cannot be opened`, error);
-  }
 }
 
 function tlsOf(

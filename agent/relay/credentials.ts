@@ -55,10 +55,12 @@ const ISSUE = `
     ${recordChange("$5")}
   WHERE aura_accounts.token_hash IS NULL RETURNING *`;
 
-/** How a running relay learns of its own changes. */
 interface ChangeListener {
-  readonly onChange: (row: AccountRow) => Promise<void>;
-  readonly onPurge: () => Promise<unknown>;
+  /** A change to a row that a restore has just made old would hide the changes that the row lacks. */
+  readonly beforeChange?: () => Promise<unknown>;
+  readonly onChange: (row: AccountRow) => unknown;
+  /** The messages below this sequence number are about to be deleted. */
+  readonly onPurge: (row: AccountRow, below: number) => unknown;
 }
 
 /** `clock` counts milliseconds. */
@@ -72,6 +74,7 @@ export function credentialsIn(
     column: "quota" | "token_hash",
     value: number | null,
   ): Promise<AccountRow> => {
+    await listener?.beforeChange?.();
     const [changed] = await queryAccounts(
       database,
       `UPDATE aura_accounts SET ${column} = $2, ${recordChange("$3")} WHERE name = $1 RETURNING *`,
@@ -86,6 +89,7 @@ export function credentialsIn(
     issue: async (name, { quotaBytes } = {}) => {
       const token = newToken();
       const quota = storedQuota(quotaBytes ?? DEFAULT_QUOTA_BYTES);
+      await listener?.beforeChange?.();
       const [issued] = await queryAccounts(database, ISSUE, [
         validName(name),
         hashToken(token),
@@ -102,13 +106,13 @@ export function credentialsIn(
       return token;
     },
     revoke: async (name, options = {}) => {
-      const { last_seq } = await update(name, "token_hash", null);
+      const row = await update(name, "token_hash", null);
       if (options.purge !== true) return;
       // The messages of a token that is issued meanwhile have higher numbers.
-      const below = last_seq + CHANGE_STEP;
+      const below = row.last_seq + CHANGE_STEP;
       try {
         await recordPurge(database, name, below);
-        await listener?.onPurge();
+        await listener?.onPurge(row, below);
         await purge(database, name, below);
       } catch (error) {
         throw purgeStopped(name, error);

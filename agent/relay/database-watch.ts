@@ -2,10 +2,11 @@
  * Notices what others do to the database: changes of credentials, and a restore or failover. After a restore it repeats
  * the changes of credentials and the purges that the copy lacks. Devices repeat the messages, once they are made to reconnect.
  */
-import { CHANGE_STEP, allAccounts, allPurges, recordPurge } from "./store/accounts.ts";
-import type { AccountRow } from "./store/accounts.ts";
+import type { CredentialJournal } from "./credential-journal.ts";
+import { CHANGE_STEP, readCredentials, repeatChanges } from "./store/accounts.ts";
+import type { AccountRow, Credentials } from "./store/accounts.ts";
 import type { Database } from "./store/database.ts";
-import { purge } from "./store/messages.ts";
+import { hasMessagesBelow, purge } from "./store/messages.ts";
 import { readSetting, writeSetting } from "./store/settings.ts";
 
 export interface WatchListener {
@@ -20,20 +21,16 @@ const SUMMARY = `
   SELECT count(*) AS accounts, count(token_hash) AS active, sum(last_seq / ${CHANGE_STEP}) AS changes,
     (SELECT sum(CAST(value AS BIGINT) / ${CHANGE_STEP}) FROM aura_settings WHERE name LIKE 'purged %') AS purges
   FROM aura_accounts`;
-const REPEAT = `
-  INSERT INTO aura_accounts (name, token_hash, quota, last_seq) VALUES ($1, $2, $3, $4)
-  ON CONFLICT (name) DO UPDATE SET token_hash = $2, quota = $3, last_seq = $4 WHERE aura_accounts.last_seq < $4`;
 
-interface Snapshot {
+interface Snapshot extends Credentials<AccountRow> {
   readonly summary: string;
   readonly incarnation: string;
   readonly defaultToken: string | undefined;
-  readonly accounts: ReadonlyMap<string, AccountRow>;
-  readonly purges: ReadonlyMap<string, number>;
 }
 
 export class DatabaseWatch {
   readonly #database: Database;
+  readonly #journal: CredentialJournal | undefined;
   readonly #listener: WatchListener;
   #seen: Snapshot | undefined;
   /** This process's changes, until a snapshot has them. */
@@ -43,17 +40,21 @@ export class DatabaseWatch {
   #running: Promise<unknown> = Promise.resolve();
   #next: Promise<boolean> | undefined;
 
-  constructor(database: Database, listener: WatchListener) {
+  constructor(database: Database, journal: CredentialJournal | undefined, listener: WatchListener) {
     this.#database = database;
+    this.#journal = journal;
     this.#listener = listener;
   }
 
   async start(): Promise<void> {
+    await this.#journal?.reconcile();
     this.#seen = await this.#look();
+    this.#resumePurges(this.#seen);
   }
 
   note(row: AccountRow): void {
     this.#noted.set(row.name, row);
+    this.#journal?.record(row);
   }
 
   /** Handles a restore that has not been noticed yet. Resolves with whether the database answered. */
@@ -79,7 +80,7 @@ export class DatabaseWatch {
     if (summary !== seen.summary || incarnation !== seen.incarnation) {
       await this.#compare({ ...seen, accounts: new Map([...seen.accounts, ...noted]) });
       for (const [name, row] of noted) if (this.#noted.get(name) === row) this.#noted.delete(name);
-    }
+    } else if (this.#journal?.isBehind === true) await this.#journal.reconcile();
     // A purge may take long, and nobody needs to wait for it.
     if (!this.#isPurging) void this.#purge();
   }
@@ -93,7 +94,9 @@ export class DatabaseWatch {
     const isAnother =
       this.#database.isShared && (now.defaultToken ?? before.defaultToken) !== before.defaultToken;
     if (isRestored && !isAnother) await this.#repeat(before, now);
+    await this.#journal?.reconcile();
     this.#seen = isRestored ? { ...(await this.#look()), incarnation: now.incarnation } : now;
+    if (isRestored) this.#resumePurges(this.#seen);
     await this.#listener.onChange();
     if (isRestored) this.#listener.onRestore();
   }
@@ -101,23 +104,21 @@ export class DatabaseWatch {
   async #repeat(before: Snapshot, restored: Snapshot): Promise<void> {
     if (before.defaultToken !== undefined && before.defaultToken !== restored.defaultToken)
       await writeSetting(this.#database, "token", before.defaultToken);
-    for (const [name, row] of before.accounts) {
-      const copy = restored.accounts.get(name);
-      if (copy === undefined || isEarlier(copy, row))
-        await this.#database.query(REPEAT, [name, row.token_hash, row.quota, row.last_seq]);
-    }
-    for (const [name, below] of before.purges) {
-      // The copy may have been taken in the middle of the purge.
-      if ((restored.accounts.get(name)?.used ?? 0) > 0) this.#purgesDue.set(name, below);
-      if ((restored.purges.get(name) ?? 0) < below) await recordPurge(this.#database, name, below);
-    }
+    await repeatChanges(this.#database, before, restored);
+  }
+
+  /** A purge may have been interrupted, or repeated without its deletions. */
+  #resumePurges({ accounts, purges }: Snapshot): void {
+    for (const [name, below] of purges)
+      if ((accounts.get(name)?.used ?? 0) > 0) this.#purgesDue.set(name, below);
   }
 
   async #purge(): Promise<void> {
     this.#isPurging = true;
     try {
       for (const [name, below] of this.#purgesDue) {
-        await purge(this.#database, name, below);
+        if (await hasMessagesBelow(this.#database, name, below))
+          await purge(this.#database, name, below);
         this.#purgesDue.delete(name);
       }
     } catch (error) {
@@ -130,8 +131,7 @@ export class DatabaseWatch {
   async #look(): Promise<Snapshot> {
     return {
       summary: await this.#summary(),
-      accounts: new Map((await allAccounts(this.#database)).map((row) => [row.name, row])),
-      purges: await allPurges(this.#database),
+      ...(await readCredentials(this.#database)),
       defaultToken: await readSetting(this.#database, "token"),
       incarnation: await this.#database.incarnation(),
     };

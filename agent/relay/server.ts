@@ -5,6 +5,7 @@ import { fileError } from "../../dsl/file-error.ts";
 import type { TimeSource } from "../../runtime/time/time-source.ts";
 import { wallClock } from "../../runtime/time/wall-clock.ts";
 import { Clients } from "./clients.ts";
+import { CredentialJournal } from "./credential-journal.ts";
 import { credentialsIn } from "./credentials.ts";
 import type { RelayCredentials } from "./credentials.ts";
 import { DatabaseWatch } from "./database-watch.ts";
@@ -57,11 +58,15 @@ export async function startRelay(options: RelayServerOptions = {}): Promise<Rela
   let isClosed = false;
   try {
     const context = contextOf(database, time, (error) => isClosed || onError(error));
+    const journal = database.isShared
+      ? undefined
+      : new CredentialJournal(database, folder, "serve", onError);
+    await journal?.reconcile();
     const token = await defaultToken(database, folder, clock, onError);
     await importOnce(join(folder, "documents"), context, onError);
     const [logs, topics] = [new Logs(context), new Topics(database, context.metrics)];
     await followPeers(database, logs, topics);
-    const watch: DatabaseWatch = new DatabaseWatch(database, {
+    const watch: DatabaseWatch = new DatabaseWatch(database, journal, {
       onChange: () => clients.disconnectRevoked(),
       onRestore: () => clients.reconnectAll(),
       report: context.report,
@@ -94,19 +99,29 @@ export async function startRelay(options: RelayServerOptions = {}): Promise<Rela
     let closing: Promise<void> | undefined;
     return {
       url: `${origin}/${token ?? ""}`,
-      credentials: credentialsIn(database, clock, {
-        onChange: async (row) => {
-          watch.note(row);
-          if (row.token_hash === null) await clients.disconnectRevoked();
-        },
-        onPurge: () => watch.check(),
-      }),
+      credentials: watchedCredentials(database, clock, watch, clients),
       close: () => (closing ??= close()),
     };
   } catch (error) {
     await database.close();
     throw error;
   }
+}
+
+function watchedCredentials(
+  database: Database,
+  clock: TimeSource,
+  watch: DatabaseWatch,
+  clients: Clients,
+): RelayCredentials {
+  return credentialsIn(database, clock, {
+    beforeChange: () => watch.checkForRestore(),
+    onChange: async (row) => {
+      watch.note(row);
+      if (row.token_hash === null) await clients.disconnectRevoked();
+    },
+    onPurge: () => watch.check(),
+  });
 }
 
 function contextOf(

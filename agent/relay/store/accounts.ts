@@ -25,12 +25,25 @@ const rows = v.array(
 
 const purges = v.array(v.object({ name: v.string(), value: count }));
 
-export interface AccountRow {
+const REPEAT = `
+  INSERT INTO aura_accounts (name, token_hash, quota, last_seq) VALUES ($1, $2, $3, $4)
+  ON CONFLICT (name) DO UPDATE SET token_hash = $2, quota = $3, last_seq = $4 WHERE aura_accounts.last_seq < $4`;
+
+export interface CredentialRow {
   readonly name: string;
   readonly token_hash: string | null;
   readonly quota: number | null;
-  readonly used: number;
   readonly last_seq: number;
+}
+
+export interface AccountRow extends CredentialRow {
+  readonly used: number;
+}
+
+export interface Credentials<Row extends CredentialRow = CredentialRow> {
+  readonly accounts: ReadonlyMap<string, Row>;
+  /** By account, the sequence number below which its messages are to be deleted. */
+  readonly purges: ReadonlyMap<string, number>;
 }
 
 export async function queryAccounts(
@@ -49,11 +62,34 @@ export function recordPurge(database: Database, name: string, below: number): Pr
   return writeSetting(database, `purged ${name}`, String(below));
 }
 
-export async function allPurges(database: Database): Promise<ReadonlyMap<string, number>> {
+export async function readCredentials(database: Database): Promise<Credentials<AccountRow>> {
+  const accounts = new Map((await allAccounts(database)).map((row) => [row.name, row]));
   const found = await database.query(
     "SELECT substr(name, 8) AS name, value FROM aura_settings WHERE name LIKE 'purged %'",
   );
-  return new Map(v.parse(purges, found).map(({ name, value }) => [name, value]));
+  const marks = v.parse(purges, found).map(({ name, value }): [string, number] => [name, value]);
+  return { accounts, purges: new Map(marks) };
+}
+
+/** Writes what is `known` and later than the `copy` that the database holds. Returns how many accounts that changed. */
+export async function repeatChanges(
+  database: Database,
+  known: Credentials,
+  copy: Credentials,
+): Promise<number> {
+  const changed = new Set<string>();
+  for (const [name, row] of known.accounts) {
+    const stored = copy.accounts.get(name);
+    if (stored !== undefined && stored.last_seq >= row.last_seq) continue;
+    await database.query(REPEAT, [name, row.token_hash, row.quota, row.last_seq]);
+    if (stored?.token_hash !== row.token_hash || stored.quota !== row.quota) changed.add(name);
+  }
+  for (const [name, below] of known.purges) {
+    if ((copy.purges.get(name) ?? 0) >= below) continue;
+    await recordPurge(database, name, below);
+    changed.add(name);
+  }
+  return changed.size;
 }
 
 /** The time of a change, from a clock in milliseconds. */

@@ -114,6 +114,15 @@ export async function truncate(
   ]);
 }
 
+export async function hasMessagesBelow(
+  database: Database,
+  account: string,
+  below: number,
+): Promise<boolean> {
+  const sql = "SELECT 1 FROM aura_messages WHERE account = $1 AND seq < $2 LIMIT 1";
+  return (await database.query(sql, [account, below])).length > 0;
+}
+
 /** Deletes an account's messages below a sequence number, and gives their space back. */
 export async function purge(database: Database, account: string, below: number): Promise<void> {
   await deleteAll(database, PURGE, [account, below]);

@@ -25,6 +25,8 @@ const TRIGGERS = `
   CREATE TRIGGER aura_refund AFTER DELETE ON aura_messages BEGIN
     UPDATE aura_accounts SET used = used - OLD.size WHERE name = OLD.account;
   END;`;
+/** Tells this database and its backups from one that replaces it. */
+const NEW_ID = "INSERT INTO aura_settings VALUES ('id', hex(randomblob(16)));";
 const PLAN = `
   SELECT last_seq + 1 AS seq,
     (SELECT coalesce(max(seq), 0) FROM aura_messages WHERE account = $1 AND channel = $2) AS previous,
@@ -86,7 +88,8 @@ async function openFile(path: string, clock: TimeSource, access: Access): Promis
     await file.configure(access);
     if (!(await file.read(hasTables)))
       await file.write(
-        () => hasTables() || file.exec(`${SETTINGS_TABLE}; ${tables("BLOB")} ${TRIGGERS}`),
+        () =>
+          hasTables() || file.exec(`${SETTINGS_TABLE}; ${tables("BLOB")} ${TRIGGERS} ${NEW_ID}`),
       );
     return file;
   } catch (error) {

@@ -9,6 +9,7 @@ import { newMessage } from "../../../agent/relay/store/messages.ts";
 import { openDatabase } from "../../../agent/relay/store/open.ts";
 import { systemEntropy } from "../../../runtime/crypto/system-entropy.ts";
 import { virtualClock, wallClock } from "../../../runtime/index.ts";
+import { aura } from "../../codegen/workbench.ts";
 import { findProgram, testWith } from "../../tools.ts";
 import { bytesOf, clientOf, eventually, readAll, relayWith, temporaryFolder } from "./harness.ts";
 import { mount, smallDisk } from "./small-disk.ts";
@@ -205,6 +206,28 @@ describe("a restore under a running relay", () => {
         { name: "ada", revoked: true },
         {},
       ]);
+    },
+  );
+
+  testWith(findProgram("sqlite3"))(
+    "is handled before the next change of a credential",
+    async () => {
+      const { credentials, restore } = await backedUp();
+      await credentials.revoke("ada");
+      restore();
+      await credentials.setQuota("ada", 5);
+      expect((await credentials.list())[0]).toMatchObject({ revoked: true, quotaBytes: 5 });
+    },
+  );
+
+  testWith(findProgram("sqlite3"))(
+    "keeps a command's change that the relay has not seen",
+    async () => {
+      const { folder, credentials, restore, time } = await backedUp();
+      await aura(folder, ["relay", "revoke", "ada", "--folder", folder]);
+      restore();
+      time.advance(2);
+      await eventually(async () => (await credentials.list())[0]?.revoked).toBe(true);
     },
   );
 
