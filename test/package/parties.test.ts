@@ -85,7 +85,7 @@ it("aura run plays a protocol between two terminals", PATIENT, async () => {
   for (const { stdout } of ends) expect(JSON.parse(stdout)).toEqual({ order: "tea to Elm" });
 });
 
-/** A project with the packed package, the checkout, and the manual's server and client. */
+/** A project with the packed package, the checkout, and the manual's server and client. Only the server has this port. */
 function checkoutProject(port: string): string {
   const project = temporaryFolder();
   install(project);
@@ -104,14 +104,17 @@ function checkoutProject(port: string): string {
     expect(code.split("\n").length).toBeLessThanOrEqual(15);
     writeFileSync(
       join(project, `${side}.js`),
-      code.replace("8080", port).replace(/\.\.\/examples\/42-checkout(.*)\.ts/, ".$1.js"),
+      code
+        .replace("8080", side === "server" ? port : "8080")
+        .replace(/\.\.\/examples\/42-checkout(.*)\.ts/, ".$1.js"),
     );
   }
   return project;
 }
 
 test("the manual's client runs in Chromium, in 100 kB", PATIENT, async () => {
-  const project = checkoutProject(await freePort());
+  const shopPort = await freePort();
+  const project = checkoutProject(shopPort);
   const shop = spawn(
     process.execPath,
     ["-e", 'import("./server.js").then(() => console.log("ready"))'],
@@ -121,8 +124,10 @@ test("the manual's client runs in Chromium, in 100 kB", PATIENT, async () => {
   expect(String(await Promise.race([once(shop.stdout, "data"), once(shop, "exit")]))).toBe(
     "ready\n",
   );
+  // A random port or path in the input would change the minified names, and the size by up to 200 bytes.
   const { outputFiles } = await build({
-    entryPoints: [join(project, "client.js")],
+    absWorkingDir: project,
+    entryPoints: ["client.js"],
     outdir: "/",
     bundle: true,
     splitting: true,
@@ -134,12 +139,14 @@ test("the manual's client runs in Chromium, in 100 kB", PATIENT, async () => {
   const { server, port } = await localServer();
   const size = { brotli: 0, gzip: 0 };
   server.on("request", ({ url }, response) => {
-    const script = outputFiles.find(({ path }) => path === url)?.contents;
+    const script = outputFiles.find(({ path }) => path === url)?.text;
     if (script === undefined)
       return void response.end('<!doctype html><script type="module" src="/client.js"></script>');
     size.brotli += brotliCompressSync(script).length;
     size.gzip += gzipSync(script).length;
-    response.setHeader("content-type", "text/javascript").end(script);
+    response
+      .setHeader("content-type", "text/javascript")
+      .end(script.replace(":8080", `:${shopPort}`));
   });
   const browser = await openBrowser();
   onTestFinished(() => browser.close().then(() => void server.close()));
