@@ -63,6 +63,9 @@ export const timeRules = Object.freeze({
   },
 } as const);
 
+/** Any other text names a parameter. */
+const LIKE_DURATION = /^-?[\d.][\d._]* ?(?:[a-zSMHDW]\w*)?$/;
+
 /** What one step says of time. */
 export function timeFaults<Code>(step: GlobalStep<Code>): readonly Fault<Code>[] {
   // A program that was not type-checked can leave an option out.
@@ -72,7 +75,7 @@ export function timeFaults<Code>(step: GlobalStep<Code>): readonly Fault<Code>[]
     return [{ code: "AURA1601", ...lacking(step.verb) }, ...reasonFaults(step)];
   }
   const length = numberOf(span);
-  if (typeof span === "string" && length === undefined && /^-?[\d.]+ ?[a-z]\w*$/.test(span)) {
+  if (typeof span === "string" && length === undefined && LIKE_DURATION.test(span)) {
     const what = `'${step.label}' waits "${span}", which is not a duration`;
     return [{ code: "AURA1604", what, todo: 'Write a whole number and s, m, h or d, as in "90s"' }];
   }

@@ -101,6 +101,12 @@ export const timeCases: readonly DiagnosticCase[] = [
   },
   {
     code: "AURA1604",
+    name: "a unit in upper case",
+    global: s.poll("Rest", [s.wait("Rest", "chair", "30S")]),
+    says: `Rest: 'Rest' waits "30S", which is not a duration. Write a whole number and s, m, h or d, as in "90s".`,
+  },
+  {
+    code: "AURA1604",
     name: "a sleep of half an epoch",
     global: s.poll("Rest", [s.wait("Rest", "chair", "0.5")]),
     says: "Rest: 'Rest' waits 0.5 epochs, and a wait takes a whole number from 1. Say how long it can take.",
