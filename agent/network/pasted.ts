@@ -40,8 +40,8 @@ export function codesIn(message: unknown, prefix: string): readonly (readonly st
   // Also reply marks, Markdown's escapes and the soft line breaks of quoted-printable mail, and escapes in HTML, JSON and links.
   const spaced = String(message)
     .replaceAll(/%3A/gi, ":")
-    .replaceAll(/<br ?\/?>|\\[nr]/gi, " ")
-    .replaceAll(/[\s\p{Cf}>|\\=]+/gu, " ");
+    .replaceAll(/<\/?(?:w?br|div|p) ?\/?>|&\w+;|\\[nrt]|%[02][\dAD]/gi, " ")
+    .replaceAll(/[\s\p{Cf}>|│\\=]+/gu, " ");
   const start = new RegExp(`${prefix.split("").join(" ?")}(?=([\\w -]{0,4000}))`, "gi");
   return [...spaced.matchAll(start)]
     .map(([, rest = ""]) => rest)
