@@ -7,7 +7,7 @@ import { CredentialJournal } from "../agent/relay/credential-journal.ts";
 import { credentialsIn } from "../agent/relay/credentials.ts";
 import type { RelayCredentials } from "../agent/relay/credentials.ts";
 import { startRelay } from "../agent/relay/server.ts";
-import { SQLITE_FILE, openDatabase } from "../agent/relay/store/open.ts";
+import { SQLITE_FILE, openDatabase, requireFolder } from "../agent/relay/store/open.ts";
 import type { AddCommand, CommandHost } from "../codegen/command.ts";
 import { lookUp } from "../codegen/text-file.ts";
 import { secondsOf } from "../dsl/duration.ts";
@@ -79,6 +79,7 @@ function addCredentialCommands(relay: Command, host: CommandHost): void {
   const manage = async <T>(work: (credentials: RelayCredentials) => Promise<T>): Promise<T> => {
     const flags = relay.opts<RelayFlags>();
     const folder = resolve(host.cwd, flags.folder);
+    requireFolder(folder);
     if (
       flags.database === undefined &&
       lookUp(resolve(folder, SQLITE_FILE), host.cwd) === undefined
@@ -148,7 +149,7 @@ function tlsOf(
       return readFileSync(resolve(cwd, file));
     } catch (error) {
       // The argument may be the key itself, as PEM or in base64.
-      if (/-----|\n|^(?:LS0t|M[A-I])[A-Za-z\d+/=]{50,}$/.test(file))
+      if (/-----|\n|^(?:LS0t|M[A-I])[A-Za-z\d+/= ]{50,}$/.test(file))
         throw invalid(
           `${flag} does not name a file`,
           "Pass the path of a PEM file, not its contents",

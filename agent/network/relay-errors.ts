@@ -2,15 +2,18 @@
 import { ProtocolError } from "../../dsl/errors.ts";
 import { peerText } from "../../runtime/event/peer-text.ts";
 
-const STATUS: Readonly<Record<string, string>> = {
+/** By HTTP status, or by OpenSSL's words for an answer in plain text. */
+const CAUSES: Readonly<Record<string, string>> = {
   401: "its token is wrong or revoked",
   429: "the account has too many connections",
   503: "it is stopping or its database is unavailable",
+  "wrong version": "it has no TLS: use ws://",
 };
 
 /** @param cause the socket's error message; browsers give none */
 export function relayUnreachable(url: string, cause: string = ""): ProtocolError {
-  const reason = STATUS[/server response: (\d+)/.exec(cause)?.[1] ?? ""] ?? peerText(cause);
+  const reason =
+    CAUSES[/(?<=server response: )\d+|wrong version/.exec(cause)?.[0] ?? ""] ?? peerText(cause);
   return new ProtocolError({
     code: "InvalidState",
     what: `cannot connect to the relay at ${new URL(url).host}${reason && ` (${reason})`}`,

@@ -1,4 +1,5 @@
 /** The relay's listener, with its health and metrics endpoints. */
+import { X509Certificate, createPrivateKey } from "node:crypto";
 import { once } from "node:events";
 import { createServer } from "node:http";
 import type { IncomingMessage, Server, ServerResponse } from "node:http";
@@ -8,22 +9,28 @@ import { bareHost, webSocketUrl } from "../network/listen.ts";
 import type { Metrics } from "./metrics.ts";
 import type { RelayServerOptions } from "./options.ts";
 
+const PASS_PEM = "Pass a PEM certificate chain and its unencrypted PEM key";
+
 export function httpServer({ tls }: RelayServerOptions): Server {
   if (tls === undefined) return createServer();
-  try {
-    if (tls.cert.length === 0 || tls.key.length === 0) throw new Error("it is empty");
-    return createTlsServer({
-      cert: Buffer.from(tls.cert),
-      key: Buffer.from(tls.key),
-      handshakeTimeout: 10_000,
+  const parsed = <T>(part: string, parse: () => T): T => {
+    try {
+      return parse();
+    } catch (cause) {
+      throw invalid(`the TLS ${part} is unusable`, cause, PASS_PEM);
+    }
+  };
+  const key = parsed("key", () => createPrivateKey(Buffer.from(tls.key)));
+  const certificate = parsed("certificate", () => new X509Certificate(Buffer.from(tls.cert)));
+  // OpenSSL compares them only if they are of one algorithm, and otherwise fails every handshake.
+  if (!certificate.checkPrivateKey(key))
+    throw new ProtocolError({
+      code: "InvalidInput",
+      what: "the TLS key does not belong to the certificate",
+      todo: `${PASS_PEM}. The relay's own certificate comes first`,
     });
-  } catch (cause) {
-    throw invalid(
-      "the TLS certificate or key is unusable",
-      cause,
-      "Pass a PEM certificate chain and its unencrypted PEM key",
-    );
-  }
+  const pem = { cert: Buffer.from(tls.cert), key: Buffer.from(tls.key) };
+  return parsed("certificate", () => createTlsServer({ ...pem, handshakeTimeout: 10_000 }));
 }
 
 /** Returns the URL without a token. */

@@ -1,6 +1,6 @@
 /** Opens the database that the options name. Each driver is loaded on demand. */
-import { existsSync } from "node:fs";
-import { join, resolve } from "node:path";
+import { existsSync, statSync } from "node:fs";
+import { basename, join, resolve } from "node:path";
 import { ProtocolError } from "../../../dsl/errors.ts";
 import { fileError } from "../../../dsl/file-error.ts";
 import { FORMAT_FILE, refuseNewerFolder } from "../../../runtime/store/folder-format.ts";
@@ -20,6 +20,7 @@ export async function openDatabase(
   clock: TimeSource,
   use: "serve" | "manage" = "manage",
 ): Promise<Database> {
+  requireFolder(folder);
   if (url !== undefined && !/^postgres(?:ql)?:\/\//.test(url)) {
     throw new ProtocolError({
       code: "InvalidInput",
@@ -36,4 +37,18 @@ export async function openDatabase(
   } catch (error) {
     throw fileError("Storage", `the relay cannot use ${folder}`, error);
   }
+}
+
+/** Refuses what is commonly passed in place of the folder. A URL is not repeated, because it may hold a password. */
+export function requireFolder(folder: string): void {
+  if (typeof folder !== "string")
+    throw notFolder("is not given as a string", "Pass its path. For a file URL, use fileURLToPath");
+  if (/(?:^|[\\/])postgres(?:ql)?:[\\/]/.test(folder) && !existsSync(folder))
+    throw notFolder("is a database URL", "Pass it as database (--database)");
+  if (basename(folder) === SQLITE_FILE && existsSync(folder) && statSync(folder).isFile())
+    throw notFolder(`${folder} is a database file`, "Pass the folder that it is in");
+}
+
+function notFolder(what: string, todo: string): ProtocolError {
+  return new ProtocolError({ code: "Storage", what: `the relay's folder ${what}`, todo });
 }
