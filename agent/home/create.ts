@@ -114,7 +114,8 @@ function requireName(id: string): void {
   if (typeof id === "string" && DEVICE_ID.test(id)) return;
   throw new ProtocolError({
     code: "InvalidInput",
-    what: `${JSON.stringify(id)} is not a valid device name`,
+    // A longer one may be a token, a URL or an invitation code.
+    what: `${/^.{0,31}$/s.test(id) ? JSON.stringify(id) : "the name"} is not a valid device name`,
     todo: "Use up to 32 lower-case letters, digits and hyphens, and no hyphen first: adas-phone",
   });
 }

@@ -81,7 +81,12 @@ export function credentialsIn(
       [validName(name), value, stampOf(clock)],
     );
     if (changed === undefined)
-      throw invalid(`there is no credential named ${name}`, "See `aura relay list` for the names");
+      throw invalid(
+        /[\da-f]{32}/.test(name)
+          ? "no credential has that name, which looks like a token"
+          : `there is no credential named ${name}`,
+        "See `aura relay list` for the names",
+      );
     await listener?.onChange(changed);
     return changed;
   };

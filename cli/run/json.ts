@@ -1,4 +1,6 @@
 /** Reads the JSON of `--params` and `--inputs`. Errors quote no value, since it may be secret. */
+import { existsSync } from "node:fs";
+import { resolve } from "node:path";
 import { requireText } from "../../codegen/text-file.ts";
 import { printable } from "../../runtime/event/show.ts";
 import { invalid } from "./seats.ts";
@@ -13,6 +15,8 @@ const TOKEN = /(?<string>"[^"\\]*(?:\\.[^"\\]*)*")(?<colon>\s*:)?|(?<number>\d[\
 export function readJson(flag: string, given: string | undefined, cwd: string): unknown {
   if (given === undefined) return undefined;
   const file = given.startsWith("@") ? given.slice(1) : undefined;
+  if (file !== undefined && /^\s*[[{"]/.test(file) && !existsSync(resolve(cwd, file)))
+    throw invalid(`${flag} has JSON after its @`, "Leave out the @, which introduces a file");
   const text = file === undefined ? given : requireText(file, cwd);
   const source = file === undefined ? flag : `${flag} ${given}`;
   let value: unknown;

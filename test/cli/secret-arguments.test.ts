@@ -1,9 +1,13 @@
 /** A secret that is typed in the wrong place is not repeated, and is put to no other use. */
-import { readdirSync } from "node:fs";
+import { readFileSync, readdirSync } from "node:fs";
 import { Readable } from "node:stream";
 import { afterEach, expect, it, vi } from "vitest";
-import { temporaryFolder } from "../agent/relay/harness.ts";
+import { createAccount, joinAccount } from "../../agent/index.ts";
+import { readJson } from "../../cli/run/json.ts";
+import { selfSigned } from "../agent/relay/certificate.ts";
+import { relayWith, temporaryFolder } from "../agent/relay/harness.ts";
 import { aura } from "../codegen/workbench.ts";
+import { findProgram, testWith } from "../tools.ts";
 
 afterEach(() => (vi.restoreAllMocks(), vi.unstubAllEnvs()));
 
@@ -16,6 +20,8 @@ it.each([
   ["ledger inspect . --passphrase=sesame", "unknown option '--passphrase=…'"],
   ["ledger inspect . --passphrase=it's\nsesame", "unknown option '--passphrase=…'"],
   ["relay --databse=postgres://aura:sesame@localhost/db", "unknown option '--databse=…'"],
+  ["relay --folder postgres://aura:sesame@localhost/db", "Pass it as database"],
+  ["relay list --folder postgres://aura:sesame@localhost/db", "Pass it as database"],
 ])("aura %j", async (line, advice) => {
   const folder = temporaryFolder();
   vi.stubEnv("AURA_PASSPHRASE", "");
@@ -25,4 +31,34 @@ it.each([
   const { code, out, errors } = await aura(folder, line.split(" "));
   expect([code, errors, readdirSync(folder)]).toEqual([2, [expect.stringContaining(advice)], []]);
   expect([...out, ...errors].join()).not.toContain("sesame");
+});
+
+it("a token, URL or code in place of a name is not repeated", async () => {
+  const { url, credentials } = await relayWith();
+  const [token, home] = [new URL(url).pathname.slice(1), { folder: temporaryFolder() }];
+  await expect(credentials.revoke(token)).rejects.toThrow(/^no credential has that name, which/);
+  await expect(createAccount(home, url)).rejects.toThrow(/^the name is not a valid device name/);
+  await expect(joinAccount(home, `aura:${token}`, "phone")).rejects.toThrow(/^the name is not/);
+  await expect(createAccount(home, "Ada")).rejects.toThrow(/^"Ada" is not a valid device name/);
+});
+
+it("JSON after an @ is not repeated as a file's name", () => {
+  expect(() => readJson("--inputs", '@{"key":"sesame"}', ".")).toThrow(
+    /^--inputs has JSON after its @\. Leave out/,
+  );
+});
+
+testWith(findProgram("openssl"))("a TLS key in place of its file is not repeated", async () => {
+  const { cert, key } = await selfSigned(temporaryFolder());
+  const body = readFileSync(key, "utf8")
+    .replaceAll(/-----.*\n/g, "")
+    .replaceAll("\n", " ");
+  const { errors } = await aura(temporaryFolder(), [
+    "relay",
+    "--tls-cert",
+    cert,
+    "--tls-key",
+    body,
+  ]);
+  expect(errors).toEqual([expect.stringMatching(/^--tls-key does not name a file/)]);
 });
