@@ -19,6 +19,12 @@ export function writeOutput(
   text: string,
   { cwd, force, replaces }: OutputOptions,
 ): void {
+  if (/[\\/]$/.test(file))
+    throw new ProtocolError({
+      code: "InvalidInput",
+      what: `${file} names a folder`,
+      todo: "Add the name of a file",
+    });
   const path = resolve(cwd, file);
   onDisk(file || ".", () => {
     const isFile = statSync(path, { throwIfNoEntry: false })?.isFile() === true;

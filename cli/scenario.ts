@@ -197,7 +197,10 @@ function jsonIn(word: string): unknown {
       }).toString(),
     );
   } catch {
-    throw malformed("--replay: the replay code is invalid or incomplete");
+    throw malformed(
+      "--replay: the replay code is invalid or incomplete",
+      "Copy the whole code that the failed run printed",
+    );
   }
 }
 

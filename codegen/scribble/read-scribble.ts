@@ -53,7 +53,10 @@ export function readScribble(
       protocol === undefined
         ? "the file has no global protocol that is not aux"
         : `the file has no global protocol '${protocol}'`,
-    todo: "Declare one: 'global protocol Name(role A, role B) { … }'",
+    todo:
+      protocol === undefined || module.protocols.length === 0
+        ? "Declare one: 'global protocol Name(role A, role B) { … }'"
+        : `Name one of these: ${module.protocols.map(({ name }) => name.text).join(", ")}`,
     where: { source: { file, line: 1, column: 1 } },
   });
 }

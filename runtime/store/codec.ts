@@ -72,7 +72,7 @@ export class RecordCodec {
       what: `${path} is encrypted${this.#keys === undefined ? "" : " with a key that the device's key store lacks"}`,
       todo:
         this.#keys === undefined
-          ? "Set AURA_PASSPHRASE, or pass `passphrase` (--passphrase) to Home.open, inspectLedger or readLedger. A readable keys folder must be beside it"
+          ? "Set AURA_PASSPHRASE, or pass `passphrase` (--passphrase) to Home.open, inspectLedger or readLedger. It also needs keys/ledger-keys.sealed"
           : "Restore the keys folder and the ledger folder from the same backup",
     });
   }

@@ -124,7 +124,7 @@ function ledgerInUse(holder: string, folder: string): ProtocolError {
   return new ProtocolError({
     code: "Storage",
     what: `${holder} has the ledger in ${folder} open`,
-    todo: "end that process, or open another folder; deleting files does not help",
+    todo: "close it there or end that process, or open another folder; deleting files does not help",
   });
 }
 

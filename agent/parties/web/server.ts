@@ -63,7 +63,9 @@ export function serve(protocol: AnyProtocol, settings: Settings): Service {
     );
   if (typeof settings.server !== "object")
     throw invalid("server", "the result of http.createServer() or app.listen()");
-  if (settings.path?.startsWith("/") === false) throw invalid("path", "a path that starts with /");
+  const path: unknown = settings.path ?? "/";
+  if (typeof path !== "string" || !path.startsWith("/"))
+    throw invalid("path", "a path that starts with /");
   return new ProtocolService(protocol, settings);
 }
 

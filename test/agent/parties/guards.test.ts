@@ -297,6 +297,7 @@ describe("serve", () => {
     [/authenticate/, { authenticate: undefined }],
     [/server/, { server: 8080 }],
     [/path/, { path: "shop" }],
+    [/path/, { path: /shop/ }],
     [/no role 'clerk'/, { role: "clerk" }],
     [/limits.sessions/, { limits: { sessions: 0 } }],
     [/already serves/, { path: undefined }],

@@ -85,7 +85,9 @@ describe("a Scribble file", () => {
       readScribble(text, file, protocol).map((each) => each.protocol);
     expect(names()).toEqual(["One", "Three"]);
     expect(names("Two")).toEqual(["Two"]);
-    expect(() => names("Four")).toThrow("test.scr:1:1: the file has no global protocol 'Four'");
+    expect(() => names("Four")).toThrow(
+      "test.scr:1:1: the file has no global protocol 'Four'. Name one of these: ",
+    );
   });
 });
 
