@@ -94,9 +94,13 @@ function addCredentialCommands(relay: Command, host: CommandHost): void {
       if (database.isShared) return await work(credentialsIn(database, clock));
       const warn = ({ message }: Error): void => host.error(message);
       const journal = new CredentialJournal(database, folder, "manage", warn);
-      await journal.reconcile();
-      const record = journal.record.bind(journal);
-      return await work(credentialsIn(database, clock, { onChange: record, onPurge: record }));
+      const [beforeChange, record] = [
+        journal.reconcile.bind(journal),
+        journal.record.bind(journal),
+      ];
+      return await work(
+        credentialsIn(database, clock, { beforeChange, onChange: record, onPurge: record }),
+      );
     } finally {
       await database.close();
     }

@@ -8,18 +8,22 @@ import { join } from "node:path";
 import * as v from "valibot";
 import { ProtocolError } from "../../dsl/errors.ts";
 import { fileError } from "../../dsl/file-error.ts";
+import { utf8ToBytes } from "../../runtime/crypto/hash.ts";
 import { refuseNewer } from "../../runtime/format.ts";
+import { writeWhole } from "../../runtime/store/files.ts";
+import { nodeFiles } from "../../runtime/store/node-files.ts";
 import { CHANGE_STEP, readCredentials, repeatChanges } from "./store/accounts.ts";
 import type { CredentialRow, Credentials } from "./store/accounts.ts";
 import type { Database } from "./store/database.ts";
-import { readSetting } from "./store/settings.ts";
+import { databaseId } from "./store/settings.ts";
 
 const FILE = "credentials.jsonl";
 const VERSION = 1;
+/** The file is rewritten when it has this many lines more than twice those that count. */
+const SPARE_LINES = 1000;
 const sequence = v.pipe(v.number(), v.safeInteger());
 const line = v.object({
   version: v.literal(VERSION),
-  /** The setting `id` of the database. It is empty for one that version 0.2 created. */
   database: v.string(),
   name: v.string(),
   token_hash: v.nullable(v.string()),
@@ -28,13 +32,16 @@ const line = v.object({
   purged: sequence,
 });
 type Line = v.InferOutput<typeof line>;
+/** The line of this name is no account's. It has the hash of the file `token`, as the relay last applied it. */
+const TOKEN_FILE = "/token";
 
 export class CredentialJournal {
   readonly #database: Database;
-  readonly #path: string;
+  readonly #folder: string;
   readonly #use: "serve" | "manage";
   readonly #onError: (error: Error) => void;
   #id = "";
+  #tokenFile: CredentialRow | undefined;
   #isBehind = false;
 
   /** @param onError is told of repeated changes, and of a file that cannot be used. Neither stops the caller */
@@ -45,7 +52,7 @@ export class CredentialJournal {
     onError: (error: Error) => void,
   ) {
     this.#database = database;
-    this.#path = join(folder, FILE);
+    this.#folder = folder;
     this.#use = use;
     this.#onError = onError;
   }
@@ -55,20 +62,27 @@ export class CredentialJournal {
     return this.#isBehind;
   }
 
+  /** The hash of the default token that was last taken from its file, as of `reconcile`. */
+  get appliedToken(): string | undefined {
+    return this.#tokenFile?.token_hash ?? undefined;
+  }
+
+  get #path(): string {
+    return join(this.#folder, FILE);
+  }
+
   /**
-   * Repeats the changes that the database lacks, and records those that the file lacks. Deleting the messages of a
-   * repeated purge is left to the caller.
+   * Repeats the changes that the database lacks, and records those that the file lacks. Only the relay repeats a purge.
    *
    * @throws ProtocolError `Storage` if the database fails, `Outdated` if a newer release wrote the file
    */
   async reconcile(): Promise<void> {
-    this.#id = (await readSetting(this.#database, "id")) ?? "";
-    const text = this.#attempt("read", () =>
-      existsSync(this.#path) ? readFileSync(this.#path, "utf8") : "",
-    );
-    if (text === undefined) return;
-    const [known, stored] = [this.#parse(text), await readCredentials(this.#database)];
-    const repeated = await repeatChanges(this.#database, known, stored);
+    this.#id = (await databaseId(this.#database)) ?? "";
+    const known = this.#read();
+    if (known === undefined) return;
+    const stored = await readCredentials(this.#database);
+    const purges = this.#use === "serve" ? known.purges : new Map<string, number>();
+    const repeated = await repeatChanges(this.#database, { ...known, purges }, stored);
     if (repeated > 0) this.#onError(olderThan(this.#path, repeated));
     const missing = [...stored.accounts.values()]
       .map((row) => this.#lineOf(row, stored.purges.get(row.name)))
@@ -81,20 +95,32 @@ export class CredentialJournal {
     this.#append([this.#lineOf(row, purged)]);
   }
 
+  recordToken(hash: string): void {
+    const last_seq = (this.#tokenFile?.last_seq ?? 0) + 1;
+    if (hash !== this.appliedToken)
+      this.record({ name: TOKEN_FILE, token_hash: hash, quota: null, last_seq });
+  }
+
   #lineOf({ name, token_hash, quota, last_seq }: CredentialRow, purged = 0): Line {
     return { version: VERSION, database: this.#id, name, token_hash, quota, last_seq, purged };
   }
 
-  #parse(text: string): Credentials {
-    const [accounts, purges] = [new Map<string, CredentialRow>(), new Map<string, number>()];
-    for (const record of text.split("\n").flatMap(parseLine)) {
-      refuseNewer(this.#path, record, VERSION);
-      if (!v.is(line, record) || record.database !== this.#id) continue;
-      const { name, last_seq, purged } = record;
-      if (last_seq >= (accounts.get(name)?.last_seq ?? 0)) accounts.set(name, record);
-      if (purged > (purges.get(name) ?? 0)) purges.set(name, purged);
-    }
-    return { accounts, purges };
+  #read(): Credentials | undefined {
+    const texts = this.#attempt("read", () =>
+      existsSync(this.#path) ? readFileSync(this.#path, "utf8").split("\n") : [],
+    );
+    if (texts === undefined) return undefined;
+    const latest = latestLines(this.#path, texts);
+    // A line that a command appends meanwhile is lost, and recorded again from the database.
+    if (this.#use === "serve" && texts.length > 2 * latest.length + SPARE_LINES)
+      this.#attempt("written", () =>
+        writeWhole(nodeFiles, this.#folder, FILE, utf8ToBytes(textOf(latest))),
+      );
+    const own = latest.filter(({ database }) => database === this.#id);
+    const accounts = new Map(own.map((each) => [each.name, each]));
+    this.#tokenFile = accounts.get(TOKEN_FILE);
+    accounts.delete(TOKEN_FILE);
+    return { accounts, purges: new Map(own.map(({ name, purged }) => [name, purged])) };
   }
 
   /** Returns whether nothing failed. */
@@ -104,8 +130,7 @@ export class CredentialJournal {
     const append = (): true => {
       const file = openSync(this.#path, "a", 0o600);
       try {
-        // A line that a crash has cut off must not run into the next.
-        writeFileSync(file, lines.map((each) => `\n${JSON.stringify(each)}`).join(""));
+        writeFileSync(file, textOf(lines));
         fsyncSync(file);
         return true;
       } finally {
@@ -125,6 +150,25 @@ export class CredentialJournal {
       return undefined;
     }
   }
+}
+
+/** Each line begins with its line break, so that one which a crash has cut off does not run into the next. */
+function textOf(lines: readonly Line[]): string {
+  return lines.map((each) => `\n${JSON.stringify(each)}`).join("");
+}
+
+/** One line for each account of each database, with its highest purge. */
+function latestLines(path: string, texts: readonly string[]): readonly Line[] {
+  const latest = new Map<string, Line>();
+  for (const record of texts.flatMap(parseLine)) {
+    refuseNewer(path, record, VERSION);
+    if (!v.is(line, record)) continue;
+    const key = `${record.database} ${record.name}`;
+    const before = latest.get(key) ?? record;
+    const purged = Math.max(before.purged, record.purged);
+    latest.set(key, { ...(record.last_seq >= before.last_seq ? record : before), purged });
+  }
+  return [...latest.values()];
 }
 
 function parseLine(text: string): readonly unknown[] {
@@ -150,7 +194,7 @@ function isNews(stored: Line, { accounts, purges }: Credentials): boolean {
 function olderThan(path: string, accounts: number): ProtocolError {
   return new ProtocolError({
     code: "InvalidState",
-    what: `the database was older than ${path}, so the later changes of ${accounts} of its credentials were repeated`,
-    todo: "To return to the backup's credentials instead, stop the relay, delete that file and restore again",
+    what: `the database was older than ${path}, so the later changes of ${accounts} of its credentials were repeated, including any purge`,
+    todo: "To return to the backup's state instead, stop the relay, delete that file and restore again",
   });
 }

@@ -14,6 +14,7 @@ import {
   stampOf,
 } from "./store/accounts.ts";
 import type { AccountRow } from "./store/accounts.ts";
+import { DEADLINE_MS, pause } from "./store/database.ts";
 import type { Database } from "./store/database.ts";
 import { purge } from "./store/messages.ts";
 
@@ -49,6 +50,8 @@ export interface RelayCredentials {
 }
 
 const DEFAULT_QUOTA_BYTES = 1e9;
+const RETRY_MS = 100;
+const FIND = "SELECT * FROM aura_accounts WHERE name = $1";
 const ISSUE = `
   INSERT INTO aura_accounts (name, token_hash, quota, last_seq) VALUES ($1, $2, $3, $5)
   ON CONFLICT (name) DO UPDATE SET token_hash = $2, quota = CASE WHEN $4 = 1 THEN $3 ELSE aura_accounts.quota END,
@@ -74,21 +77,24 @@ export function credentialsIn(
     column: "quota" | "token_hash",
     value: number | null,
   ): Promise<AccountRow> => {
-    await listener?.beforeChange?.();
-    const [changed] = await queryAccounts(
-      database,
-      `UPDATE aura_accounts SET ${column} = $2, ${recordChange("$3")} WHERE name = $1 RETURNING *`,
-      [validName(name), value, stampOf(clock)],
-    );
-    if (changed === undefined)
-      throw invalid(
-        /[\da-f]{32}/.test(name)
-          ? "no credential has that name, which looks like a token"
-          : `there is no credential named ${name}`,
-        "See `aura relay list` for the names",
-      );
-    await listener?.onChange(changed);
-    return changed;
+    const sql = `UPDATE aura_accounts SET ${column} = $2, ${recordChange("$3")} WHERE name = $1 AND last_seq >= $4 RETURNING *`;
+    // A restore can come between any two statements. The row is changed only once it is at least as late as it was here.
+    const [seen] = await queryAccounts(database, FIND, [validName(name)]);
+    for (const deadline = clock.epoch() + DEADLINE_MS; ; await pause(clock, RETRY_MS)) {
+      await listener?.beforeChange?.();
+      const [changed] = await queryAccounts(database, sql, [
+        name,
+        value,
+        stampOf(clock),
+        seen?.last_seq ?? 0,
+      ]);
+      if (changed !== undefined) {
+        await listener?.onChange(changed);
+        return changed;
+      }
+      if (seen === undefined) throw unknownName(name);
+      if (clock.epoch() >= deadline) throw restoredMeanwhile(name);
+    }
   };
   return {
     issue: async (name, { quotaBytes } = {}) => {
@@ -133,6 +139,23 @@ export function credentialsIn(
         quotaBytes: row.quota ?? Infinity,
       })),
   };
+}
+
+function unknownName(name: string): ProtocolError {
+  return invalid(
+    /[\da-f]{32}/.test(name)
+      ? "no credential has that name, which looks like a token"
+      : `there is no credential named ${name}`,
+    "See `aura relay list` for the names",
+  );
+}
+
+function restoredMeanwhile(name: string): ProtocolError {
+  return new ProtocolError({
+    code: "Storage",
+    what: `${name} was not changed, because the database was restored meanwhile`,
+    todo: "Check it with `aura relay list`, and try again",
+  });
 }
 
 function purgeStopped(name: string, error: unknown): unknown {

@@ -7,7 +7,7 @@ import { CHANGE_STEP, readCredentials, repeatChanges } from "./store/accounts.ts
 import type { AccountRow, Credentials } from "./store/accounts.ts";
 import type { Database } from "./store/database.ts";
 import { hasMessagesBelow, purge } from "./store/messages.ts";
-import { readSetting, writeSetting } from "./store/settings.ts";
+import { databaseId, readSetting, writeSetting } from "./store/settings.ts";
 
 export interface WatchListener {
   readonly onChange: () => Promise<void>;
@@ -24,6 +24,7 @@ const SUMMARY = `
 
 interface Snapshot extends Credentials<AccountRow> {
   readonly summary: string;
+  readonly id: string | undefined;
   readonly incarnation: string;
   readonly defaultToken: string | undefined;
 }
@@ -90,9 +91,7 @@ export class DatabaseWatch {
     const isRestored =
       now.incarnation !== before.incarnation ||
       [...now.accounts].some(([name, row]) => isEarlier(row, before.accounts.get(name)));
-    // A shared database keeps its default token for good, so one with another token is not a copy of this one.
-    const isAnother =
-      this.#database.isShared && (now.defaultToken ?? before.defaultToken) !== before.defaultToken;
+    const isAnother = (now.id ?? before.id) !== before.id;
     if (isRestored && !isAnother) await this.#repeat(before, now);
     await this.#journal?.reconcile();
     this.#seen = isRestored ? { ...(await this.#look()), incarnation: now.incarnation } : now;
@@ -107,10 +106,12 @@ export class DatabaseWatch {
     await repeatChanges(this.#database, before, restored);
   }
 
-  /** A purge may have been interrupted, or repeated without its deletions. */
+  /** Only of revoked accounts: version 0.2 issues a name again with sequence numbers below its purge's. */
   #resumePurges({ accounts, purges }: Snapshot): void {
-    for (const [name, below] of purges)
-      if ((accounts.get(name)?.used ?? 0) > 0) this.#purgesDue.set(name, below);
+    for (const [name, below] of purges) {
+      const row = accounts.get(name);
+      if (row?.token_hash === null && row.used > 0) this.#purgesDue.set(name, below);
+    }
   }
 
   async #purge(): Promise<void> {
@@ -132,6 +133,7 @@ export class DatabaseWatch {
     return {
       summary: await this.#summary(),
       ...(await readCredentials(this.#database)),
+      id: await databaseId(this.#database),
       defaultToken: await readSetting(this.#database, "token"),
       incarnation: await this.#database.incarnation(),
     };

@@ -7,10 +7,11 @@ import { utf8ToBytes } from "../../runtime/crypto/hash.ts";
 import { writeWhole } from "../../runtime/store/files.ts";
 import { nodeFiles } from "../../runtime/store/node-files.ts";
 import type { TimeSource } from "../../runtime/time/time-source.ts";
+import type { CredentialJournal } from "./credential-journal.ts";
 import { authenticate, hashToken, newToken } from "./credentials.ts";
 import { recordChange, stampOf } from "./store/accounts.ts";
 import type { Database } from "./store/database.ts";
-import { initSetting, writeSetting } from "./store/settings.ts";
+import { databaseId, initSetting, writeSetting } from "./store/settings.ts";
 
 export const DEFAULT_ACCOUNT = "default";
 
@@ -21,6 +22,7 @@ export const DEFAULT_ACCOUNT = "default";
  */
 export async function defaultToken(
   database: Database,
+  journal: CredentialJournal | undefined,
   folder: string,
   clock: TimeSource,
   onError: (error: Error) => void,
@@ -34,13 +36,18 @@ export async function defaultToken(
     "INSERT INTO aura_accounts (name, token_hash) VALUES ($1, $2) ON CONFLICT DO NOTHING",
     account,
   );
-  if (token !== stored) {
+  // On a full disk, a later start stores it.
+  if (!database.isShared)
+    await initSetting(database, "id", (await databaseId(database)) ?? "").catch(() => undefined);
+  // After a restore, the stored token may not be the last one that was applied.
+  if (hashToken(token) !== (journal?.appliedToken ?? hashToken(stored)))
     await database.query(
       `UPDATE aura_accounts SET token_hash = $2, ${recordChange("$3")} WHERE name = $1 AND token_hash IS NOT NULL`,
       [...account, stampOf(clock)],
     );
-    await writeSetting(database, "token", token);
-  } else if (inFile !== "" && inFile !== token) {
+  journal?.recordToken(hashToken(token));
+  if (token !== stored) await writeSetting(database, "token", token);
+  else if (inFile !== "" && inFile !== token) {
     const what = `${file} is ignored, because the database already has another token`;
     onError(
       new ProtocolError({

@@ -5,6 +5,7 @@
 import * as v from "valibot";
 import type { TimeSource } from "../../../runtime/time/time-source.ts";
 import type { Database } from "./database.ts";
+import { purge } from "./messages.ts";
 import { writeSetting } from "./settings.ts";
 
 /** More messages than an account stores between two checks of the credentials. */
@@ -71,7 +72,10 @@ export async function readCredentials(database: Database): Promise<Credentials<A
   return { accounts, purges: new Map(marks) };
 }
 
-/** Writes what is `known` and later than the `copy` that the database holds. Returns how many accounts that changed. */
+/**
+ * Writes what is `known` and later than the `copy` that the database holds, and returns how many accounts that changed.
+ * The purge of a name that is in use again is carried out, before its devices post anew. Any other is only recorded.
+ */
 export async function repeatChanges(
   database: Database,
   known: Credentials,
@@ -86,6 +90,7 @@ export async function repeatChanges(
   }
   for (const [name, below] of known.purges) {
     if ((copy.purges.get(name) ?? 0) >= below) continue;
+    if (known.accounts.get(name)?.token_hash !== null) await purge(database, name, below);
     await recordPurge(database, name, below);
     changed.add(name);
   }

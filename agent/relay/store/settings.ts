@@ -1,5 +1,6 @@
 /** Named values that all processes of a relay share. */
 import * as v from "valibot";
+import { sha256Hex, utf8ToBytes } from "../../../runtime/crypto/hash.ts";
 import type { Database } from "./database.ts";
 
 export async function readSetting(database: Database, name: string): Promise<string | undefined> {
@@ -25,4 +26,13 @@ export async function writeSetting(database: Database, name: string, value: stri
     "INSERT INTO aura_settings VALUES ($1, $2) ON CONFLICT (name) DO UPDATE SET value = $2",
     [name, value],
   );
+}
+
+/**
+ * The same for a database and its backups, and different for any other. A shared database keeps its default token for good,
+ * so that serves. It also does for a SQLite file of version 0.2, until the relay has stored the id.
+ */
+export async function databaseId(database: Database): Promise<string | undefined> {
+  const [id, token] = [await readSetting(database, "id"), await readSetting(database, "token")];
+  return id ?? (token === undefined ? undefined : sha256Hex(utf8ToBytes(`id ${token}`)));
 }

@@ -1,8 +1,18 @@
 /** A SQLite database that is restored while no relay runs. */
-import { appendFileSync, copyFileSync, existsSync, mkdirSync, readFileSync, rmSync } from "node:fs";
+import {
+  appendFileSync,
+  copyFileSync,
+  existsSync,
+  mkdirSync,
+  readFileSync,
+  rmSync,
+  writeFileSync,
+} from "node:fs";
 import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
 import Sqlite from "libsql";
 import { describe, expect, it } from "vitest";
+import { hashToken } from "../../../agent/relay/credentials.ts";
 import { virtualClock } from "../../../runtime/index.ts";
 import { aura } from "../../codegen/workbench.ts";
 import { bytesOf, clientOf, eventually, readAll, relayWith, temporaryFolder } from "./harness.ts";
@@ -136,6 +146,75 @@ describe("a restore of a stopped relay", () => {
   });
 });
 
+describe("the default token after a restore", () => {
+  async function rotated() {
+    const relay = await backedUp();
+    await relay.close();
+    rmSync(join(relay.folder, "token"));
+    return { ...relay, second: await relay.start() };
+  }
+
+  it("stays revoked, if it was replaced, revoked and issued again", async () => {
+    const { second, restore, start } = await rotated();
+    await second.credentials.revoke("default");
+    const third = await second.issue("default");
+    await second.close();
+    restore();
+    expect(new URL((await start()).url).pathname).toBe("/");
+    await clientOf(third).append("c", bytesOf("new"));
+  });
+
+  it("is the one in the file, if that was restored too", async () => {
+    const { url, folder, second, restore, start } = await rotated();
+    await second.close();
+    restore();
+    writeFileSync(join(folder, "token"), new URL(url).pathname.slice(1));
+    expect((await start()).url).toBe(url);
+  });
+});
+
+describe("a repeated purge", () => {
+  it("is over before a name that was issued again is served", async () => {
+    const { credentials, issue, command, close, restore, start } = await backedUp();
+    await credentials.revoke("ada", { purge: true });
+    const ada = await issue("ada");
+    await close();
+    restore();
+    await command("quota", "bob", "1MB");
+    await start();
+    expect((await readAll(clientOf(ada), "c")).texts).toEqual([]);
+  });
+
+  it("spares a name that version 0.2 has issued again", async () => {
+    const { credentials, close, start, time, file } = await backedUp();
+    await credentials.revoke("ada", { purge: true });
+    await close();
+    sql(file, `UPDATE aura_accounts SET token_hash = '${hashToken("again")}' WHERE name = 'ada'`);
+    const next = await start();
+    const ada = clientOf(new URL("again", next.url).href);
+    await ada.append("c", bytesOf("new"));
+    time.advance(2);
+    await sleep(200);
+    expect((await readAll(ada, "c")).texts).toEqual(["new"]);
+  });
+
+  it("spares the database of another relay of version 0.2", async () => {
+    const [own, other] = [await backedUp(), await backedUp()];
+    await own.close();
+    rmSync(own.journal);
+    for (const each of [own.file, other.backup])
+      sql(each, "DELETE FROM aura_settings WHERE name = 'id'");
+    const upgraded = await own.start();
+    await upgraded.credentials.revoke("ada", { purge: true });
+    await upgraded.issue("eve");
+    await upgraded.close();
+    own.remove();
+    copyFileSync(other.backup, own.file);
+    const { credentials, errors } = await own.start();
+    expect([await credentials.list(), errors]).toMatchObject([UNCHANGED, []]);
+  });
+});
+
 describe("the file credentials.jsonl", () => {
   it("holds no token, and does not grow without a change", async () => {
     const { url, issue, command, close, start, journal } = await backedUp();
@@ -147,6 +226,29 @@ describe("the file credentials.jsonl", () => {
     await command("list");
     await (await start()).close();
     expect(readFileSync(journal, "utf8")).toBe(text);
+  });
+
+  it("is rewritten without the lines that no longer count", async () => {
+    const { credentials, close, restore, start, journal } = await backedUp();
+    await credentials.revoke("ada");
+    await close();
+    appendFileSync(journal, readFileSync(journal, "utf8").repeat(500));
+    await (await start()).close();
+    expect(readFileSync(journal, "utf8").trim().split("\n")).toHaveLength(4);
+    restore();
+    expect((await (await start()).credentials.list())[0]).toMatchObject({ revoked: true });
+  });
+
+  it("is not applied by list, which works on a locked database", async () => {
+    const { credentials, command, close, restore, file } = await backedUp();
+    await credentials.revoke("ada");
+    await close();
+    restore();
+    await command("list");
+    const other = new Sqlite(file);
+    other.exec("BEGIN IMMEDIATE");
+    expect(await command("list")).toMatchObject({ code: 0, errors: [] });
+    other.exec("ROLLBACK");
   });
 
   it("is read past a line that was cut off", async () => {

@@ -2,6 +2,7 @@
 import { execFileSync } from "node:child_process";
 import { cpSync, mkdirSync, renameSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
 import Sqlite from "libsql";
 import { describe, expect, it, onTestFinished } from "vitest";
 import { credentialsIn } from "../../../agent/relay/credentials.ts";
@@ -187,7 +188,7 @@ describe("a restore under a running relay", () => {
       execFileSync("sqlite3", [join(relay.folder, "relay.db"), command]);
     await clientOf(await relay.issue("ada")).append("c", bytesOf("old"));
     sqlite3(`VACUUM INTO '${backup}'`);
-    return { ...relay, time, restore: () => sqlite3(`.restore ${backup}`) };
+    return { ...relay, time, backup, restore: () => sqlite3(`.restore ${backup}`) };
   }
 
   testWith(findProgram("sqlite3"))(
@@ -230,6 +231,34 @@ describe("a restore under a running relay", () => {
       await eventually(async () => (await credentials.list())[0]?.revoked).toBe(true);
     },
   );
+
+  testWith(findProgram("sqlite3"))(
+    "is handled by a change that was waiting for its lock",
+    async () => {
+      const { folder, credentials, restore } = await backedUp();
+      await credentials.revoke("ada");
+      const other = new Sqlite(join(folder, "relay.db"));
+      other.exec("BEGIN IMMEDIATE");
+      const changed = credentials.setQuota("ada", 5);
+      await sleep(50);
+      other.exec("ROLLBACK");
+      restore();
+      await changed;
+      expect((await credentials.list())[0]).toMatchObject({ revoked: true, quotaBytes: 5 });
+    },
+  );
+
+  testWith(findProgram("sqlite3"))("leaves another relay's database as it is", async () => {
+    const [{ folder, credentials, issue }, other] = [await backedUp(), await backedUp()];
+    await credentials.revoke("ada", { purge: true });
+    await issue("eve");
+    execFileSync("sqlite3", [join(folder, "relay.db"), `.restore ${other.backup}`]);
+    await credentials.setQuota("default", 5);
+    expect(await credentials.list()).toMatchObject([
+      { name: "ada", revoked: false },
+      { name: "default" },
+    ]);
+  });
 
   testWith(findProgram("sqlite3"))(
     "repeats the purge of a name that was issued again",
