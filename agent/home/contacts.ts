@@ -30,7 +30,7 @@ import { INBOXES_RECORD, partyDevice, partySecret } from "../parties/contacts/id
 import { InboxConnections } from "../parties/contacts/inbox-connections.ts";
 import { InboxReader } from "../parties/contacts/inbox.ts";
 import { signCharter, tagOf } from "../parties/contacts/messages.ts";
-import { NewerMessages } from "../parties/contacts/newer-messages.ts";
+import { KeptMessages } from "../parties/contacts/kept-messages.ts";
 import type { OpenSession } from "../parties/contacts/open-session.ts";
 import type { Opening } from "../parties/contacts/opening.ts";
 import { RESTORED, Sessions } from "../parties/contacts/sessions.ts";
@@ -94,7 +94,8 @@ export class Contacts {
     this.#sessions = new Sessions({
       ...this.#context,
       sealingSecret,
-      newer: new NewerMessages(disk.files, `${options.folder}/parties/newer`),
+      newer: new KeptMessages(disk.files, `${options.folder}/parties/newer`),
+      requests: new KeptMessages(disk.files, `${options.folder}/parties/requests`),
       onRefusal: options.onRefusal,
       onInvitation,
     });
@@ -217,7 +218,7 @@ export class Contacts {
       for (const session of this.#sessions.open.values()) session.abandon(RESTORED);
       return;
     }
-    void this.#sessions.retryNewer();
+    void this.#sessions.retryKept();
     const { relay } = this.#open;
     for (const url of this.#relays) {
       const shared = relay?.place().url === url ? relay.client : undefined;

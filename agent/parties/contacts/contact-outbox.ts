@@ -77,7 +77,8 @@ export class ContactOutbox {
   #cancelTimer: (() => void) | undefined;
   #isHurried = false;
   #isClosed = false;
-  #hasReported = false;
+  /** The causes that `onError` has been told. */
+  readonly #reported = new Set<"full" | "unreachable">();
 
   constructor(options: OutboxOptions) {
     this.#options = options;
@@ -257,7 +258,8 @@ export class ContactOutbox {
     const isLast = this.#repeats.size === 0;
     const sent = unbrokenCount(events.slice(0, this.#sent), device.id);
     const counts = { has: this.#received(), ...(request.compares && isLast ? { sent } : {}) };
-    await this.#append(logs, writeRequest(charter, { by: device.id, ...counts }, device));
+    const abort = this.#options.isAborted?.() === true ? { aborted: true } : {};
+    await this.#append(logs, writeRequest(charter, { by: device.id, ...counts, ...abort }, device));
     if (isLast && this.#request === request) this.#request = undefined;
   }
 
@@ -294,15 +296,16 @@ export class ContactOutbox {
   /** A repetition or a request that cannot leave is no news: usually nothing was lost. */
   #report(cause: unknown): void {
     const { to, onError } = this.#options;
-    if (this.#isClosed || this.#hasReported || !this.#hasNews()) return;
-    this.#hasReported = true;
+    const state = isFull(cause) ? "full" : "unreachable";
+    if (this.#isClosed || this.#reported.has(state) || !this.#hasNews()) return;
+    this.#reported.add(state);
     const todo = isFull(cause)
       ? "Ask the contact to open its devices, or to have its relay quota raised"
       : "If the contact's relay or token has changed, start a new session with its new card";
     onError(
       new ProtocolError({
         code: "InvalidState",
-        what: `the inbox of ${to.id} at ${new URL(to.inbox).host} is ${isFull(cause) ? "full" : "unreachable"}`,
+        what: `the inbox of ${to.id} at ${new URL(to.inbox).host} is ${state}`,
         todo: `This device keeps trying. ${todo}`,
         missing: [to.id],
         cause,

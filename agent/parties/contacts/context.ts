@@ -38,3 +38,5 @@ export const LIMITS: Readonly<
 };
 
 export const RETRY_SECONDS = 10;
+/** How long an invitation waits for an answer, and a finished session for the other parties. */
+export const PATIENCE_SECONDS: number = 30 * 86_400;

@@ -30,6 +30,8 @@ export interface Message {
   readonly charter?: Uint8Array | undefined;
   readonly events: Uint8Array;
   readonly request?: Uint8Array | undefined;
+  /** The whole message. */
+  readonly bytes: Uint8Array;
 }
 
 /** Asks the receiver for those of its events that the sender lacks. */
@@ -39,6 +41,8 @@ export interface EventRequest {
   readonly has: number;
   /** The number of its own events that the sender has sent. A receiver that has fewer asks in turn, without this field. */
   readonly sent?: number | undefined;
+  /** Whether the sender knows that the session is aborted. If it gives `sent` too, a receiver that knows it says so. */
+  readonly aborted?: boolean | undefined;
 }
 
 const LABEL = "aura/party/charter/v1";
@@ -55,7 +59,12 @@ const messageShape = v.object({
   events: binary(),
   request: v.optional(binary()),
 });
-const requestShape = v.object({ by: v.string(), has: v.number(), sent: v.optional(v.number()) });
+const requestShape = v.object({
+  by: v.string(),
+  has: v.number(),
+  sent: v.optional(v.number()),
+  aborted: v.optional(v.boolean()),
+});
 
 /** Names a session at relays and on disk. */
 export function tagOf(session: string): string {
@@ -116,7 +125,8 @@ function derivedEntropy({ signing }: Device, use: string, ...inputs: Uint8Array[
 }
 
 export function readMessage(bytes: Uint8Array): Message | undefined {
-  return readAs(messageShape, bytes, "a contact's message");
+  const fields = readAs(messageShape, bytes, "a contact's message");
+  return fields && { ...fields, bytes };
 }
 
 export async function charterIn(

@@ -1,22 +1,19 @@
 /** A session with contacts, from its first event until it is archived. */
 import { ProtocolError } from "../../../dsl/errors.ts";
 import { present } from "../../../dsl/present.ts";
-import { recordStep } from "../../../runtime/event/record.ts";
 import { rolesPlayedBy } from "../../../runtime/event/session.ts";
 import { DeviceAgent } from "../../../runtime/session/open/agent.ts";
 import { eraseRole } from "../../../runtime/session/journal/erase.ts";
 import { hasEnded } from "../../../runtime/session/journal/secret.ts";
 import { drive } from "../../../runtime/task.ts";
 import type { Card } from "./card.ts";
+import { PATIENCE_SECONDS } from "./context.ts";
 import type { ContactsContext } from "./context.ts";
 import { ContactOutbox } from "./contact-outbox.ts";
 import type { EventRequest } from "./messages.ts";
-import { unbrokenCount } from "./repetition.ts";
+import { aborts, unbrokenCount } from "./repetition.ts";
 import { lastDue, relayOf } from "./routing.ts";
 import type { StoredPartyLedger } from "./stored-party-ledger.ts";
-
-/** How long an invitation waits for an answer, and a finished session for the other parties. */
-const PATIENCE_SECONDS = 30 * 86_400;
 
 export class OpenSession {
   readonly stored: StoredPartyLedger;
@@ -24,6 +21,8 @@ export class OpenSession {
   readonly #context: ContactsContext;
   readonly #off = new AbortController();
   readonly #outboxes = new Map<Card, ContactOutbox>();
+  /** The parties that were asked whether they have the abort, with their answers. */
+  readonly #hasAbort = new Map<Card, boolean>();
   readonly #onArchived: () => void;
   #cancelTimer: (() => void) | undefined;
   #isChecking = false;
@@ -57,7 +56,7 @@ export class OpenSession {
           lastDue: () => lastDue(stored, device.id, to),
           // At its own relay, the device has a connection already.
           isWatching: () => relayOf(to.inbox) !== ownRelay && this.#needsWatching(to),
-          isAborted: () => this.#isAborted(),
+          isAborted: () => this.stored.isAborted,
           onSent: () => this.update(),
         }),
       );
@@ -71,7 +70,7 @@ export class OpenSession {
 
   /** Whether this device has neither started nor joined it. */
   get isUnsolicited(): boolean {
-    return this.agent.playing.length === 0 && !this.#hasTakenPart();
+    return this.agent.playing.length === 0 && !this.stored.hasTakenPart;
   }
 
   /** Call it when the handler has joined. A running role does not show that, because a decline runs one too. */
@@ -82,7 +81,18 @@ export class OpenSession {
 
   /** Sends new events, and archives the session if it is over. */
   update(): void {
-    for (const outbox of this.#outboxes.values()) outbox.flush();
+    for (const [to, outbox] of this.#outboxes) {
+      if (
+        this.stored.isAborted &&
+        !this.#hasAbort.has(to) &&
+        this.#hasWritten(to) &&
+        this.#staysFor(to)
+      ) {
+        this.#hasAbort.set(to, false);
+        outbox.request(true);
+      }
+      outbox.flush();
+    }
     if (!this.#isChecking) this.#check().catch(this.#context.onError);
   }
 
@@ -98,9 +108,13 @@ export class OpenSession {
   }
 
   /** Sends the events that the party lacks, and asks for those that this device lacks. */
-  answer(to: Card, { has, sent = 0 }: EventRequest): void {
+  answer(to: Card, { has, sent = 0, aborted }: EventRequest): void {
     const outbox = this.#outboxes.get(to);
     outbox?.answer(has);
+    if (aborted === true) {
+      this.#hasAbort.set(to, true);
+      this.update();
+    }
     const { events } = this.stored.party;
     // A party that has heard nothing from this device repeats its invitation until it gets a request.
     const isUnheard = sent > 0 && has === 0 && outbox?.hasAsked === false;
@@ -153,14 +167,8 @@ export class OpenSession {
     return rolesPlayedBy(this.stored.party.session?.participants ?? {}, id);
   }
 
-  #hasTakenPart(): boolean {
-    const { id } = this.#context.device;
-    const { events } = this.stored.party;
-    return events.some(({ author, step }) => author === id && recordStep(step)?.kind !== "aborted");
-  }
-
   #mayAsk(): boolean {
-    return this.#wasJoined || this.#hasTakenPart();
+    return this.#wasJoined || this.stored.hasTakenPart;
   }
 
   #hasWritten({ id }: Card): boolean {
@@ -172,17 +180,13 @@ export class OpenSession {
     return this.#roles(device).every((role) => hasEnded({ ledger, device }, session, role));
   }
 
-  #isAborted(): boolean {
-    const status = this.agent.ledger.state.session(this.stored.charter.session)?.status;
-    return status === "Aborted" || status === "TimedOut";
-  }
-
   #isExpired(): boolean {
     return this.#context.time.epoch() >= (this.stored.party.session?.expires ?? Infinity);
   }
 
   /** Whether the party's relay could lose a message that the party would not ask for: an invitation, its abort, or a request. */
   #needsWatching(to: Card): boolean {
+    if (this.stored.isAborted && this.#staysFor(to)) return true;
     if (this.#outboxes.get(to)?.isAsking === true && (!this.#isOver() || this.#staysFor(to)))
       return true;
     if (this.#hasWritten(to) || lastDue(this.stored, this.#context.device.id, to) < 0) return false;
@@ -191,14 +195,18 @@ export class OpenSession {
 
   /**
    * Whether a finished session stays open for this party, in case a relay loses messages: until the party's own end has
-   * arrived. A starter that gave up first stays for a party that might otherwise find the invitation without the abort,
-   * in a backup that was made between the two. An expired invitation is harmless.
+   * arrived. An abort's author, and the starter, stay until the party ends or confirms it: a backup can hold the
+   * events before the abort without it, and the party would act on them. Those of an expired session are harmless.
    */
   #staysFor(to: Card): boolean {
-    if (!this.#isAborted()) return !this.#hasEnded(to.id);
-    const [starter, ...others] = this.stored.cards;
-    if (starter?.id !== this.#context.device.id || this.#isExpired()) return false;
-    return !this.#hasWritten(to) && !others.some(({ id }) => this.#hasEnded(id));
+    if (this.#hasEnded(to.id)) return false;
+    if (!this.stored.isAborted) return true;
+    if (!this.#mayAsk() || this.#isExpired() || this.#hasAbort.get(to) === true) return false;
+    const [{ id }, { cards, party }] = [this.#context.device, this.stored];
+    const [first = Infinity] = aborts(party.events);
+    // A later abort only echoes the first.
+    const isSource = party.events[first]?.author === id || cards[0]?.id === id;
+    return isSource && first <= lastDue(this.stored, id, to);
   }
 
   /** Reports the orphans in the roles' journals, and erases those. */
@@ -210,7 +218,7 @@ export class OpenSession {
   }
 
   #isOver(): boolean {
-    return this.#isAborted() || this.#hasEnded(this.#context.device.id);
+    return this.stored.isAborted || this.#hasEnded(this.#context.device.id);
   }
 
   async #check(): Promise<void> {

@@ -6,13 +6,16 @@ import type { ContactsContext } from "./context.ts";
 import { LateAnswers } from "./late-answers.ts";
 import { charterIn, eventsIn, readMessage, requestIn } from "./messages.ts";
 import type { Message } from "./messages.ts";
-import type { NewerMessages } from "./newer-messages.ts";
+import type { KeptMessages } from "./kept-messages.ts";
 import { OpenSession } from "./open-session.ts";
 import { StoredPartyLedger } from "./stored-party-ledger.ts";
 
 interface SessionsOptions extends ContactsContext {
   readonly sealingSecret: Uint8Array;
-  readonly newer: NewerMessages;
+  /** Messages that need a newer release. */
+  readonly newer: KeptMessages;
+  /** Requests whose answers have not left. */
+  readonly requests: KeptMessages;
   readonly onRefusal: ((error: unknown) => void) | undefined;
   readonly onInvitation: (session: OpenSession) => void;
 }
@@ -34,7 +37,7 @@ export class Sessions {
 
   constructor(options: SessionsOptions) {
     this.#options = options;
-    this.#lateAnswers = new LateAnswers(options);
+    this.#lateAnswers = new LateAnswers(options, options.requests);
   }
 
   load(isRestored: boolean): void {
@@ -78,18 +81,24 @@ export class Sessions {
 
   /** Rejects only if the disk fails. No invalid message may block the inbox. */
   async receive(bytes: Uint8Array): Promise<void> {
-    await this.retryNewer();
+    await this.retryKept();
     if (!(await this.#take(bytes)) && !this.#isClosed) this.#options.newer.add(bytes);
   }
 
-  /** Reads the messages that an earlier release could not, once, and before any from the inbox. */
-  retryNewer(): Promise<void> {
-    const { newer, onError } = this.#options;
+  /** Reads the messages that an earlier process has kept, once, and before any from the inbox. */
+  retryKept(): Promise<void> {
+    const { newer, requests, onError } = this.#options;
     const retry = async (): Promise<void> => {
       for (const name of newer.names()) {
         const isRead = await this.#take(newer.read(name));
         if (this.#isClosed) return;
         if (isRead) newer.remove(name);
+      }
+      for (const name of requests.names()) {
+        if (this.#isClosed) return;
+        const bytes = requests.read(name);
+        requests.remove(name);
+        await this.#take(bytes);
       }
     };
     return (this.#retrying ??= retry().catch(onError));
@@ -139,8 +148,11 @@ export class Sessions {
     const to = stored.cards.find(({ id }) => id === request?.by && id !== self);
     if (request === undefined || to === undefined) return;
     const session = this.open.get(stored.tag);
-    if (session === undefined) this.#lateAnswers.send(stored, to, request.has);
+    if (session === undefined) this.#lateAnswers.send(stored, to, request.has, message.bytes);
     else session.answer(to, request);
+    const asksAboutAbort = request.aborted === true && request.sent !== undefined;
+    if (asksAboutAbort && stored.isAborted && stored.hasTakenPart)
+      this.#lateAnswers.confirm(stored, to);
   }
 
   async #invite(message: Message): Promise<void> {

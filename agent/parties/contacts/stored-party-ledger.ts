@@ -1,6 +1,7 @@
 /** A session's private ledger, backed by its file. */
 import { isSignedBy } from "../../../runtime/event/envelope.ts";
 import type { SignedEvent } from "../../../runtime/event/envelope.ts";
+import { recordStep } from "../../../runtime/event/record.ts";
 import { PartyLedger } from "../ledger.ts";
 import { contactOf, parseCard } from "./card.ts";
 import type { Card, FromContact } from "./card.ts";
@@ -44,6 +45,19 @@ export class StoredPartyLedger {
     const contacts = Object.fromEntries(all.map((each) => [each.id, each]));
     const isOwn = starter === undefined || starter.id === this.#context.device.id;
     return isOwn ? { contacts } : { contact: starter, contacts };
+  }
+
+  get isAborted(): boolean {
+    const status = this.party.ledger.state.session(this.charter.session)?.status;
+    return status === "Aborted" || status === "TimedOut";
+  }
+
+  /** Whether this device has written more than a decline. */
+  get hasTakenPart(): boolean {
+    const { id } = this.#context.device;
+    return this.party.events.some(
+      ({ author, step }) => author === id && recordStep(step)?.kind !== "aborted",
+    );
   }
 
   get size(): number {

@@ -137,7 +137,7 @@ describe("an invitation is ignored", () => {
   it("if the device closes while it is being decrypted", async () => {
     const party = new ContactParty(shop);
     const bytes = await message(shop, tea.charter, tea.opened());
-    await party.sessions.retryNewer();
+    await party.sessions.retryKept();
     const receiving = party.sessions.receive(bytes);
     await Promise.resolve();
     await Promise.all([party.sessions.close(), receiving]);

@@ -8,7 +8,7 @@ import { partyDevice, partySecret } from "../../../agent/parties/contacts/identi
 import { InboxConnections } from "../../../agent/parties/contacts/inbox-connections.ts";
 import { signCharter, tagOf, writeMessage } from "../../../agent/parties/contacts/messages.ts";
 import type { Charter } from "../../../agent/parties/contacts/messages.ts";
-import { NewerMessages } from "../../../agent/parties/contacts/newer-messages.ts";
+import { KeptMessages } from "../../../agent/parties/contacts/kept-messages.ts";
 import { RelayWatches } from "../../../agent/parties/contacts/relay-watches.ts";
 import { Sessions } from "../../../agent/parties/contacts/sessions.ts";
 import { sealingKeyOf } from "../../../runtime/crypto/hpke.ts";
@@ -80,7 +80,7 @@ export class ContactParty {
       if (operation === this.failing) throw new Error("ENOSPC");
     },
   );
-  readonly newer = new NewerMessages(this.disk, "/parties/newer");
+  readonly newer = new KeptMessages(this.disk, "/parties/newer");
   readonly context: ContactsContext;
   sessions: Sessions;
   readonly #self: Identity;
@@ -113,6 +113,7 @@ export class ContactParty {
       ...this.context,
       sealingSecret: this.#self.sealingSecret,
       newer: this.newer,
+      requests: new KeptMessages(this.disk, "/parties/requests"),
       onRefusal: (error) => this.refusals.push(error),
       onInvitation: ({ stored }) => this.invitations.push(stored.tag),
     });

@@ -4,7 +4,7 @@ import type { Home } from "../../../agent/index.ts";
 import { SessionFiles } from "../../../agent/parties/contacts/files.ts";
 import { partySecret } from "../../../agent/parties/contacts/identity.ts";
 import { eventsIn, readMessage, tagOf } from "../../../agent/parties/contacts/messages.ts";
-import { NewerMessages } from "../../../agent/parties/contacts/newer-messages.ts";
+import { KeptMessages } from "../../../agent/parties/contacts/kept-messages.ts";
 import { parseCard } from "../../../agent/parties/contacts/card.ts";
 import { readEvents } from "../../../agent/parties/ledger.ts";
 import { requireAccountless } from "../../../runtime/parties/requirements.ts";
@@ -267,7 +267,7 @@ it("keeps a newer release's message, reads past it, and delivers kept messages a
   const { inbox } = parseCard(shop);
   const channel = `inbox-${inbox.split("-").at(-2)}`;
   const logs = world.relay.connect(() => true, inbox).logs?.();
-  const newer = new NewerMessages(
+  const newer = new KeptMessages(
     world.device("shop").disk.mount(
       () => true,
       () => undefined,
@@ -314,8 +314,11 @@ it.each(["handler", "version"])(
     await world.settle();
     for (const name of Object.keys(cards)) {
       expect(world.home(name).receipt(run.session.id).outcome.status).toBe("aborted");
-      expect(filesOf(world, name).openTags()).toEqual([]);
+      // The starter cannot know that the third party has the decline, and stays to repeat it after a restore.
+      expect(filesOf(world, name).openTags()).toHaveLength(name === "buyer" ? 1 : 0);
     }
+    await world.pass(31 * DAY);
+    expect(filesOf(world, "buyer").openTags()).toEqual([]);
   },
 );
 

@@ -3,6 +3,7 @@ import { describe, expect, it } from "vitest";
 import { contact, createAccount } from "../../../agent/index.ts";
 import { checkout } from "../../../examples/42-checkout/generated/checkout.protocol.ts";
 import type { SessionRun } from "../../../runtime/index.ts";
+import { hear, protocolOf, say, scriptOf } from "../../runtime/scripts.ts";
 import { DAY, World } from "../world/world.ts";
 
 /** Ann and a shop, which is closed. Whoever is open resumes its sessions. */
@@ -130,6 +131,101 @@ describe.each([
     await visit("shop");
     expect(offers).not.toContain("shop");
   });
+});
+
+describe.each(["ann.invalid", "shop.invalid"])("with the shop's inbox at %s, an abort", (host) => {
+  /** The shop quotes, Ann orders a minute later, and the shop then charges. Bob, if he is there, only listens. */
+  async function ordering(withBob: boolean) {
+    const [world, charges] = [new World(), new Array<string>()];
+    const order = async () => (await world.sleep(60), { text: "tea" });
+    const charge = {
+      instruction: "Compute",
+      label: "Charge",
+      action: () => charges.push("tea"),
+    } as const;
+    const protocol = protocolOf({
+      ann: scriptOf(
+        "ann",
+        ...(withBob ? [] : [hear("Quote", "shop")]),
+        say("Order", order),
+        hear("Done", "shop"),
+      ),
+      shop: scriptOf(
+        "shop",
+        ...(withBob ? [] : [say("Quote", "450")]),
+        hear("Order", "ann"),
+        charge,
+        hear("More", "ann"),
+      ),
+      ...(withBob ? { bob: scriptOf("bob", hear("Done", "shop")) } : {}),
+    });
+    const participants: Record<string, string> = { ann: "ann" };
+    for (const name of ["ann", "shop", ...(withBob ? ["bob"] : [])]) {
+      const url = `ws://${name === "shop" ? host : "ann.invalid"}/token`;
+      await world.run(createAccount(world.device(name).options(), name, url));
+      const home = await world.open(name);
+      if (name !== "ann") participants[name] = contact(await home.card());
+    }
+    const run = world.home("ann").start(protocol, { participants, pace: DAY });
+    run.result.catch(() => undefined);
+    const reopenShop = async () => {
+      (await world.open("shop")).handle(protocol, () => ({}));
+      await world.pass(60);
+    };
+    return { world, protocol, charges, run, reopenShop };
+  }
+
+  it("comes again to a party that has joined, and the sender goes quiet once it is confirmed", async () => {
+    const { world, protocol, charges, run, reopenShop } = await ordering(false);
+    world.home("shop").handle(protocol, () => ({}));
+    await world.pass(30);
+    await world.close("shop");
+    await world.pass(60);
+    const restore = world.relay.backup(host);
+    run.cancel();
+    await world.pass(DAY);
+    restore();
+    await world.pass(5);
+    await reopenShop();
+    expect([charges, world.errors]).toEqual([[], []]);
+    await world.close("shop");
+    expect(world.relay.clients(host)).toBe(host === "ann.invalid" ? 1 : 0);
+  });
+
+  it("of a third party comes again to one that has not seen the invitation", async () => {
+    const { world, protocol, charges, reopenShop } = await ordering(true);
+    await world.close("shop");
+    await world.pass(120);
+    const restore = world.relay.backup(host);
+    world.home("bob").handle(protocol, () => ({ decline: "no" }));
+    await world.pass(DAY);
+    restore();
+    await world.pass(5);
+    await reopenShop();
+    expect(charges).toEqual([]);
+  });
+});
+
+it("sends an answer from the archive after a restart, to a party that stays connected", async () => {
+  const { world, open, order } = await market("ann.invalid", "shop.invalid");
+  let failure: unknown;
+  (await order()).result.catch((error: unknown) => (failure = error));
+  world.offline("ann");
+  (await world.open("shop")).handle(checkout, () => ({ decline: "no" }));
+  await world.pass(60);
+  await world.close("shop");
+  world.relay.wipe("ann.invalid");
+  world.online("ann");
+  await world.pass(60);
+  // Only the shop cannot reach Ann's relay. If Ann reconnected, she would ask again.
+  world.relay.barred.set("ann.invalid", world.device("shop"));
+  await open("shop");
+  await world.pass(60);
+  await world.close("shop");
+  world.relay.barred.clear();
+  expect(failure).toBeUndefined();
+  await open("shop");
+  expect(await world.within(() => failure !== undefined, 5)).toBe(true);
 });
 
 it("repeats a lost request for the last event, after its own role has finished", async () => {

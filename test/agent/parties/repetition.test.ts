@@ -186,6 +186,39 @@ it("a refused repetition holds up no new event, and is tried again only after a 
   expect([fitting.length, party.errors]).toEqual([1, []]);
 });
 
+it("a sender that was told of an outage is also told of a full inbox, once", async () => {
+  const [party, shop] = [new ContactParty(ann), await identity("shop")];
+  const tea = meeting([ann, shop]);
+  const append = vi
+    .fn<LogClient["append"]>()
+    .mockRejectedValueOnce(new Error("the connection ended"))
+    .mockRejectedValue(relayCannotStore("ws://shop.invalid", "quota"));
+  const connect = (url: string) => {
+    const client = party.relay.connect(() => true, url);
+    Object.assign(client.logs?.() ?? {}, { append });
+    return client;
+  };
+  const box = new ContactOutbox({
+    ...party.context,
+    connections: new InboxConnections({ connect }),
+    to: shop.card,
+    charter: tea.charter,
+    events: [tea.opened()],
+    lastDue: () => 0,
+    isWatching: () => false,
+    onSent: () => undefined,
+  });
+  box.flush();
+  for (let attempt = 0; attempt < 3; attempt += 1) {
+    await box.sending;
+    party.time.jump();
+  }
+  expect(party.errors.map((error) => /is (\w+)\./.exec(String(error))?.[1])).toEqual([
+    "unreachable",
+    "full",
+  ]);
+});
+
 describe("a relay that is gone is dialled ever more rarely", () => {
   async function deadRelay() {
     const server = createServer((socket) => socket.destroy()).listen(0, "127.0.0.1");

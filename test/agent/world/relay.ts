@@ -49,6 +49,8 @@ interface Connection {
 export class MemoryRelay {
   /** Hosts that do not answer. */
   readonly down = new Set<string>();
+  /** For a host, the one owner of connections that cannot reach it. */
+  readonly barred = new Map<string, object>();
   /** Hosts that accept connections and messages, and answer no read. */
   readonly stalled = new Set<string>();
   /** The messages in one page, and the epochs between two pages of a backlog. */
@@ -161,8 +163,10 @@ export class MemoryRelay {
 
   #client(hasNetwork: () => boolean, host: string, owner: object | undefined): LogClient {
     const isDead = (): boolean => connection.deadUntil > this.#now();
+    const isBarred = (): boolean => owner !== undefined && this.barred.get(host) === owner;
     const isConnected = (): boolean =>
-      this.#connections.has(connection) && (isDead() || (hasNetwork() && !this.down.has(host)));
+      this.#connections.has(connection) &&
+      (isDead() || (hasNetwork() && !this.down.has(host) && !isBarred()));
     const isOnline = (): boolean => isConnected() && !isDead();
     const connection: Connection = {
       host,

@@ -1,4 +1,4 @@
-/** Keeps inbox messages of a newer format, unchanged, until an upgrade. At the relay, one would block the whole inbox. */
+/** Keeps inbox messages, unchanged, that cannot be dealt with yet. At the relay, one would block the whole inbox. */
 import { sha256Hex } from "../../../runtime/crypto/hash.ts";
 import { writeWhole } from "../../../runtime/store/files.ts";
 import type { Files } from "../../../runtime/store/files.ts";
@@ -9,7 +9,7 @@ const [MAX_MESSAGES, MAX_BYTES] = [1000, 32 * 1024 * 1024];
 /** Serial number, size and hash. */
 const NAME = /^\d{12}-\d+-[0-9a-f]{64}$/;
 
-export class NewerMessages {
+export class KeptMessages {
   readonly #files: Files;
   readonly #folder: string;
 
@@ -28,15 +28,19 @@ export class NewerMessages {
     });
   }
 
-  add(message: Uint8Array): void {
+  /** Returns its name. */
+  add(message: Uint8Array): string {
     const [names, hash] = [this.names(), sha256Hex(message)];
-    if (names.some((name) => name.endsWith(hash))) return;
+    const kept = names.find((name) => name.endsWith(hash));
+    if (kept !== undefined) return kept;
     const serial = String(Number(names.at(-1)?.split("-")[0] ?? 0) + 1).padStart(12, "0");
     let bytes = message.length;
-    this.#use(() => writeWhole(this.#files, this.#folder, `${serial}-${bytes}-${hash}`, message));
+    const added = `${serial}-${bytes}-${hash}`;
+    this.#use(() => writeWhole(this.#files, this.#folder, added, message));
     for (const [at, name] of names.toReversed().entries())
       if ((bytes += Number(name.split("-")[1])) > MAX_BYTES || at + 1 >= MAX_MESSAGES)
         this.remove(name);
+    return added;
   }
 
   read(name: string): Uint8Array {
