@@ -89,6 +89,11 @@ export class ContactOutbox {
     return !this.#hasNews() && this.#repeats.size === 0;
   }
 
+  /** Whether no request waits either. */
+  get isIdle(): boolean {
+    return !this.#hasWork();
+  }
+
   /** Whether no event of the receiver has arrived since the last request, which its relay may thus have lost. */
   get isAsking(): boolean {
     return this.#askedAt !== undefined && this.#askedAt === this.#received();
@@ -132,7 +137,7 @@ export class ContactOutbox {
   /** Gives unsent events a moment to leave, whatever pause a failure has called for, and closes. */
   async drain(): Promise<void> {
     const time = inSeconds(this.#options.clock);
-    [this.#isHurried, this.#request] = [true, undefined];
+    [this.#isHurried, this.#request] = [!this.#isPatient(), undefined];
     this.#changes.notify();
     this.#resume();
     if (!this.isEmpty)
@@ -297,7 +302,7 @@ export class ContactOutbox {
   #report(cause: unknown): void {
     const { to, onError } = this.#options;
     const state = isFull(cause) ? "full" : "unreachable";
-    if (this.#isClosed || this.#reported.has(state) || !this.#hasNews()) return;
+    if (this.#isClosed || this.#reported.has(state) || this.#isPatient()) return;
     this.#reported.add(state);
     const todo = isFull(cause)
       ? "Ask the contact to open its devices, or to have its relay quota raised"

@@ -62,7 +62,7 @@ export class LateAnswers {
         lastDue: () => -1,
         isWatching: () => false,
         isAborted: () => stored.isAborted,
-        onSent: () => answer.outbox.isEmpty && this.#drop(key),
+        onSent: () => answer.outbox.isIdle && this.#drop(key),
       }),
     };
     const [oldest = key] = this.#answers.set(key, answer).keys();

@@ -192,6 +192,21 @@ describe.each(["ann.invalid", "shop.invalid"])("with the shop's inbox at %s, an 
     expect(world.relay.clients(host)).toBe(host === "ann.invalid" ? 1 : 0);
   });
 
+  it("is confirmed although the first attempt fails", async () => {
+    const { world, protocol, run, reopenShop } = await ordering(false);
+    world.home("shop").handle(protocol, () => ({}));
+    await world.pass(30);
+    await world.close("shop");
+    run.cancel();
+    await world.pass(60);
+    if (host !== "ann.invalid") world.relay.barred.set("ann.invalid", world.device("shop"));
+    await reopenShop();
+    world.relay.barred.clear();
+    await world.pass(600);
+    await world.close("shop");
+    expect(world.relay.clients(host)).toBe(host === "ann.invalid" ? 1 : 0);
+  });
+
   it("of a third party comes again to one that has not seen the invitation", async () => {
     const { world, protocol, charges, reopenShop } = await ordering(true);
     await world.close("shop");
