@@ -12,6 +12,7 @@ import { utf8ToBytes } from "../../runtime/crypto/hash.ts";
 import { refuseNewer } from "../../runtime/format.ts";
 import { writeWhole } from "../../runtime/store/files.ts";
 import { nodeFiles } from "../../runtime/store/node-files.ts";
+import { DEFAULT_ACCOUNT, appliedToken, restoreAppliedToken } from "./default-token.ts";
 import { CHANGE_STEP, readCredentials, repeatChanges } from "./store/accounts.ts";
 import type { CredentialRow, Credentials } from "./store/accounts.ts";
 import type { Database } from "./store/database.ts";
@@ -62,11 +63,6 @@ export class CredentialJournal {
     return this.#isBehind;
   }
 
-  /** The hash of the default token that was last taken from its file, as of `reconcile`. */
-  get appliedToken(): string | undefined {
-    return this.#tokenFile?.token_hash ?? undefined;
-  }
-
   get #path(): string {
     return join(this.#folder, FILE);
   }
@@ -81,13 +77,14 @@ export class CredentialJournal {
     const known = this.#read();
     if (known === undefined) return;
     const stored = await readCredentials(this.#database);
+    const tokenLines = await this.#reconcileToken(known, stored);
     const purges = this.#use === "serve" ? known.purges : new Map<string, number>();
     const repeated = await repeatChanges(this.#database, { ...known, purges }, stored);
     if (repeated > 0) this.#onError(olderThan(this.#path, repeated));
     const missing = [...stored.accounts.values()]
       .map((row) => this.#lineOf(row, stored.purges.get(row.name)))
       .filter((each) => isNews(each, known));
-    if (this.#append(missing)) this.#isBehind = false;
+    if (this.#append([...missing, ...tokenLines])) this.#isBehind = false;
   }
 
   /** Call it once the change is committed. `purged` is the sequence number below which messages are to be deleted. */
@@ -95,10 +92,17 @@ export class CredentialJournal {
     this.#append([this.#lineOf(row, purged)]);
   }
 
-  recordToken(hash: string): void {
-    const last_seq = (this.#tokenFile?.last_seq ?? 0) + 1;
-    if (hash !== this.appliedToken)
-      this.record({ name: TOKEN_FILE, token_hash: hash, quota: null, last_seq });
+  /** Returns the line to append, if the relay has applied another token since. */
+  async #reconcileToken(known: Credentials, stored: Credentials): Promise<readonly Line[]> {
+    const { token_hash: recorded, last_seq = 0 } = this.#tokenFile ?? {};
+    const [later = 0, copy = 0] = [known, stored].map(
+      ({ accounts }) => accounts.get(DEFAULT_ACCOUNT)?.last_seq,
+    );
+    if (typeof recorded === "string" && copy < later)
+      await restoreAppliedToken(this.#database, recorded);
+    const token_hash = await appliedToken(this.#database);
+    if (token_hash === recorded) return [];
+    return [this.#lineOf({ name: TOKEN_FILE, token_hash, quota: null, last_seq: last_seq + 1 })];
   }
 
   #lineOf({ name, token_hash, quota, last_seq }: CredentialRow, purged = 0): Line {

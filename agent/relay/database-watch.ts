@@ -3,11 +3,16 @@
  * the changes of credentials and the purges that the copy lacks. Devices repeat the messages, once they are made to reconnect.
  */
 import type { CredentialJournal } from "./credential-journal.ts";
-import { CHANGE_STEP, readCredentials, repeatChanges } from "./store/accounts.ts";
+import {
+  CHANGE_STEP,
+  endsWithPurge,
+  readCredentials,
+  repeatChanges,
+  repeatPurge,
+} from "./store/accounts.ts";
 import type { AccountRow, Credentials } from "./store/accounts.ts";
 import type { Database } from "./store/database.ts";
-import { hasMessagesBelow, purge } from "./store/messages.ts";
-import { databaseId, readSetting, writeSetting } from "./store/settings.ts";
+import { databaseId, initSetting, readSetting, writeSetting } from "./store/settings.ts";
 
 export interface WatchListener {
   readonly onChange: () => Promise<void>;
@@ -101,16 +106,19 @@ export class DatabaseWatch {
   }
 
   async #repeat(before: Snapshot, restored: Snapshot): Promise<void> {
+    // A copy from version 0.2 has no id of its own, and would change it with its token.
+    if (!this.#database.isShared && before.id !== undefined)
+      await initSetting(this.#database, "id", before.id);
     if (before.defaultToken !== undefined && before.defaultToken !== restored.defaultToken)
       await writeSetting(this.#database, "token", before.defaultToken);
     await repeatChanges(this.#database, before, restored);
   }
 
-  /** Only of revoked accounts: version 0.2 issues a name again with sequence numbers below its purge's. */
+  /** A purge may have been interrupted, or only recorded. */
   #resumePurges({ accounts, purges }: Snapshot): void {
     for (const [name, below] of purges) {
       const row = accounts.get(name);
-      if (row?.token_hash === null && row.used > 0) this.#purgesDue.set(name, below);
+      if (endsWithPurge(row, below) && row?.used !== 0) this.#purgesDue.set(name, below);
     }
   }
 
@@ -118,8 +126,7 @@ export class DatabaseWatch {
     this.#isPurging = true;
     try {
       for (const [name, below] of this.#purgesDue) {
-        if (await hasMessagesBelow(this.#database, name, below))
-          await purge(this.#database, name, below);
+        await repeatPurge(this.#database, name, below);
         this.#purgesDue.delete(name);
       }
     } catch (error) {

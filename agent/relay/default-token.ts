@@ -7,11 +7,10 @@ import { utf8ToBytes } from "../../runtime/crypto/hash.ts";
 import { writeWhole } from "../../runtime/store/files.ts";
 import { nodeFiles } from "../../runtime/store/node-files.ts";
 import type { TimeSource } from "../../runtime/time/time-source.ts";
-import type { CredentialJournal } from "./credential-journal.ts";
 import { authenticate, hashToken, newToken } from "./credentials.ts";
 import { recordChange, stampOf } from "./store/accounts.ts";
 import type { Database } from "./store/database.ts";
-import { databaseId, initSetting, writeSetting } from "./store/settings.ts";
+import { databaseId, initSetting, readSetting, writeSetting } from "./store/settings.ts";
 
 export const DEFAULT_ACCOUNT = "default";
 
@@ -22,7 +21,6 @@ export const DEFAULT_ACCOUNT = "default";
  */
 export async function defaultToken(
   database: Database,
-  journal: CredentialJournal | undefined,
   folder: string,
   clock: TimeSource,
   onError: (error: Error) => void,
@@ -39,13 +37,12 @@ export async function defaultToken(
   // On a full disk, a later start stores it.
   if (!database.isShared)
     await initSetting(database, "id", (await databaseId(database)) ?? "").catch(() => undefined);
-  // After a restore, the stored token may not be the last one that was applied.
-  if (hashToken(token) !== (journal?.appliedToken ?? hashToken(stored)))
+  if (hashToken(token) !== (await appliedToken(database)))
     await database.query(
       `UPDATE aura_accounts SET token_hash = $2, ${recordChange("$3")} WHERE name = $1 AND token_hash IS NOT NULL`,
       [...account, stampOf(clock)],
     );
-  journal?.recordToken(hashToken(token));
+  await database.query("DELETE FROM aura_settings WHERE name = 'applied'");
   if (token !== stored) await writeSetting(database, "token", token);
   else if (inFile !== "" && inFile !== token) {
     const what = `${file} is ignored, because the database already has another token`;
@@ -58,6 +55,18 @@ export async function defaultToken(
     );
   }
   return (await authenticate(database, [hashToken(token)])).size > 0 ? token : undefined;
+}
+
+/** The hash of the token that was last taken from the file. After a restore, it may not be that of the stored token. */
+export async function appliedToken(database: Database): Promise<string> {
+  return (
+    (await readSetting(database, "applied")) ??
+    hashToken((await readSetting(database, "token")) ?? "")
+  );
+}
+
+export function restoreAppliedToken(database: Database, hash: string): Promise<void> {
+  return writeSetting(database, "applied", hash);
 }
 
 /** The token in the folder, or an empty text, and the token to use. */

@@ -62,7 +62,7 @@ export async function startRelay(options: RelayServerOptions = {}): Promise<Rela
       ? undefined
       : new CredentialJournal(database, folder, "serve", onError);
     await journal?.reconcile();
-    const token = await defaultToken(database, journal, folder, clock, onError);
+    const token = await defaultToken(database, folder, clock, onError);
     await importOnce(join(folder, "documents"), context, onError);
     const [logs, topics] = [new Logs(context), new Topics(database, context.metrics)];
     await followPeers(database, logs, topics);

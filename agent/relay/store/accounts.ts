@@ -10,6 +10,7 @@ import { writeSetting } from "./settings.ts";
 
 /** More messages than an account stores between two checks of the credentials. */
 export const CHANGE_STEP = 1_000_000;
+const STAMPS_PER_MS = 100;
 /** A cursor has room for 15 digits. */
 const MAX_STAMP = 9e14;
 
@@ -74,7 +75,7 @@ export async function readCredentials(database: Database): Promise<Credentials<A
 
 /**
  * Writes what is `known` and later than the `copy` that the database holds, and returns how many accounts that changed.
- * The purge of a name that is in use again is carried out, before its devices post anew. Any other is only recorded.
+ * A purge that is its account's last change is only recorded. Any other is carried out, before devices post anew.
  */
 export async function repeatChanges(
   database: Database,
@@ -90,16 +91,26 @@ export async function repeatChanges(
   }
   for (const [name, below] of known.purges) {
     if ((copy.purges.get(name) ?? 0) >= below) continue;
-    if (known.accounts.get(name)?.token_hash !== null) await purge(database, name, below);
+    if (!endsWithPurge(known.accounts.get(name), below)) await repeatPurge(database, name, below);
     await recordPurge(database, name, below);
     changed.add(name);
   }
   return changed.size;
 }
 
+/** Whether the account is still revoked as its purge left it. */
+export function endsWithPurge(row: CredentialRow | undefined, below: number): boolean {
+  return row?.token_hash === null && row.last_seq <= below;
+}
+
+/** Spares what was stored after the purge: version 0.2 issues a name again without raising its sequence number. */
+export function repeatPurge(database: Database, name: string, below: number): Promise<void> {
+  return purge(database, name, below, Math.ceil(below / STAMPS_PER_MS / 1000));
+}
+
 /** The time of a change, from a clock in milliseconds. */
 export function stampOf(clock: TimeSource): number {
-  return Math.min(100 * clock.epoch(), MAX_STAMP);
+  return Math.min(STAMPS_PER_MS * clock.epoch(), MAX_STAMP);
 }
 
 /** The assignment that records a change. `stamp` names the parameter that holds its time. */

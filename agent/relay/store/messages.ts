@@ -28,7 +28,7 @@ const TRUNCATE = deleteBatch(
     AND seq <= (SELECT seq FROM aura_messages WHERE digest = $5 AND seq = $4 AND account = $2 AND channel = $3)`,
   "seq",
 );
-const PURGE = deleteBatch("account = $2 AND seq < $3", "channel, seq");
+const PURGE = deleteBatch("account = $2 AND seq < $3 AND stored_at < $4", "channel, seq");
 const EXPIRED = "lifetime = 'retention' AND stored_at < $2";
 const EXPIRE = deleteBatch(EXPIRED, "stored_at");
 /** In PostgreSQL, locking several accounts could deadlock with an append. */
@@ -114,18 +114,14 @@ export async function truncate(
   ]);
 }
 
-export async function hasMessagesBelow(
+/** Deletes an account's messages below a sequence number, and gives their space back. */
+export async function purge(
   database: Database,
   account: string,
   below: number,
-): Promise<boolean> {
-  const sql = "SELECT 1 FROM aura_messages WHERE account = $1 AND seq < $2 LIMIT 1";
-  return (await database.query(sql, [account, below])).length > 0;
-}
-
-/** Deletes an account's messages below a sequence number, and gives their space back. */
-export async function purge(database: Database, account: string, below: number): Promise<void> {
-  await deleteAll(database, PURGE, [account, below]);
+  storedBefore: number = Number.MAX_SAFE_INTEGER,
+): Promise<void> {
+  await deleteAll(database, PURGE, [account, below, storedBefore]);
   await database.shrink(true);
 }
 

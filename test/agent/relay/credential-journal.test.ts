@@ -164,6 +164,19 @@ describe("the default token after a restore", () => {
     await clientOf(third).append("c", bytesOf("new"));
   });
 
+  it("is not replaced because the journal has missed a change of its file", async () => {
+    const { journal, second, start, folder } = await rotated();
+    await second.close();
+    const stale = readFileSync(journal, "utf8");
+    rmSync(join(folder, "token"));
+    const third = await start();
+    await third.credentials.revoke("default");
+    await third.issue("default");
+    await third.close();
+    writeFileSync(journal, stale);
+    expect(new URL((await start()).url).pathname).toBe("/");
+  });
+
   it("is the one in the file, if that was restored too", async () => {
     const { url, folder, second, restore, start } = await rotated();
     await second.close();
@@ -196,6 +209,23 @@ describe("a repeated purge", () => {
     time.advance(2);
     await sleep(200);
     expect((await readAll(ada, "c")).texts).toEqual(["new"]);
+    await next.credentials.revoke("ada");
+    await next.close();
+    const last = await start();
+    time.advance(2);
+    await sleep(200);
+    expect((await last.credentials.list())[0]?.usedBytes).toBeGreaterThan(0);
+  });
+
+  it("spares the messages that version 0.2 stored later in the restored database", async () => {
+    const { credentials, issue, close, restore, start, file } = await backedUp();
+    await credentials.revoke("ada", { purge: true });
+    const ada = await issue("ada");
+    await close();
+    restore();
+    sql(file, "UPDATE aura_messages SET stored_at = unixepoch() + 3600");
+    await start();
+    expect((await readAll(clientOf(ada), "c")).texts).toEqual(["old"]);
   });
 
   it("spares the database of another relay of version 0.2", async () => {
