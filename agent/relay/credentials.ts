@@ -66,36 +66,19 @@ interface ChangeListener {
   readonly onPurge: (row: AccountRow, below: number) => unknown;
 }
 
+interface CredentialStore {
+  readonly database: Database;
+  readonly clock: TimeSource;
+  readonly listener: ChangeListener | undefined;
+}
+
 /** `clock` counts milliseconds. */
 export function credentialsIn(
   database: Database,
   clock: TimeSource,
   listener?: ChangeListener,
 ): RelayCredentials {
-  const update = async (
-    name: string,
-    column: "quota" | "token_hash",
-    value: number | null,
-  ): Promise<AccountRow> => {
-    const sql = `UPDATE aura_accounts SET ${column} = $2, ${recordChange("$3")} WHERE name = $1 AND last_seq >= $4 RETURNING *`;
-    // A restore can come between any two statements. The row is changed only once it is at least as late as it was here.
-    const [seen] = await queryAccounts(database, FIND, [validName(name)]);
-    for (const deadline = clock.epoch() + DEADLINE_MS; ; await pause(clock, RETRY_MS)) {
-      await listener?.beforeChange?.();
-      const [changed] = await queryAccounts(database, sql, [
-        name,
-        value,
-        stampOf(clock),
-        seen?.last_seq ?? 0,
-      ]);
-      if (changed !== undefined) {
-        await listener?.onChange(changed);
-        return changed;
-      }
-      if (seen === undefined) throw unknownName(name);
-      if (clock.epoch() >= deadline) throw restoredMeanwhile(name);
-    }
-  };
+  const store = { database, clock, listener };
   return {
     issue: async (name, { quotaBytes } = {}) => {
       const token = newToken();
@@ -117,7 +100,7 @@ export function credentialsIn(
       return token;
     },
     revoke: async (name, options = {}) => {
-      const row = await update(name, "token_hash", null);
+      const row = await update(store, name, "token_hash", null);
       if (options.purge !== true) return;
       // The messages of a token that is issued meanwhile have higher numbers.
       const below = row.last_seq + CHANGE_STEP;
@@ -130,7 +113,7 @@ export function credentialsIn(
       }
     },
     setQuota: async (name, quotaBytes) =>
-      void (await update(name, "quota", storedQuota(quotaBytes))),
+      void (await update(store, name, "quota", storedQuota(quotaBytes))),
     list: async () =>
       (await allAccounts(database)).map((row) => ({
         name: row.name,
@@ -139,6 +122,32 @@ export function credentialsIn(
         quotaBytes: row.quota ?? Infinity,
       })),
   };
+}
+
+async function update(
+  { database, clock, listener }: CredentialStore,
+  name: string,
+  column: "quota" | "token_hash",
+  value: number | null,
+): Promise<AccountRow> {
+  const sql = `UPDATE aura_accounts SET ${column} = $2, ${recordChange("$3")} WHERE name = $1 AND last_seq >= $4 RETURNING *`;
+  // A restore can come between any two statements. The row is changed only once it is at least as late as it was here.
+  const [seen] = await queryAccounts(database, FIND, [validName(name)]);
+  for (const deadline = clock.epoch() + DEADLINE_MS; ; await pause(clock, RETRY_MS)) {
+    await listener?.beforeChange?.();
+    const [changed] = await queryAccounts(database, sql, [
+      name,
+      value,
+      stampOf(clock),
+      seen?.last_seq ?? 0,
+    ]);
+    if (changed !== undefined) {
+      await listener?.onChange(changed);
+      return changed;
+    }
+    if (seen === undefined) throw unknownName(name);
+    if (clock.epoch() >= deadline) throw restoredMeanwhile(name);
+  }
 }
 
 function unknownName(name: string): ProtocolError {
