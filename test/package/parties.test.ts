@@ -124,7 +124,7 @@ test("the manual's client runs in Chromium, in 100 kB", PATIENT, async () => {
   expect(String(await Promise.race([once(shop.stdout, "data"), once(shop, "exit")]))).toBe(
     "ready\n",
   );
-  // A random port or path in the input would change the minified names, and the size by up to 200 bytes.
+  // The port goes in afterwards, and so does not change the size.
   const { outputFiles } = await build({
     absWorkingDir: project,
     entryPoints: ["client.js"],
@@ -142,8 +142,10 @@ test("the manual's client runs in Chromium, in 100 kB", PATIENT, async () => {
     const script = outputFiles.find(({ path }) => path === url)?.text;
     if (script === undefined)
       return void response.end('<!doctype html><script type="module" src="/client.js"></script>');
-    size.brotli += brotliCompressSync(script).length;
-    size.gzip += gzipSync(script).length;
+    // A chunk's name hashes the checkout's path, and Brotli's result varies by up to 200 bytes with any change.
+    const measured = script.replaceAll(/-[A-Z2-7]{8}\.js"/g, '-Q7XK2MZD.js"');
+    size.brotli += brotliCompressSync(measured).length;
+    size.gzip += gzipSync(measured).length;
     response
       .setHeader("content-type", "text/javascript")
       .end(script.replace(":8080", `:${shopPort}`));
