@@ -49,7 +49,7 @@ export function readLedger(
   return readWith(folder, filesOf(options), { keys: keys ?? unlock(folder, options).keys });
 }
 
-/** The key store beside a ledger, and the ledger's keys if it has any. Without a passphrase, the reader asks for one. */
+/** The key store beside a ledger, and the ledger's keys if a passphrase protects them and is given. */
 export function unlock(
   ledger: string,
   options: ReadLedgerOptions | Files,
