@@ -27,6 +27,10 @@ export default defineConfig({
         replacement: fileURLToPath(new URL("./runtime/conformance/index.ts", import.meta.url)),
       },
       {
+        find: "aura-choreography/automerge",
+        replacement: fileURLToPath(new URL("./agent/automerge/index.ts", import.meta.url)),
+      },
+      {
         find: "aura-choreography/simulator",
         replacement: fileURLToPath(new URL("./runtime/simulator/index.ts", import.meta.url)),
       },

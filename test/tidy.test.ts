@@ -178,6 +178,7 @@ describe("the package", () => {
     const exported = Object.keys(manifest.exports).filter((name) => name !== "./package.json");
     const more = [
       ".",
+      "./automerge",
       "./client",
       "./server",
       "./relay",

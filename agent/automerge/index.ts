@@ -1,0 +1,6 @@
+/**
+ * `aura-choreography/automerge`: for applications that have an automerge-repo `Repo`. The application brings
+ * the library, so nothing here imports `@automerge/*` except for types.
+ */
+
+export {};
