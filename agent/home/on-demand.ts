@@ -5,9 +5,11 @@ export {
   KeyRequests,
   Links,
   PlanRunner,
+  SigningCoordinator,
   Sponsor,
   Tickets,
   lockRefusal,
+  recoveryFollowedUp,
 } from "../account/operations/initiator.ts";
 export { openDataChannel } from "../network/data-channel.ts";
 export { listenForDevices } from "../network/listen.ts";

@@ -8,8 +8,10 @@ export const OWNER_ONLY = 0o600;
 export const fs = (): NodeModules["node:fs"] => needed("node:fs");
 
 export function needed<Name extends keyof NodeModules>(name: Name): NodeModules[Name] {
-  const module = nodeModule(name);
-  if (module !== undefined) return module;
+  return nodeModule(name) ?? noFileSystem();
+}
+
+export function noFileSystem(): never {
   throw new ProtocolError({
     code: "Storage",
     what: "this platform has no file system",

@@ -18,6 +18,8 @@ import type { LoggedSession } from "../session-log.ts";
 export const WEEK = 7 * 86_400;
 /** Epochs to wait for a device that is online. */
 export const ROUND_TRIP = 30;
+/** Epochs that a guardian listens for a veto after it starts, before it deals. */
+export const CATCH_UP = 5;
 
 export type Plan = LoggedSession<KeyPlan>;
 

@@ -1,19 +1,14 @@
-/** Gives guardians their shares, and keeps them current when keys or guardians change. */
-import { ProtocolError } from "../../../dsl/index.ts";
+/** Finds the keys whose guardians need fresh shares, because keys or guardians have changed. */
 import type { PlannedKey } from "../../../protocols/key-change/context.ts";
-import { equalBytes } from "../../../runtime/crypto/hash.ts";
-import { membersOf } from "../../../runtime/event/session.ts";
 import { show } from "../../../runtime/event/show.ts";
 import { onlineMembers } from "../context.ts";
 import { isOutdated } from "../../../protocols/key-change/checks.ts";
-import { ROUND_TRIP, generatesKey, isUpgraded, standBy } from "../key-change/context.ts";
+import { ROUND_TRIP, generatesKey, isUpgraded } from "../key-change/context.ts";
 import type { KeyContext } from "../key-change/context.ts";
-import type { Draft, Proposer } from "../key-change/proposer.ts";
 import { answersTo, blockers, refusersOf } from "../key-change/quorums.ts";
 import { dueSharing, isStranded, sourceOf } from "../key-change/targets.ts";
 import type { Sharing } from "../options.ts";
 import type { DueWork } from "../reconcile.ts";
-import { authorsOf } from "../session-log.ts";
 import {
   filledUp,
   guardiansOf,
@@ -22,34 +17,17 @@ import {
   sharingOf,
   withoutFormer,
 } from "../sharing.ts";
-import type { Resharings } from "./reshare.ts";
-import { postpone, postponedGuardians } from "../key-change/postponed.ts";
+import type { KeyRequests } from "./key-requests.ts";
+import { postponedGuardians } from "../key-change/postponed.ts";
 
 export class Entrusting {
   readonly #context: KeyContext;
-  readonly #resharings: Resharings;
-  readonly #proposer: Proposer;
+  readonly #requests: () => Promise<KeyRequests>;
 
-  constructor(context: KeyContext, resharings: Resharings, proposer: Proposer) {
+  constructor(context: KeyContext, requests: () => Promise<KeyRequests>) {
     this.#context = context;
-    this.#resharings = resharings;
-    this.#proposer = proposer;
+    this.#requests = requests;
     context.reconciler.add({ kind: "guardians", due: () => this.#due() });
-  }
-
-  async draft(keysets: readonly string[], guardians: Sharing): Promise<Draft> {
-    if (keysets.length === 0)
-      throw new ProtocolError({
-        code: "InvalidInput",
-        what: "there is no key to entrust",
-        todo: "Name a key that makeKey has generated",
-      });
-    for (const keyset of keysets) await this.#resharings.sourceShare(keyset);
-    return {
-      operation: "entrust",
-      keys: [...new Set(keysets)].map((keyset) => this.#planned(keyset, guardians)),
-      remove: [],
-    };
   }
 
   /** Gives a refresh whose participants are all online the time to finish. */
@@ -59,7 +37,7 @@ export class Entrusting {
     await reconciler.until(isSettled, { deadline: time.epoch() + ROUND_TRIP });
   }
 
-  #planned(keyset: string, guardians: Sharing): PlannedKey {
+  planned(keyset: string, guardians: Sharing): PlannedKey {
     const { keys, packages } = this.#context;
     const { groupKey, packageHash, threshold } = keys.require(keyset);
     const before = {
@@ -73,7 +51,7 @@ export class Entrusting {
   #due(): readonly DueWork[] {
     const { ledger, device } = this.#context;
     return ledger.state.constitution.keys.flatMap(({ keyset }) => {
-      const target = this.#target(keyset);
+      const target = this.target(keyset);
       const source = target && sourceOf(this.#context, keyset);
       if (target === undefined || source === undefined) return [];
       const online = onlineMembers(this.#context);
@@ -86,7 +64,7 @@ export class Entrusting {
         (id) => online.includes(id) && isUpgraded(this.#context, id),
       );
       const canRun =
-        !this.#isUnderWay(keyset) &&
+        !this.isUnderWay(keyset) &&
         dealers.length === 0 &&
         dueSharing(this.#context, keyset) === undefined &&
         // A format 1 guardian does not wait for the others.
@@ -95,12 +73,14 @@ export class Entrusting {
       return {
         subject: keyset,
         waitingFor: [...dealers, ...offline],
-        run: canRun ? () => this.#refresh(keyset, leaders) : undefined,
+        run: canRun
+          ? async () => (await this.#requests()).guardianPlans.refresh(keyset, leaders)
+          : undefined,
       };
     });
   }
 
-  #isUnderWay(keyset: string): boolean {
+  isUnderWay(keyset: string): boolean {
     const { plans, time } = this.#context;
     return plans
       .open(time.epoch())
@@ -110,54 +90,8 @@ export class Entrusting {
       );
   }
 
-  async #refresh(keyset: string, leaders: readonly string[]): Promise<void> {
-    await standBy(
-      this.#context,
-      leaders,
-      () => this.#isUnderWay(keyset) || this.#target(keyset) === undefined,
-    );
-    let receivers: readonly string[] = [];
-    const draft = async (): Promise<Draft | undefined> => {
-      const target = this.#isUnderWay(keyset) ? undefined : this.#target(keyset);
-      if (target === undefined) return undefined;
-      const first = this.#firstReceivers(keyset, target);
-      receivers = first.members;
-      const absent = target.members.filter((id) => !receivers.includes(id));
-      postpone(this.#context, keyset, absent);
-      return this.draft([keyset], first);
-    };
-    await this.#proposer.propose(draft, { automatic: true }).catch((error: unknown) => {
-      // The removal of a receiver only changes the target.
-      if (receivers.every((id) => guardiansOf(this.#context.ledger).includes(id))) throw error;
-    });
-  }
-
-  /** A dealing needs all its receivers. A key that no guardian has yet goes to those who answer, if they are enough. */
-  #firstReceivers(keyset: string, target: Sharing): Sharing {
-    const { packages, keys, ledger } = this.#context;
-    const current = packages.ofGuardians(keyset);
-    if (current !== undefined && packages.isOfCurrentKey(current)) return target;
-    const { packageHash } = keys.require(keyset);
-    const last = packages.resharings
-      .all()
-      .filter(
-        ({ params, participants }) =>
-          equalBytes(params.packageHash, packageHash) &&
-          membersOf(participants, "member").some((id) => target.members.includes(id)),
-      )
-      .toSorted((a, b) => (b.expires ?? 0) - (a.expires ?? 0))[0];
-    const answering = new Set([
-      ...onlineMembers(this.#context),
-      ...(last === undefined ? [] : authorsOf(ledger, last, "member", "Join")),
-    ]);
-    const first = { ...target, members: target.members.filter((id) => answering.has(id)) };
-    const isPossible =
-      first.members.length >= first.threshold && !this.#wasRefused(this.#planned(keyset, first));
-    return isPossible ? first : target;
-  }
-
   /** The guardians who should get fresh shares of the key, if any. The threshold never changes. */
-  #target(keyset: string): Sharing | undefined {
+  target(keyset: string): Sharing | undefined {
     const { packages, ledger } = this.#context;
     const current = packages.ofGuardians(keyset);
     const intended = current ?? this.#inherited(keyset);
@@ -177,7 +111,7 @@ export class Entrusting {
       (target) =>
         target.members.length >= threshold &&
         !(isIntact && isSameSharing(target, current)) &&
-        !this.#wasRefused(this.#planned(keyset, target)),
+        !this.wasRefused(this.planned(keyset, target)),
     );
   }
 
@@ -192,7 +126,7 @@ export class Entrusting {
   }
 
   /** The reconciler does not ask again after a no. */
-  #wasRefused(key: PlannedKey): boolean {
+  wasRefused(key: PlannedKey): boolean {
     return this.#context.plans
       .all()
       .some(

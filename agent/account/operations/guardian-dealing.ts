@@ -14,6 +14,7 @@ import { remainingKeys } from "../key-change/quorums.ts";
 import { authorsOf } from "../session-log.ts";
 import type { LoggedSession } from "../session-log.ts";
 import { isSameSet } from "../sharing.ts";
+import { sourceShare } from "./device-dealing.ts";
 import type { Resharings } from "./reshare.ts";
 import { endPostponement } from "../key-change/postponed.ts";
 import { readAbort } from "../../../runtime/session/finish/abort-record.ts";
@@ -84,7 +85,7 @@ export class GuardianDealing {
     { plan, isReady }: Execution,
   ): Promise<LoggedSession<ResharingParams>> {
     const { agent, device, packages, time } = this.#context;
-    const share = await this.#resharings.sourceShare(key.keyset);
+    const share = await sourceShare(this.#context, key.keyset);
     const params = { ...aboutKey(share.publicPackage), nextThreshold: key.threshold };
     const expires = plan.params.deadline + WEEK;
     const resumed = packages.resharings

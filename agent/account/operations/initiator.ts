@@ -1,8 +1,10 @@
-/** The code with which a device starts a key change, a recovery, a link or a count, or uses tickets. Answering another device needs none of it. */
+/** The code with which a device starts a key change, a recovery, a joint signature, a link or a count, or uses tickets. Answering another device needs none of it. */
 export { PlanRunner } from "../key-change/plan-runner.ts";
 export { lockRefusal } from "../locks/refusal.ts";
+export { recoveryFollowedUp } from "./await-recovery.ts";
 export { Counters } from "./count.ts";
 export { KeyRequests } from "./key-requests.ts";
 export { Links } from "./link.ts";
+export { SigningCoordinator } from "./sign-coordinator.ts";
 export { Sponsor } from "./sponsor.ts";
 export { Tickets } from "./tickets.ts";

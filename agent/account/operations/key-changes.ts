@@ -27,8 +27,8 @@ export class KeyChanges {
     this.resharings = new Resharings(context, this.consent);
     respondToKeyGeneration(context, this.consent);
     this.proposer = new Proposer(context, () => this.#runner());
-    this.removals = new Removals(context, this.resharings, this.proposer);
-    this.entrusting = new Entrusting(context, this.resharings, this.proposer);
+    this.removals = new Removals(context, () => this.requests());
+    this.entrusting = new Entrusting(context, () => this.requests());
   }
 
   async requests(): Promise<KeyRequests> {

@@ -5,7 +5,7 @@ import { KeyGeneration } from "./keygen.ts";
 import type { Rewrap } from "./rewrap.ts";
 import type { KeyChangeOptions, NewKey, RemovalOptions, Sharing, SlowSharing } from "../options.ts";
 import { requireMembers } from "../key-change/valid-sharing.ts";
-import { generatesKey } from "../key-change/context.ts";
+import { generatesKey, standBy } from "../key-change/context.ts";
 import type { KeyContext } from "../key-change/context.ts";
 import { recordOwnPackages } from "../key-change/drafts.ts";
 import { afterChoosing, beforeForcing } from "../lowered-threshold.ts";
@@ -15,22 +15,30 @@ import { keysWithout } from "../key-change/drafts.ts";
 import { idsOf } from "../sharing.ts";
 import { nextSharing, plannedKey } from "../key-change/drafts.ts";
 import type { NewSharing } from "../options.ts";
+import { onlineMembers } from "../context.ts";
+import { dueSharing } from "../key-change/targets.ts";
+import { DeviceDealing, sourceShare } from "./device-dealing.ts";
+import { GuardianPlans } from "./guardian-plans.ts";
 import { GuardianDealing } from "./guardian-dealing.ts";
 import type { KeyChanges } from "./key-changes.ts";
 
 export class KeyRequests {
+  readonly guardianPlans: GuardianPlans;
   readonly #context: KeyContext;
   readonly #changes: KeyChanges;
   readonly #rewrap: Rewrap;
   readonly #generation: KeyGeneration;
-  readonly #dealing: GuardianDealing;
+  readonly #guardianDealing: GuardianDealing;
+  readonly #deviceDealing: DeviceDealing;
 
   constructor(context: KeyContext, changes: KeyChanges, rewrap: Rewrap) {
     this.#context = context;
     this.#changes = changes;
     this.#rewrap = rewrap;
     this.#generation = new KeyGeneration(context);
-    this.#dealing = new GuardianDealing(context, changes.resharings);
+    this.#guardianDealing = new GuardianDealing(context, changes.resharings);
+    this.#deviceDealing = new DeviceDealing(context, changes.resharings);
+    this.guardianPlans = new GuardianPlans(context, changes.entrusting, changes.proposer);
   }
 
   async makeKey(keyset: string, key: NewKey): Promise<void> {
@@ -61,11 +69,22 @@ export class KeyRequests {
   ): Promise<void> {
     requireMembers(guardians);
     return this.#propose(
-      () => this.#changes.entrusting.draft([keysets].flat(), guardians),
+      () => this.guardianPlans.draft([keysets].flat(), guardians),
       guardians,
       undefined,
       devices,
     );
+  }
+
+  /** Reshares a key that a removal or a recovery has left behind, unless an earlier leader does. */
+  async reshareDue(keyset: string, leaders: readonly string[]): Promise<void> {
+    await standBy(this.#context, leaders, () => dueSharing(this.#context, keyset) === undefined);
+    return this.#changes.proposer.inTurn(async () => {
+      const [target, online] = [dueSharing(this.#context, keyset), onlineMembers(this.#context)];
+      if (target === undefined) return;
+      beforeForcing(this.#context, keyset, target.threshold);
+      await this.#deviceDealing.run(keyset, target, { isReady: (id) => online.includes(id) });
+    });
   }
 
   /**
@@ -106,14 +125,14 @@ export class KeyRequests {
   execute(execution: Execution): Promise<void> {
     const { params } = execution.plan;
     if (generatesKey(params)) return this.#generation.execute(execution);
-    return (params.operation === "entrust" ? this.#dealing : this.#changes.resharings).execute(
+    return (params.operation === "entrust" ? this.#guardianDealing : this.#deviceDealing).execute(
       execution,
     );
   }
 
   async #draftResharing(keyset: string, wanted: NewSharing): Promise<Draft> {
     const { remove = [], threshold: lowest } = wanted;
-    await this.#changes.resharings.sourceShare(keyset);
+    await sourceShare(this.#context, keyset);
     const key = plannedKey(this.#context, keyset, nextSharing(this.#context, keyset, wanted));
     const others = await keysWithout(this.#context, remove, { except: keyset, lowest });
     return { operation: "reshare", keys: [...others, key], remove };

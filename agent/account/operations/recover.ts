@@ -15,6 +15,7 @@ import { votingKeyMade } from "../../../runtime/index.ts";
 import type { Invitation, SessionRun } from "../../../runtime/index.ts";
 import { because } from "../../../runtime/membership/proposal-notes.ts";
 import { askWhileWanted } from "../asking.ts";
+import { CATCH_UP } from "../key-change/context.ts";
 import { respondTo } from "../context.ts";
 import type { KeyContext } from "../key-change/context.ts";
 import { cooldownOf, recoveryPolicyNote } from "../policy.ts";
@@ -39,8 +40,6 @@ type RecoveryInvitation =
     ? Invitation<Params, Who, Inputs, Result>
     : never;
 
-/** Epochs that a guardian listens for a veto after it starts, before it deals. */
-export const CATCH_UP = 5;
 const SUPERSEDED = "the owner's devices have changed the account since the recovery began";
 
 export class Recoveries {

@@ -1,26 +1,22 @@
 /** Removing a member, and resharing the keys that a removal or a recovery has left behind. */
 import { ProtocolError } from "../../../dsl/index.ts";
 import { onlineMembers } from "../context.ts";
-import { WEEK, isUpgraded, standBy } from "../key-change/context.ts";
+import { WEEK, isUpgraded } from "../key-change/context.ts";
 import type { KeyContext } from "../key-change/context.ts";
-import { beforeForcing } from "../lowered-threshold.ts";
-import type { Proposer } from "../key-change/proposer.ts";
 import { blockers } from "../key-change/quorums.ts";
 import type { Quorum } from "../key-change/quorums.ts";
 import { dueSharing, isStranded, sourceOf } from "../key-change/targets.ts";
 import type { DueWork } from "../reconcile.ts";
 import { idsOf } from "../sharing.ts";
-import type { Resharings } from "./reshare.ts";
+import type { KeyRequests } from "./key-requests.ts";
 
 export class Removals {
   readonly #context: KeyContext;
-  readonly #resharings: Resharings;
-  readonly #proposer: Proposer;
+  readonly #requests: () => Promise<KeyRequests>;
 
-  constructor(context: KeyContext, resharings: Resharings, proposer: Proposer) {
+  constructor(context: KeyContext, requests: () => Promise<KeyRequests>) {
     this.#context = context;
-    this.#resharings = resharings;
-    this.#proposer = proposer;
+    this.#requests = requests;
     context.reconciler.add({ kind: "reshare", due: () => this.#due() });
   }
 
@@ -67,7 +63,7 @@ export class Removals {
       work.push({
         subject: keyset,
         waitingFor,
-        run: canRun ? () => this.#reshare(keyset, leaders) : undefined,
+        run: canRun ? async () => (await this.#requests()).reshareDue(keyset, leaders) : undefined,
       });
     }
     return work;
@@ -79,15 +75,5 @@ export class Removals {
       ? recoveries.recoveredShare(await shares.all(), keyset)
       : await keys.present(keyset);
     return share !== undefined;
-  }
-
-  async #reshare(keyset: string, leaders: readonly string[]): Promise<void> {
-    await standBy(this.#context, leaders, () => dueSharing(this.#context, keyset) === undefined);
-    return this.#proposer.inTurn(async () => {
-      const [target, online] = [dueSharing(this.#context, keyset), onlineMembers(this.#context)];
-      if (target === undefined) return;
-      beforeForcing(this.#context, keyset, target.threshold);
-      await this.#resharings.run(keyset, target, { isReady: (id) => online.includes(id) });
-    });
   }
 }

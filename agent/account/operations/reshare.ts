@@ -1,12 +1,8 @@
-/** Resharing among devices, with or without the removal of members, and this device's part in every resharing. */
+/** This device's part in every resharing. */
 import { accepted, rejected } from "../../../dsl/index.ts";
 import type { Verdict } from "../../../dsl/index.ts";
 import { present } from "../../../dsl/present.ts";
-import {
-  aboutKey,
-  protectedResharingProtocol,
-  resharingProtocol,
-} from "../../../protocols/index.ts";
+import { protectedResharingProtocol, resharingProtocol } from "../../../protocols/index.ts";
 import type {
   Asking,
   KeyShare,
@@ -14,28 +10,15 @@ import type {
   ResharingDevice,
   VotingDevice,
 } from "../../../protocols/index.ts";
-import { MOST_LEASE } from "../../../protocols/locking/context.ts";
 import { show } from "../../../runtime/event/show.ts";
 import type { GroupKey } from "../../../runtime/index.ts";
 import { declineIfImpersonated, respondTo } from "../context.ts";
 import type { Consent } from "../key-change/consent.ts";
 import { ROUND_TRIP } from "../key-change/context.ts";
 import type { KeyContext } from "../key-change/context.ts";
-import type { Execution } from "../key-change/proposer.ts";
-import { remainingKeys } from "../key-change/quorums.ts";
-import type { Test } from "../key-change/quorums.ts";
-import { isStranded } from "../key-change/targets.ts";
-import type { Sharing } from "../options.ts";
 import { askPolicy } from "../policy.ts";
 import { releasesShare } from "../recovery/release.ts";
-import { guardiansOf, idsOf } from "../sharing.ts";
-
-interface RunOptions {
-  readonly isReady: Test;
-  readonly remove?: readonly string[];
-  readonly pace?: number;
-  readonly signal?: AbortSignal;
-}
+import { guardiansOf } from "../sharing.ts";
 
 export class Resharings {
   readonly #context: KeyContext;
@@ -58,59 +41,6 @@ export class Resharings {
         untilExpiry: true,
       });
     });
-  }
-
-  /** Members leave with the last key, so that they can still deal the others. */
-  async execute({ plan: { params }, isReady, signal }: Execution): Promise<void> {
-    const { keeper, ledger, device } = this.#context;
-    const remaining = remainingKeys(this.#context, params);
-    for (const key of remaining) {
-      // A proposer that removed itself could not finish the session.
-      const remove =
-        key === remaining.at(-1) && !params.remove.includes(device.id) ? params.remove : [];
-      await this.run(key.keyset, key, { isReady, remove, pace: params.pace, signal });
-    }
-    const remove = params.remove.filter((id) => ledger.state.member(id) !== undefined);
-    if (remove.length > 0) await keeper.change({ remove }, { signal, resumable: true });
-  }
-
-  /** Reshares one key under the lock, and has the account adopt the new package. */
-  async run(keyset: string, { members, threshold }: Sharing, options: RunOptions): Promise<void> {
-    const { agent, ledger, device, locks } = this.#context;
-    const { isReady, remove = [], pace = 1, signal } = options;
-    const share = await this.sourceShare(keyset);
-    await agent.start(protectedResharingProtocol, {
-      participants: {
-        proposer: device.id,
-        member: members,
-        dealer: share.publicPackage.members.filter((id) => isReady(id, "deals")),
-        voter: idsOf(ledger.state.constitution.voters).filter((id) => isReady(id, "votes")),
-      },
-      params: {
-        key: { ...aboutKey(share.publicPackage), nextThreshold: threshold },
-        lock: locks.terms(Math.min(600 * pace, MOST_LEASE)),
-      },
-      pace,
-      inputs: { ...this.inputs(share), remove },
-      ...present({ signal }),
-    }).result;
-  }
-
-  /** The share to deal from. Right after a recovery, it may still be on its way from the guardians. */
-  async sourceShare(keyset: string): Promise<KeyShare> {
-    const { keys, recoveries, reconciler, time, packages, shares, device } = this.#context;
-    const recovery = recoveries.awaitingKey(keyset);
-    if (recovery?.newDevices.members.includes(device.id) !== true) return keys.need(keyset);
-    const find = async (): Promise<KeyShare | undefined> =>
-      (await keys.present(keyset)) ??
-      (isStranded(this.#context, keyset)
-        ? recoveries.recoveredShare(await shares.all(), keyset)
-        : undefined);
-    if (packages.recoverable(keyset) !== undefined)
-      await reconciler.until(async () => (await find()) !== undefined, {
-        deadline: time.epoch() + ROUND_TRIP,
-      });
-    return (await find()) ?? keys.need(keyset);
   }
 
   /** @param session absent for a session that this device is about to open */

@@ -1,41 +1,35 @@
 /** Threshold signatures on statements, sealed from guardians. */
-import { ProtocolError, accepted } from "../../../dsl/index.ts";
+import { ProtocolError } from "../../../dsl/index.ts";
 import { present } from "../../../dsl/present.ts";
 import {
-  aboutKey,
-  attemptsOf,
   signByOne,
   signingPackage,
   signingProtocol,
   statementBytes,
 } from "../../../protocols/index.ts";
-import type { KeyShare, NonceVault, SigningDevice, Statement } from "../../../protocols/index.ts";
-import { maskSignature } from "../../../protocols/signing/sealed-statement.ts";
+import type { NonceVault, SigningDevice } from "../../../protocols/index.ts";
 import type { UnsealedStatement } from "../../../protocols/signing/sealed-statement.ts";
 import { EVENT_LIMITS } from "../../../runtime/event/envelope.ts";
-import { encode, readCbor } from "../../../runtime/value/cbor.ts";
-import type { SessionRun } from "../../../runtime/index.ts";
+import { readCbor } from "../../../runtime/value/cbor.ts";
 import { bytes, fits, integer, record, text } from "../../../runtime/schema.ts";
-import { requireParams } from "../../../runtime/session/open/arguments.ts";
 import { deadlineOf } from "../../../runtime/time/durations.ts";
 import { Call, devicesIn, isDeviceList, unixClock } from "../calls.ts";
 import type { ApprovalOptions, DeviceChoice } from "../calls.ts";
-import { declineIfImpersonated, onlineMembers, respondTo } from "../context.ts";
+import { declineIfImpersonated, respondTo } from "../context.ts";
 import type { AccountContext } from "../context.ts";
 import type { NewStatement, SignedStatement } from "../options.ts";
 import { askPolicy } from "../policy.ts";
-import { recipientKeys } from "../secrets/recipients.ts";
-import { contextFor, ownShare, remainingHolders } from "../share-holders.ts";
+import { contextFor, ownShare } from "../share-holders.ts";
 import type { Encryption } from "./encrypt.ts";
+import { loadInitiator } from "./load-initiator.ts";
+import type { SigningCoordinator } from "./sign-coordinator.ts";
+import { SEALED, forgetNonces } from "./sign-session.ts";
 
 /** Options of `Home.sign`. */
 export interface SignOptions extends ApprovalOptions, DeviceChoice {
   /** The devices to ask. By default, all share holders: the first to approve sign. */
   readonly devices?: readonly string[];
 }
-
-/** Marks parameters whose message is an encrypted statement. Read as a plain statement, it has always expired. */
-const SEALED = { purpose: "aura/sealed/v2", until: 0 };
 
 const unsealedStatement = record<UnsealedStatement>({
   purpose: text({ max: 1 << 8 }),
@@ -80,7 +74,7 @@ export class Signing {
       if (isSealed && unsealed === undefined)
         return agent.decline(invitation, "this device cannot decrypt the statement");
       const inputs = { key, nonces: this.#nonces, approve, ...present({ unsealed }) };
-      this.#forgetNonces(agent.join(invitation, { inputs }));
+      forgetNonces(this.#nonces, agent.join(invitation, { inputs }));
     });
   }
 
@@ -105,67 +99,16 @@ export class Signing {
       const signature =
         threshold === 1
           ? signByOne(statementBytes(statement), key, this.#context.device.random)
-          : await this.#coordinate(call, key, { purpose, message, until }, devices, options.pace);
+          : await (
+              await this.#coordinator()
+            ).sign(call, key, { purpose, message, until }, devices, options.pace);
       return { statement, signature, publicKey: signingPackage(key.publicPackage).groupKey };
     });
   }
 
-  async #coordinate(
-    call: Call,
-    key: KeyShare,
-    statement: Omit<Statement, "account">,
-    devices: readonly string[] | undefined,
-    pace: number | undefined,
-  ): Promise<Uint8Array> {
-    const { agent, device } = this.#context;
-    const { publicPackage } = key;
-    const holders = remainingHolders(this.#context, call, key);
-    const asked = holders.filter((id) => devices?.includes(id) ?? true);
-    if (asked.length < publicPackage.threshold)
-      throw call.error(
-        asked.length === 0 ? "InvalidInput" : "Infeasible",
-        `needs ${publicPackage.threshold} share holders, and devices lists ${asked.length}`,
-        `List enough of ${holders.join(", ")}`,
-      );
-    const sealedTo = await this.#sealableSigners(call, asked, publicPackage.threshold);
-    const signer = sealedTo ?? asked;
-    const params = {
-      ...aboutKey(publicPackage),
-      attempts: attemptsOf(publicPackage, signer),
-      ...statement,
-    };
-    requireParams(signingProtocol, params);
-    const unsealed = sealedTo && { ...statement, mask: device.random(32) };
-    const sealed = unsealed && {
-      ...SEALED,
-      message: await this.#encryption.encrypt(encode(unsealed)),
-    };
-    const inputs = { key, nonces: this.#nonces, approve: () => accepted, ...present({ unsealed }) };
-    const run = agent.start(signingProtocol, {
-      participants: { coordinator: device.id, signer },
-      params: { ...params, ...sealed },
-      inputs,
-      signal: call.signal,
-      ...present({ pace }),
-    });
-    this.#forgetNonces(run);
-    return maskSignature({ session: run.session.id, device: inputs }, (await run.result).signature);
-  }
-
-  /** The signers for a sealed session, or nothing if the signature needs a device that has not been upgraded. */
-  async #sealableSigners(
-    call: Call,
-    asked: readonly string[],
-    threshold: number,
-  ): Promise<readonly string[] | undefined> {
-    const context = this.#context;
-    const recipients = recipientKeys(context);
-    const upgraded = asked.filter((id) => id === context.device.id || recipients.has(id));
-    if (upgraded.length === asked.length) return asked;
-    if (upgraded.length < threshold) return undefined;
-    const areEnough = (): boolean =>
-      upgraded.filter((id) => onlineMembers(context).includes(id)).length >= threshold;
-    return (await call.waitFor(areEnough, 3)) ? upgraded : undefined;
+  async #coordinator(): Promise<SigningCoordinator> {
+    const initiator = await loadInitiator();
+    return new initiator.SigningCoordinator(this.#context, this.#nonces, this.#encryption);
   }
 
   async #unseal(ciphertext: Uint8Array): Promise<UnsealedStatement | undefined> {
@@ -176,10 +119,5 @@ export class Signing {
       if (error instanceof ProtocolError && error.code !== "Storage") return undefined;
       throw error;
     }
-  }
-
-  #forgetNonces({ session, result }: SessionRun<unknown>): void {
-    const forget = (): void => this.#nonces.forget(session.id);
-    result.then(forget, forget);
   }
 }

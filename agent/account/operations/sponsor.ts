@@ -13,7 +13,7 @@ import type { NewRecovery } from "../options.ts";
 import type { Attempt } from "../recovery-log.ts";
 import { guardiansOf, idsOf, withoutFormer } from "../sharing.ts";
 import { hasApproved } from "../../../protocols/recovery/account.ts";
-import { CATCH_UP } from "./recover.ts";
+import { CATCH_UP } from "../key-change/context.ts";
 import type { Recoveries } from "./recover.ts";
 
 export class Sponsor {
