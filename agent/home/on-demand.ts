@@ -8,8 +8,11 @@ export {
   SigningCoordinator,
   Sponsor,
   Tickets,
+  expirableEvents,
   lockRefusal,
   recoveryFollowedUp,
+  voteToExpire,
+  writeManifest,
 } from "../account/operations/initiator.ts";
 export { openDataChannel } from "../network/data-channel.ts";
 export { listenForDevices } from "../network/listen.ts";

@@ -1,26 +1,16 @@
 /** Deletes old history once every voting device has chosen a retention. See `runtime/ledger/archive/expiry.ts`. */
-import { present } from "../../../dsl/present.ts";
-import { toHex } from "../../../runtime/crypto/hash.ts";
-import { signEvent } from "../../../runtime/event/envelope.ts";
-import type { EventBody, SignedEvent } from "../../../runtime/event/envelope.ts";
+import type { SignedEvent } from "../../../runtime/event/envelope.ts";
 import { formatOf } from "../../../runtime/ledger/format-support.ts";
 import { MemoryLedger } from "../../../runtime/ledger/memory.ts";
-import {
-  MANIFEST,
-  MAX_LEAVES,
-  expiryVote,
-  manifestFor,
-} from "../../../runtime/ledger/archive/expiry.ts";
+import { MANIFEST, MAX_LEAVES } from "../../../runtime/ledger/archive/expiry.ts";
 import type { History } from "../../../runtime/ledger/archive/history.ts";
 import { recentEvents } from "../../../runtime/ledger/live.ts";
 import { noteType } from "../../../runtime/ledger/notes.ts";
-import { requireAdmitted } from "../../../runtime/membership/cast-vote.ts";
 import { integer, record } from "../../../runtime/schema.ts";
 import { epochsOf } from "../../../runtime/time/durations.ts";
 import { type AccountContext, onClose, onlineMembers } from "../context.ts";
+import { loadInitiator } from "../operations/load-initiator.ts";
 import type { DueWork } from "../reconcile.ts";
-import { keptByAccount } from "./keep.ts";
-import { canExpire, expirable } from "../../../runtime/ledger/archive/retire.ts";
 
 const [HOUR, DAY] = [3600, 86_400];
 
@@ -97,13 +87,14 @@ class Retention {
         .map((manifest) => ({
           subject: manifest.hash,
           waitingFor: [],
-          run: () => this.#vote(manifest, before),
+          run: async () =>
+            (await loadInitiator()).voteToExpire(this.#context, this.#history, manifest, before),
         }));
     const online = onlineMembers(this.#context).filter((id) => ids.includes(id));
     if (online.length < quorum || online[0] !== device.id || time.epoch() < this.#nextProposal)
       return [];
     // The margin lets a voter with a slower clock agree.
-    return [{ subject: "history", waitingFor: [], run: async () => this.#propose(before - HOUR) }];
+    return [{ subject: "history", waitingFor: [], run: () => this.#propose(before - HOUR) }];
   }
 
   #choiceOf(id: string): number {
@@ -124,38 +115,15 @@ class Retention {
     return this.#ownVotes().some((vote) => vote.iteration === iteration);
   }
 
-  async #vote(manifest: SignedEvent, before: number): Promise<void> {
-    const { ledger, time, keeper } = this.#context;
-    await keeper.vote(() =>
-      canExpire(this.#history, manifest, before, keptByAccount(ledger, time.epoch()))
-        ? { type: "CommitSnapshot", payload: expiryVote(manifest) }
-        : undefined,
-    );
-  }
-
-  #propose(before: number): void {
-    const { ledger, device, time, reconciler } = this.#context;
-    const events = expirable(this.#history, before, keptByAccount(ledger, time.epoch()));
+  async #propose(before: number): Promise<void> {
+    const { time, reconciler, signal } = this.#context;
+    const { expirableEvents, writeManifest } = await loadInitiator();
+    if (signal.aborted) return;
+    const events = expirableEvents(this.#context, this.#history, before);
     // A backlog is worked off at once.
     this.#nextProposal = time.epoch() + (events.length > MAX_LEAVES / 2 ? 1 : DAY);
     this.#cancelTimer();
     this.#cancelTimer = time.at(this.#nextProposal, () => reconciler.wake());
-    if (events.length === 0) return;
-    const body: EventBody = {
-      version: 1,
-      account: ledger.account,
-      session: toHex(device.random(32)),
-      step: MANIFEST,
-      iteration: before,
-      author: device.id,
-      nonce: 0,
-      ...present({ previous: ledger.ends(device.id)[0] }),
-      parents: [],
-      epoch: time.epoch(),
-      type: MANIFEST,
-      payload: manifestFor(events),
-      authorization: { kind: "device" },
-    };
-    requireAdmitted(ledger, signEvent(body, device.signing.secretKey, device.signing));
+    if (events.length > 0) writeManifest(this.#context, before, events);
   }
 }

@@ -1,4 +1,5 @@
-/** The code with which a device starts a key change, a recovery, a joint signature, a link or a count, or uses tickets. Answering another device needs none of it. */
+/** The code with which a device starts a key change, a recovery, a joint signature, a link or a count, uses tickets or deletes old history. */
+export { expirableEvents, voteToExpire, writeManifest } from "../history/expire.ts";
 export { PlanRunner } from "../key-change/plan-runner.ts";
 export { lockRefusal } from "../locks/refusal.ts";
 export { recoveryFollowedUp } from "./await-recovery.ts";

@@ -3,11 +3,10 @@
  * every replica deletes those events and keeps the leaves, which stand in for them in set comparison and in each
  * author's hash chain. Manifests and their votes never expire, so new devices learn the leaves too.
  */
-import { type AccountPayload, isPayloadOf } from "../../account/events.ts";
-import { equalBytes, fromHex, joinBytes, labelled, toHex } from "../../crypto/hash.ts";
+import { isPayloadOf } from "../../account/events.ts";
+import { equalBytes, labelled, toHex } from "../../crypto/hash.ts";
 import type { SignedEvent } from "../../event/envelope.ts";
 import { bytes, fits, record } from "../../schema.ts";
-import { leafOf } from "../snapshot.ts";
 import { KEY_BYTES } from "./table.ts";
 
 export const MANIFEST = "ExpireEvents";
@@ -15,7 +14,7 @@ export const LEAF_BYTES = 2 * KEY_BYTES;
 /** With a session id for each, so many leaves fit one event. */
 export const MAX_LEAVES = 640;
 
-const MARK = labelled("aura/expiry/v1");
+export const MARK = labelled("aura/expiry/v1");
 
 export interface ManifestPayload {
   readonly leaves: Uint8Array;
@@ -24,14 +23,6 @@ export interface ManifestPayload {
 
 const payload = record<ManifestPayload>({ leaves: bytes(), sessions: bytes() });
 
-export function manifestFor(events: readonly SignedEvent[]): ManifestPayload {
-  const sessions = events.flatMap(({ session, account }) => (session === account ? [] : [session]));
-  return {
-    leaves: joinBytes(events.map(leafOf).map(fromHex)),
-    sessions: joinBytes([...new Set(sessions)].map(fromHex)),
-  };
-}
-
 /** The hex leaves and session ids of a manifest; empty for any other event. */
 export function readManifest(event: SignedEvent): Record<keyof ManifestPayload, readonly string[]> {
   if (event.type !== MANIFEST || !fits(payload, event.payload)) return { leaves: [], sessions: [] };
@@ -39,11 +30,6 @@ export function readManifest(event: SignedEvent): Record<keyof ManifestPayload, 
     leaves: split(event.payload.leaves, LEAF_BYTES),
     sessions: split(event.payload.sessions, KEY_BYTES),
   };
-}
-
-/** The vote for a manifest: a snapshot that "closes" the manifest's hash under a fixed root. */
-export function expiryVote({ hash, iteration }: SignedEvent): AccountPayload<"CommitSnapshot"> {
-  return { before: iteration, stateHash: MARK, closed: [{ session: hash, events: MARK }] };
 }
 
 export function isExpiryRoot(root: Uint8Array | undefined): boolean {

@@ -1,7 +1,7 @@
 import { describe, expect, it } from "vitest";
 import { toHex } from "../../../runtime/crypto/hash.ts";
 import { eventHash } from "../../../runtime/event/envelope.ts";
-import { MANIFEST, expiryVote, manifestFor } from "../../../runtime/ledger/archive/expiry.ts";
+import { MANIFEST } from "../../../runtime/ledger/archive/expiry.ts";
 import { MemoryLedger } from "../../../runtime/ledger/memory.ts";
 import { snapshotOf } from "../../../runtime/ledger/snapshot.ts";
 import { makeReceipt } from "../../../runtime/receipt/make.ts";
@@ -14,7 +14,12 @@ import { inProcessChannel } from "../../../runtime/sync/channel.ts";
 import { replicate } from "../../../runtime/sync/replicator.ts";
 import { sized } from "../../seed.ts";
 import { Workload, alice, bob, policy, random, roster, summary } from "./workload.ts";
-import { canExpire, expirable } from "../../../runtime/ledger/archive/retire.ts";
+import {
+  canExpire,
+  expirable,
+  expiryVote,
+  manifestFor,
+} from "../../../runtime/ledger/archive/expirable.ts";
 
 const all = [random(32), random(32)];
 const keysOf = (current?: Uint8Array): LedgerKeys => ({ current, all, random });
