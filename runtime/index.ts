@@ -104,6 +104,7 @@ export type { ReceiptFault } from "./receipt/faults.ts";
 export type { AccountChange } from "./receipt/history.ts";
 export type { Receipt, ReceiptEvent } from "./receipt/receipt.ts";
 export { MemoryLedger } from "./ledger/memory.ts";
+export { AutomergeLedger } from "./sync/automerge-ledger.ts";
 export { documentOf, readDocument } from "./sync/document.ts";
 export type { DocumentReading } from "./sync/document.ts";
 export type { TimeSource } from "./time/time-source.ts";

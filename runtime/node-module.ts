@@ -6,6 +6,7 @@ import type * as http from "node:http";
 import type * as module from "node:module";
 import type * as os from "node:os";
 import type * as path from "node:path";
+import type * as url from "node:url";
 
 export interface NodeModules {
   readonly "node:child_process": typeof child;
@@ -15,6 +16,7 @@ export interface NodeModules {
   readonly "node:module": Pick<typeof module, "createRequire">;
   readonly "node:os": typeof os;
   readonly "node:path": typeof path;
+  readonly "node:url": typeof url;
 }
 
 /** What is used of Node's `process`. */

@@ -1,4 +1,5 @@
-/** What the runtime has for Node alone: files. */
+/** What the runtime has for Node alone: files, and loading Automerge. */
+export { loadAutomerge } from "./automerge/library.ts";
 export { inspectLedger, readLedger } from "../agent/disk/ledger-readers.ts";
 export type { ReadLedgerOptions } from "../agent/disk/ledger-readers.ts";
 export type { FileProblem } from "./store/contents.ts";

@@ -4,7 +4,7 @@ import { Repo, isValidDocumentId } from "@automerge/automerge-repo/slim";
 import type { DocumentId, NetworkAdapterInterface } from "@automerge/automerge-repo/slim";
 import { joinBytes, utf8ToBytes } from "../../runtime/crypto/hash.ts";
 import { atOnce } from "../../runtime/store/files.ts";
-import { documentOf, readDocument } from "../../runtime/sync/document.ts";
+import { documentOf, readEventChanges } from "../../runtime/sync/document.ts";
 import type { RelayAccess } from "./place.ts";
 import type { RelayClient, RelayLog, RelayTopic, TopicListener } from "./relay-client.ts";
 import { wallClock } from "../../runtime/time/wall-clock.ts";
@@ -59,7 +59,7 @@ function openLog(repo: Repo, id: string): RelayLog {
       const readNew = (): void => {
         const changes = Automerge.getChangesSince(handle.doc(), heads);
         heads = Automerge.getHeads(handle.doc());
-        onMessages(readDocument(joinBytes(changes)).events);
+        onMessages(readEventChanges(joinBytes(changes)));
       };
       handle.on("heads-changed", readNew);
       readNew();

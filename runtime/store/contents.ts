@@ -2,7 +2,7 @@
 
 import { fileFault } from "../../dsl/file-error.ts";
 import type { ClosedSession } from "../ledger/snapshot.ts";
-import { EVENT_LIMITS, readEvent } from "../event/envelope.ts";
+import { EVENT_LIMITS, type SignedEvent, readEvent } from "../event/envelope.ts";
 import { beginsDocument, readDocument } from "../sync/document.ts";
 import type { Files } from "./files.ts";
 import { STATE_FILE, eventsFile, incarnationOf, kindOf, sessionOf } from "./names.ts";
@@ -193,12 +193,17 @@ function contentOf(
   };
 }
 
-/** A copy of a session's events. The first of them says of which. */
+/** A copy of a session's events. If it was merged with others, any event of the session says whose it is. */
 function documentIn(file: string, bytes: Uint8Array): FileReading {
   const { events, damaged } = readDocument(bytes);
-  const reading = readEvent(events[0] ?? new Uint8Array(), EVENT_LIMITS);
-  if (!reading.ok) return { problem: { fault: "Damaged", detail: `${bytes.length} bytes` } };
-  const { account, session } = reading.event;
+  let found: SignedEvent | undefined;
+  for (const each of events) {
+    const reading = readEvent(each, EVENT_LIMITS);
+    if (reading.ok) found = reading.event;
+    if (found?.session === sessionOf(file)) break;
+  }
+  if (!found) return { problem: { fault: "Damaged", detail: `${bytes.length} bytes` } };
+  const { account, session } = found;
   const document = { file, account, events };
   if (damaged > 0) return { document, problem: { fault: "Damaged", detail: `${damaged} bytes` } };
   if (session === sessionOf(file)) return { document };

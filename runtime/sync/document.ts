@@ -4,14 +4,20 @@
  * documents that were made apart merge into that of all events, and no change can be forged or doubled. A
  * document is a copy: it decides nothing. Its events are offered to a ledger like any other bytes.
  *
+ * These changes are encoded by hand because they are a wire format: relay mailboxes accept them byte for byte, and
+ * refuse all others without decoding them. Devices also store them without loading WebAssembly. Whatever else a
+ * document holds is left to Automerge.
+ *
  * Format: https://automerge.org/automerge-binary-format-spec/
  */
 
+import { eventsInChunk } from "../automerge/saved.ts";
 import { concatBytes, equalBytes, joinBytes, sha256, toHex, utf8ToBytes } from "../crypto/hash.ts";
 
 const MAGIC = Uint8Array.of(0x85, 0x6f, 0x4a, 0x83);
 const CHECKSUM_BYTES = 4;
 const ACTOR_BYTES = 16;
+const DOCUMENT_CHUNK = 0;
 const CHANGE_CHUNK = 1;
 /** A column of one row: minus one, as a run of literal values has it. */
 const ONE = 0x7f;
@@ -31,26 +37,37 @@ export function documentOf(events: readonly { readonly bytes: Uint8Array }[]): U
 export interface DocumentReading {
   /** The bytes of its events, unread. */
   readonly events: readonly Uint8Array[];
-  /** Bytes that are no change, whole or torn. */
+  /** Bytes that cannot be read. */
   readonly damaged: number;
 }
 
 /**
- * Reads a document that is a row of changes, as {@link documentOf} writes it. Of one that Automerge has
- * saved, pass the changes that `getAllChanges` gives. Changes that put no event are passed over.
+ * Reads every event that was put into a document, even if it was deleted since. On Node, it loads Automerge for
+ * documents that Automerge has written, saved, compacted or merged. Elsewhere it reads those of {@link documentOf}.
  */
 export function readDocument(document: Uint8Array): DocumentReading {
-  const events: Uint8Array[] = [];
+  return readChunks(document, eventsInChunk);
+}
+
+/** Reads only the changes that {@link documentOf} writes, and decodes no others: they may be compression bombs. */
+export function readEventChanges(changes: Uint8Array): readonly Uint8Array[] {
+  return readChunks(changes, () => []).events;
+}
+
+function readChunks(document: Uint8Array, readOther: typeof eventsInChunk): DocumentReading {
+  const events: (readonly Uint8Array[])[] = [];
   let [damaged, at] = [0, 0];
   while (at < document.length) {
     const chunk = chunkAt(document, at);
-    const end = chunk?.end ?? nextChunk(document, at + 1);
-    if (chunk === undefined) damaged += end - at;
-    const event = chunk && eventOf(document.subarray(at, end), chunk.body - at);
-    if (event !== undefined) events.push(event);
-    at = end;
+    const bytes = document.subarray(at, chunk?.end ?? nextChunk(document, at + 1));
+    const isDocument = bytes[MAGIC.length + CHECKSUM_BYTES] === DOCUMENT_CHUNK;
+    const event = chunk && eventOf(bytes, chunk.body - at);
+    const found = event ? [event] : chunk && readOther(bytes, isDocument);
+    if (found) events.push(found);
+    else if (!chunk || isDocument) damaged += bytes.length;
+    at += bytes.length;
   }
-  return { events, damaged };
+  return { events: events.flat(), damaged };
 }
 
 /** Whether the bytes are one change, as {@link documentOf} writes it. */

@@ -2,6 +2,7 @@
 import { mkdtempSync, readFileSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import * as Automerge from "@automerge/automerge";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
 
 import { saveAccount, storeOf } from "../../agent/home/folder.ts";
@@ -63,6 +64,27 @@ describe("aura ledger inspect", () => {
 
     writeFileSync(join(folder, "keys", "vault.key"), "damaged");
     expect((await aura("ledger", "inspect", "own")).code).toBe(0);
+  });
+
+  test("reads a copy that Automerge has merged and saved, and opening recovers from it", async () => {
+    written(honest);
+    const copy = (session: string): string => join(folder, "own", `${session}.automerge`);
+    const load = (session: string) => Automerge.load(readFileSync(copy(session)));
+    writeFileSync(
+      copy(SESSION),
+      Automerge.save(Automerge.merge(load(ROSTER.account), load(SESSION))),
+    );
+    expect((await aura("ledger", "inspect", "own")).code).toBe(0);
+
+    rmSync(copy(ROSTER.account));
+    const log = join(folder, "own", "events-1-0");
+    const stored = readFileSync(log);
+    writeFileSync(log, stored.subarray(0, stored.indexOf(honest[0]?.bytes ?? "")));
+    const { out } = await aura("ledger", "inspect", "own");
+    expect(out).toContain("  2 events recovered from Automerge documents");
+    const open = openLedger(join(folder, "own"), { roster: ROSTER, device: "alice" });
+    open.close();
+    expect(open.report).toMatchObject({ events: 2, recovered: 2, lost: 0 });
   });
 
   test("lists sessions and events, and changes nothing", async () => {

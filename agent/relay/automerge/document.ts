@@ -5,7 +5,7 @@
 import { createHash } from "node:crypto";
 import * as Automerge from "@automerge/automerge/slim";
 
-import { documentOf, readDocument } from "../../../runtime/sync/document.ts";
+import { documentOf, readEventChanges } from "../../../runtime/sync/document.ts";
 import { MAX_MESSAGE_BYTES } from "../../network/log/log-frames.ts";
 import type { LogPage } from "../../network/log/log-client.ts";
 import { automergeMarker } from "../../network/log/log-client.ts";
@@ -52,7 +52,7 @@ export class ChannelDocument {
     this.#theirs = new Set(heads);
     const messages = changes
       .filter((change) => !this.#stored.has(hashOf(change)))
-      .flatMap((change) => readDocument(change).events)
+      .flatMap((change) => readEventChanges(change))
       .filter(({ length }) => length <= MAX_MESSAGE_BYTES);
     // These clients find the next document by counting the messages of this one, so none may expire.
     for (const message of messages)

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import * as Automerge from "@automerge/automerge/slim";
 import { ProtocolError } from "../../../dsl/errors.ts";
 import { joinBytes } from "../../../runtime/crypto/hash.ts";
-import { readDocument } from "../../../runtime/sync/document.ts";
+import { readEventChanges } from "../../../runtime/sync/document.ts";
 import { loadAutomerge } from "../../network/automerge-wasm.ts";
 import { MAX_MESSAGE_BYTES } from "../../network/log/log-frames.ts";
 import { DEFAULT_ACCOUNT } from "../default-token.ts";
@@ -69,7 +69,7 @@ function messagesIn(file: string, onError: (error: Error) => void): readonly Uin
     const document = Automerge.load(bytes);
     const changes = Automerge.getAllChanges(document);
     Automerge.free(document);
-    return readDocument(joinBytes(changes)).events;
+    return readEventChanges(joinBytes(changes));
   } catch {
     const what = `${file} is damaged, and only its complete messages were imported`;
     onError(
@@ -79,6 +79,6 @@ function messagesIn(file: string, onError: (error: Error) => void): readonly Uin
         todo: "No action is needed: devices resend what the relay lacks",
       }),
     );
-    return readDocument(bytes).events;
+    return readEventChanges(bytes);
   }
 }

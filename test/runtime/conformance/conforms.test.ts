@@ -3,6 +3,7 @@ import { describe, test } from "vitest";
 
 import { ledgerConformance } from "../../../runtime/conformance/index.ts";
 import { MemoryLedger } from "../../../runtime/ledger/memory.ts";
+import { AutomergeLedger } from "../../../runtime/sync/automerge-ledger.ts";
 import { openFolder } from "../../../runtime/store/open.ts";
 import { SimulatedDisk } from "../../../runtime/simulator/world/disk.ts";
 import type { AccountRoster } from "../../../runtime/account/authority.ts";
@@ -11,6 +12,7 @@ const SEED = process.env["SEED"] ?? "2026";
 
 const implementations = {
   MemoryLedger: (roster: AccountRoster) => new MemoryLedger(roster),
+  AutomergeLedger: (roster: AccountRoster) => new AutomergeLedger({ roster, device: "alice" }),
   "A ledger in a folder": (roster: AccountRoster) =>
     openFolder(new SimulatedDisk(), "/account", { roster, device: "alice" }).ledger,
 };

@@ -4,7 +4,7 @@ import fc from "fast-check";
 import { describe, expect, test } from "vitest";
 
 import { MemoryLedger } from "../../../runtime/ledger/memory.ts";
-import { documentOf, readDocument } from "../../../runtime/sync/document.ts";
+import { documentOf, readDocument, readEventChanges } from "../../../runtime/sync/document.ts";
 import { seedOfRun } from "../../seed.ts";
 import { ROSTER, SESSION, eventOf } from "../ledger/fixtures.ts";
 
@@ -64,6 +64,23 @@ describe("a document of events", () => {
     expect(hashesIn(Automerge.load(Automerge.save(edited)))).toEqual(all);
   });
 
+  test("is read after Automerge has merged, edited, saved and appended to it", () => {
+    const [first, ...rest] = EVENTS;
+    const apart = Automerge.from({ [first?.hash ?? ""]: first?.bytes });
+    const edited = Automerge.change(Automerge.merge(load(rest.slice(1)), apart), (root) => {
+      delete root[first?.hash ?? ""];
+    });
+    const saved = Automerge.save(edited);
+    const later = Automerge.change(
+      edited,
+      (root) => void (root[rest[0]?.hash ?? ""] = rest[0]?.bytes),
+    );
+    const bytes = Uint8Array.from([...saved, ...Automerge.saveIncremental(later)]);
+    const { events, damaged } = readDocument(bytes);
+    expect([new Set(events), damaged]).toEqual([new Set(EVENTS.map((event) => event.bytes)), 0]);
+    expect(readEventChanges(bytes)).toEqual([]);
+  });
+
   test("that is damaged gives the events that are whole, and says how much is not", () => {
     const document = documentOf(EVENTS);
     const accident = fc.record({
@@ -85,7 +102,7 @@ describe("a document of events", () => {
     );
   });
 
-  test("cannot hold what makes Automerge panic, or fills the memory: no foreign change is decoded", () => {
+  test("cannot hold what makes Automerge panic: no foreign change is applied, and a mailbox decodes none", () => {
     const panic = Automerge.encodeChange({
       actor: "cc".repeat(16),
       author: null,
@@ -99,5 +116,6 @@ describe("a document of events", () => {
     const whole = documentOf(EVENTS);
     const bytes = Uint8Array.from([...panic, ...whole, ...panic]);
     expect(readDocument(bytes)).toEqual({ events: EVENTS.map((event) => event.bytes), damaged: 0 });
+    expect(readEventChanges(bytes)).toEqual(EVENTS.map((event) => event.bytes));
   });
 });
