@@ -3,4 +3,6 @@
  * the library, so nothing here imports `@automerge/*` except for types.
  */
 
-export {};
+export type { LedgerHandle } from "./ledger/handle.ts";
+export { replicateWith } from "./ledger/replicate-with.ts";
+export type { ReplicateWithOptions } from "./ledger/replicate-with.ts";

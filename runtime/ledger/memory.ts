@@ -23,8 +23,8 @@ export type WriteEvents = (events: readonly SignedEvent[]) => void;
 
 /** Another replica, as this one passes events on to it. */
 export interface Peer {
-  /** Device id. */
-  readonly id: string;
+  /** Device id. A peer without one is sent all events, and is not named to others. */
+  readonly id?: string;
   /** Takes events in the order in which they came, and the ids of all peers that are sent them. */
   readonly send: (events: readonly SignedEvent[], sentTo: readonly string[]) => void;
 }
@@ -323,8 +323,8 @@ export class MemoryLedger implements Ledger {
    */
   #passOn(events: readonly SignedEvent[], sentTo: readonly string[]): void {
     const peers = [...this.#peers];
-    const all = [...new Set([...peers.map(({ id }) => id), ...sentTo])];
-    for (const { id, send } of peers) if (!sentTo.includes(id)) send(events, all);
+    const all = [...new Set([...peers.flatMap(({ id }) => id ?? []), ...sentTo])];
+    for (const { id, send } of peers) if (sentTo.every((each) => each !== id)) send(events, all);
   }
 }
 

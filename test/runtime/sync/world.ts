@@ -45,6 +45,23 @@ export interface Verdict {
   readonly links: number;
 }
 
+/** Carries events in place of the world's own links. */
+export interface Carrier {
+  attach(name: string, ledger: MemoryLedger): void;
+  detach(name: string): void;
+  /** Lets some replicas hear of each other. */
+  stir(): void;
+  /** Lets what has begun run its course. */
+  settle(): Promise<void>;
+  /** Brings all replicas together. */
+  heal(): Promise<void>;
+}
+
+interface WorldOptions {
+  readonly votesTwice?: boolean;
+  readonly carrier?: Carrier;
+}
+
 export class SyncWorld {
   readonly #draw: () => number;
   readonly #replicas: readonly Replica[];
@@ -59,9 +76,11 @@ export class SyncWorld {
   /** The votes cast on each constitution, by its hash. */
   readonly #votes = new Map<string, readonly SignedEvent[]>();
   readonly #votesTwice: boolean;
+  readonly #carrier: Carrier | undefined;
 
   /** With `votesTwice`, the quorum may elect two successors of one constitution, which honest voters never do. */
-  constructor(seed: number, { votesTwice = false } = {}) {
+  constructor(seed: number, { votesTwice = false, carrier }: WorldOptions = {}) {
+    this.#carrier = carrier;
     this.#votesTwice = votesTwice;
     this.#draw = drawing(seed);
     const names = NAMES.slice(0, 3 + this.#below(5));
@@ -102,6 +121,26 @@ export class SyncWorld {
       frames,
       missing,
       links: this.#links.length,
+    };
+  }
+
+  /** As {@link run}, for a world with a carrier. */
+  async runCarried(steps: number) {
+    for (let step = 0; step < steps; step += 1) {
+      this.#step();
+      await this.#carrier?.settle();
+    }
+    for (const replica of this.#replicas) if (replica.open === undefined) this.#start(replica);
+    for (let round = 0; round < 3; round += 1) {
+      await this.#carrier?.heal();
+      for (const ledger of this.#ledgers()) ledger.compact();
+    }
+    const states = new Set(this.#ledgers().map(viewOf));
+    return {
+      states,
+      expected: this.#expected(),
+      events: this.#seen.size,
+      ledgers: this.#ledgers(),
     };
   }
 
@@ -151,6 +190,7 @@ export class SyncWorld {
     else if (what < 0.58) this.#commit();
     else if (what < 0.61) replica.open.compact();
     else if (what < 0.62) this.#remove(replica.open.ledger);
+    else if (this.#carrier !== undefined) this.#carrier.stir();
     else this.#deliver(this.#below(30));
   }
 
@@ -230,12 +270,14 @@ export class SyncWorld {
     replica.open = openFolder(files, "ledger", { roster: ROSTER, device: name });
     const { ledger } = replica.open;
     ledger.subscribe((event) => void this.#seen.set(event.hash, event));
+    this.#carrier?.attach(name, ledger);
     for (const link of this.#links) if (link.ends.includes(replica)) this.#connect(link);
   }
 
   /** In order, or because the power goes. */
   #stop(replica: Replica): void {
     if (this.#ledgers().length < 2) return;
+    this.#carrier?.detach(replica.name);
     for (const link of this.#links) if (link.ends.includes(replica)) this.#disconnect(link);
     if (this.#draw() < 0.5) replica.open?.close();
     else replica.files.reboot();
@@ -250,7 +292,7 @@ export class SyncWorld {
   #connect(link: Link): void {
     this.#disconnect(link);
     const [left, right] = link.ends;
-    if (left.open === undefined || right.open === undefined) return;
+    if (left.open === undefined || right.open === undefined || this.#carrier !== undefined) return;
     const [a, b] = this.#channel();
     link.replicators = [
       replicate(left.open.ledger, a, right.name),

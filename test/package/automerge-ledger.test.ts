@@ -1,0 +1,144 @@
+/** What the installed package loads of Automerge, and an application's own copy of it. Reads dist/. */
+import { mkdtempSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { build } from "esbuild";
+import { afterAll, beforeAll, expect, it } from "vitest";
+import manifest from "../../package.json" with { type: "json" };
+import { root } from "../tidy/source.ts";
+import { install, run, tsc } from "./project.ts";
+
+const project = mkdtempSync(join(tmpdir(), "aura-automerge-"));
+afterAll(() => rmSync(project, { recursive: true, force: true }));
+
+/** automerge-repo 2.0 with Automerge 2, where the package has 2.5 with Automerge 3. */
+const OWN = "automerge-repo-2.0";
+
+/** Prints each module of Automerge that is loaded, and each instance of its WebAssembly. */
+const WATCH = `
+  import { createRequire, register } from "node:module";
+  register("./hooks.js", import.meta.url);
+  const { cache } = createRequire(import.meta.url);
+  process.on("exit", () => {
+    for (const path in cache) if (path.includes("/@automerge/")) console.log("loaded", path);
+  });
+  WebAssembly.Instance = new Proxy(WebAssembly.Instance, {
+    construct(target, args) {
+      const instance = new target(...args);
+      if ("automerge_save" in instance.exports) console.log("instance");
+      return instance;
+    },
+  });`;
+const HOOKS = `
+  import { writeSync } from "node:fs";
+  export function load(url, context, next) {
+    if (url.includes("/@automerge/")) writeSync(1, "loaded " + url + "\\n");
+    return next(url, context);
+  }`;
+
+const ACCOUNT = `
+  import * as aura from "aura-choreography/runtime";
+  const device = aura.deviceOf("a", aura.drawDeviceSecrets(aura.systemEntropy));
+  const roster = aura.accountRoster([aura.publicSide(device)]);
+  const time = aura.wallClock({ epochMs: 1000 });
+  const write = (ledger = new aura.MemoryLedger(roster)) =>
+    new aura.DeviceAgent({ device, ledger, time }).offerSealingKey();`;
+
+beforeAll(() => {
+  install(project);
+  symlinkSync(join(root, "node_modules", OWN), join(project, "node_modules", OWN));
+  writeFileSync(join(project, "watch.js"), WATCH);
+  writeFileSync(join(project, "hooks.js"), HOOKS);
+});
+
+function watched(program: string) {
+  writeFileSync(join(project, "program.js"), program);
+  const { stdout, stderr } = run(project, "--import", "./watch.js", "program.js");
+  expect(stderr).toBe("");
+  const lines = stdout.trim().split("\n");
+  return {
+    modules: lines.filter((line) => line.startsWith("loaded ")),
+    instances: lines.filter((line) => line === "instance").length,
+    printed: lines.filter((line) => !/^(?:loaded |instance$)/.test(line)),
+  };
+}
+
+it("loads none of Automerge for its entry points, or for a stored ledger", () => {
+  const entries = Object.keys(manifest.exports).filter(
+    (entry) => !["./package.json", "./relay"].includes(entry),
+  );
+  const program = `${ACCOUNT}
+    ${entries.map((entry) => `import "${manifest.name}${entry.slice(1)}";`).join("\n")}
+    import { openLedger } from "aura-choreography/runtime/node";
+    const first = openLedger("ledger", { roster, device: "a" });
+    await write(first.ledger);
+    first.close();
+    const second = openLedger("ledger", { roster, device: "a" });
+    console.log(second.ledger.size > 0);
+    second.close();`;
+  expect(watched(program)).toEqual({ modules: [], instances: 0, printed: ["true"] });
+});
+
+it.each([
+  ["browser", "aura-choreography/runtime"],
+  ["node", "aura-choreography/runtime"],
+  ["browser", "aura-choreography/automerge"],
+] as const)("bundles none of Automerge for %s with all of %s", async (platform, entry) => {
+  const { metafile } = await build({
+    stdin: { contents: `export * from "${entry}";`, resolveDir: project },
+    bundle: true,
+    write: false,
+    metafile: true,
+    format: "esm",
+    platform,
+  });
+  const files = Object.values(metafile.outputs).flatMap(({ inputs }) => Object.keys(inputs));
+  expect(files.length).toBeGreaterThan(10);
+  expect(files.filter((file) => file.includes("/@automerge/"))).toEqual([]);
+});
+
+it("shares the Automerge of loadAutomerge with the application", () => {
+  const { instances, printed } = watched(`${ACCOUNT}
+    import { loadAutomerge } from "aura-choreography/runtime/node";
+    import * as slim from "@automerge/automerge/slim";
+    loadAutomerge();
+    const ledger = new aura.AutomergeLedger({ roster, device: "a" });
+    await write(ledger);
+    const saved = ledger.saveDocuments().map(({ bytes }) => slim.load(bytes));
+    await import("@automerge/automerge");
+    console.log(saved.flatMap(Object.keys).length === ledger.size);`);
+  expect([instances, printed]).toEqual([1, ["true"]]);
+});
+
+it("replicates with another version of automerge-repo, and loads no Automerge beside it", () => {
+  const { modules, instances, printed } = watched(`${ACCOUNT}
+    import { replicateWith } from "aura-choreography/automerge";
+    import { Repo } from "${OWN}";
+    const [repo, first, second] = [new Repo({}), new aura.MemoryLedger(roster), new aura.MemoryLedger(roster)];
+    const handle = repo.create({ title: "Notes" });
+    const replicator = replicateWith(first, handle);
+    await write(first);
+    replicator.close();
+    handle.change((root) => Object.keys(root).forEach((key) => key === "title" || delete root[key]));
+    const copy = repo.import(await repo.export(handle.url));
+    replicateWith(second, copy).close();
+    console.log(first.size > 0, second.size === first.size, Object.keys(copy.doc()).length - first.size);`);
+  expect([instances, printed]).toEqual([1, ["true true 1"]]);
+  expect(modules.length).toBeGreaterThan(0);
+  expect(modules.filter((line) => !line.includes(`/${OWN}/`))).toEqual([]);
+});
+
+it("accepts the type of a handle of either version", () => {
+  const program = `
+    import { replicateWith } from "aura-choreography/automerge";
+    import type { Ledger } from "aura-choreography/runtime";
+    import type { DocHandle } from "@automerge/automerge-repo";
+    import type { DocHandle as Own } from "${OWN}";
+    interface Notes { title: string }
+    declare const ledger: Ledger;
+    declare const handles: [DocHandle<Notes>, DocHandle<unknown>, Own<Notes>, Own<unknown>];
+    for (const handle of handles) replicateWith(ledger, handle);`;
+  writeFileSync(join(project, "types.ts"), program);
+  const options = ["--noEmit", "--strict", "--skipLibCheck", "--module", "nodenext", "types.ts"];
+  expect(tsc("typescript", project, options)).toBe("");
+});
