@@ -138,7 +138,7 @@ export class AccountDevice {
       });
     }
     keys.forgetPast(onError);
-    startRetention(context);
+    startRetention(context, loadInitiator);
     startHighMarks(context);
     reconciler.add({ kind: "record", due: () => dueShareReports(this.#context) });
 

@@ -9,7 +9,7 @@ import { noteType } from "../../../runtime/ledger/notes.ts";
 import { integer, record } from "../../../runtime/schema.ts";
 import { epochsOf } from "../../../runtime/time/durations.ts";
 import { type AccountContext, onClose, onlineMembers } from "../context.ts";
-import { loadInitiator } from "../operations/load-initiator.ts";
+import type * as expire from "./expire.ts";
 import type { DueWork } from "../reconcile.ts";
 
 const [HOUR, DAY] = [3600, 86_400];
@@ -33,10 +33,10 @@ export function retentionOf({
   return retention === Infinity ? 0 : epochsOf("retention", retention, time, { min: DAY });
 }
 
-export function startRetention(context: AccountContext): void {
+export function startRetention(context: AccountContext, load: () => Promise<typeof expire>): void {
   const { ledger, reconciler, signal } = context;
   if (!(ledger instanceof MemoryLedger)) return;
-  const work = new Retention(context, ledger.history, retentionOf(context));
+  const work = new Retention(context, ledger.history, retentionOf(context), load);
   reconciler.add({ kind: "retention", due: () => work.due() });
   onClose(
     signal,
@@ -51,11 +51,17 @@ class Retention {
   readonly #context: AccountContext;
   readonly #history: History;
   readonly #epochs: number;
+  readonly #load: () => Promise<typeof expire>;
   #nextProposal = 0;
   #cancelTimer = (): void => undefined;
 
-  constructor(context: AccountContext, history: History, epochs: number) {
-    [this.#context, this.#history, this.#epochs] = [context, history, epochs];
+  constructor(
+    context: AccountContext,
+    history: History,
+    epochs: number,
+    load: () => Promise<typeof expire>,
+  ) {
+    [this.#context, this.#history, this.#epochs, this.#load] = [context, history, epochs, load];
     onClose(context.signal, () => this.#cancelTimer());
   }
 
@@ -88,7 +94,7 @@ class Retention {
           subject: manifest.hash,
           waitingFor: [],
           run: async () =>
-            (await loadInitiator()).voteToExpire(this.#context, this.#history, manifest, before),
+            (await this.#load()).voteToExpire(this.#context, this.#history, manifest, before),
         }));
     const online = onlineMembers(this.#context).filter((id) => ids.includes(id));
     if (online.length < quorum || online[0] !== device.id || time.epoch() < this.#nextProposal)
@@ -117,7 +123,7 @@ class Retention {
 
   async #propose(before: number): Promise<void> {
     const { time, reconciler, signal } = this.#context;
-    const { expirableEvents, writeManifest } = await loadInitiator();
+    const { expirableEvents, writeManifest } = await this.#load();
     if (signal.aborted) return;
     const events = expirableEvents(this.#context, this.#history, before);
     // A backlog is worked off at once.
