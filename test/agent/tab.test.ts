@@ -9,8 +9,8 @@ import { startRelay } from "../../agent/relay/server.ts";
 import type { RelayServer } from "../../agent/relay/server.ts";
 import { accepted } from "../../dsl/index.ts";
 import { accountSays, toHex, wallClock } from "../../runtime/index.ts";
-import { serve } from "../../examples/40-tabs/site.ts";
-import type { Site } from "../../examples/40-tabs/site.ts";
+import { serve } from "../site.ts";
+import type { Site } from "../site.ts";
 import { browserTest as it, openBrowser } from "../browser.ts";
 
 const time = wallClock({ epochMs: 500 });

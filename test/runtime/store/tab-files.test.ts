@@ -5,8 +5,8 @@ import { join } from "node:path";
 import type { Browser, BrowserContext, Page } from "playwright-core";
 import { afterAll, afterEach, beforeAll, beforeEach, expect } from "vitest";
 import { nodeFiles } from "../../../runtime/store/node-files.ts";
-import { serve } from "../../../examples/40-tabs/site.ts";
-import type { Site } from "../../../examples/40-tabs/site.ts";
+import { serve } from "../../site.ts";
+import type { Site } from "../../site.ts";
 import { browserTest as it, openBrowser } from "../../browser.ts";
 import { use } from "./use.ts";
 

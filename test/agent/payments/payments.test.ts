@@ -3,11 +3,11 @@ import { mkdtempSync } from "node:fs";
 import { tmpdir } from "node:os";
 import type { Browser, Page } from "playwright-core";
 import { afterAll, beforeAll, expect } from "vitest";
-import { startRelay } from "../../agent/relay/server.ts";
-import type { RelayServer } from "../../agent/relay/server.ts";
-import { serveApp } from "../../examples/40-tabs/app.ts";
-import type { Site } from "../../examples/40-tabs/site.ts";
-import { browserTest as it, openBrowser } from "../browser.ts";
+import { startRelay } from "../../../agent/relay/server.ts";
+import type { RelayServer } from "../../../agent/relay/server.ts";
+import { serve } from "../../site.ts";
+import type { Site } from "../../site.ts";
+import { browserTest as it, openBrowser } from "../../browser.ts";
 
 let relay: RelayServer;
 let site: Site;
@@ -16,7 +16,10 @@ let browser: Browser;
 beforeAll(async () => {
   const folder = mkdtempSync(`${tmpdir()}/tabs-`);
   relay = await startRelay({ host: "127.0.0.1", port: 0, folder });
-  [site, browser] = await Promise.all([serveApp(relay.url), openBrowser()]);
+  site = await serve(["test/agent/payments/tab-page.ts"], {
+    page: "test/agent/payments/page.html",
+  });
+  browser = await openBrowser();
 });
 afterAll(async () => {
   await browser.close();
@@ -38,7 +41,7 @@ it("one asks, two approve, and all three see that it is paid", async () => {
   const context = await browser.newContext({ viewport: { width: 640, height: 620 } });
   context.setDefaultTimeout(50_000);
   const laptop = await context.newPage();
-  await laptop.goto(site.url);
+  await laptop.goto(`${site.url}/?relay=${encodeURIComponent(relay.url)}`);
   const phone = await add(laptop);
   const tablet = await add(laptop);
   await laptop.fill("[name=to]", "the florist");
@@ -50,6 +53,4 @@ it("one asks, two approve, and all three see that it is paid", async () => {
     await page.waitForSelector(".paid:has-text('to the florist')");
     expect(await page.innerText(".paid .state")).toBe("Paid: phone and tablet approved");
   }
-  const picture = process.env["SCREENSHOT"];
-  if (picture !== undefined) await laptop.screenshot({ path: picture, fullPage: true });
 }, 120_000);
