@@ -28,6 +28,8 @@ export const REASONS = [
   "Disconnected",
   "DuplicateDevice",
   "MayHaveStarted",
+  "AlreadyOpen",
+  "TakenOver",
   "Failed",
 ] as const;
 

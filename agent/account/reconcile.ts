@@ -64,6 +64,8 @@ export class Reconciler {
   readonly #followUps: FollowUp[] = [];
   readonly #attempts = new Map<string, Attempts>();
   readonly #changes = new Notifier();
+  /** Calls back whenever `pending` may have changed. */
+  readonly watch: Notifier["watch"] = this.#changes.watch;
   readonly #shown = new Set<() => PendingWork>();
   #isStale = false;
   #isPassing = false;
@@ -96,7 +98,11 @@ export class Reconciler {
   /** Lists a wait that the ledger does not show in `pending`. Returns how to remove it. */
   show(describe: () => PendingWork): () => void {
     this.#shown.add(describe);
-    return () => void this.#shown.delete(describe);
+    this.#changes.notify();
+    return () => {
+      this.#shown.delete(describe);
+      this.#changes.notify();
+    };
   }
 
   /** Schedules a pass. Account events and the start and end of sessions do so by themselves. */

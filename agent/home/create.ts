@@ -3,7 +3,7 @@ import { ProtocolError } from "../../dsl/errors.ts";
 import { DEVICE_ID } from "../../runtime/event/envelope.ts";
 import { accountRoster, makeMember } from "../../runtime/index.ts";
 import type { Device, TimeSource } from "../../runtime/index.ts";
-import type { Disk } from "../../runtime/store/files.ts";
+import type { Disk, DiskAccess } from "../../runtime/store/files.ts";
 import { refuseMissingRecords } from "../disk/damage.ts";
 import { keptDevice, renameDevice } from "../disk/kept-device.ts";
 import type { KeyStore } from "../disk/key-store.ts";
@@ -16,8 +16,10 @@ import { keepsAccount, requireEmpty, saveAccount, storeOf } from "./folder.ts";
 import type { HomeFolder } from "./folder.ts";
 import { loadOnDemand } from "./load.ts";
 import { defaultTime } from "./options.ts";
-import { platformOf } from "./platform.ts";
+import { isBrowser, platformOf } from "./platform.ts";
 import { stampFolder } from "./stamp.ts";
+import { takeTurn } from "./turns.ts";
+import type { Patience } from "./turns.ts";
 
 /**
  * Creates an account with this device as its only member.
@@ -28,16 +30,18 @@ import { stampFolder } from "./stamp.ts";
 export async function createAccount(home: HomeFolder, id: string, relay?: string): Promise<void> {
   const url = relay === undefined ? undefined : readAddress(relay, home);
   requireName(id);
-  await withDisk(home, async (disk, store) => {
-    requireEmpty(store, home);
-    refuseMissingRecords(store, home.folder);
-    const device = await newDevice(home, id, disk, store);
-    const roster = accountRoster([await makeMember(device, 0)]);
-    const place =
-      url === undefined ? undefined : { url, roomKey: device.random(ROOM_KEY_BYTES), left: 0 };
-    saveAccount(store, id, { roster, place });
-    stampFolder(home, disk.files);
-  });
+  await inTurn(home, {}, () =>
+    withDisk(home, async (disk, store) => {
+      requireEmpty(store, home);
+      refuseMissingRecords(store, home.folder);
+      const device = await newDevice(home, id, disk, store);
+      const roster = accountRoster([await makeMember(device, 0)]);
+      const place =
+        url === undefined ? undefined : { url, roomKey: device.random(ROOM_KEY_BYTES), left: 0 };
+      saveAccount(store, id, { roster, place });
+      stampFolder(home, disk.files);
+    }),
+  );
 }
 
 /** The folder and options of `joinAccount`. */
@@ -63,17 +67,19 @@ export async function joinAccount(
   time: TimeSource = defaultTime(),
 ): Promise<void> {
   requireName(id);
-  return (await loadOnDemand()).joinWithCode(home, id, code, time);
+  const join = async (): Promise<void> => (await loadOnDemand()).joinWithCode(home, id, code, time);
+  // A process can use the folder during a join, which may take minutes.
+  return isBrowser() ? inTurn(home, {}, join) : join();
 }
 
-/** Whether the folder has a device to open. Call it before `Home.open`. */
+/** Whether the folder has a device to open. It also answers while the device is open. */
 export function hasAccount(home: HomeFolder): Promise<boolean> {
-  return withDisk(home, async (_, store) => keepsAccount(store));
+  return reading(home, async (_, store) => keepsAccount(store));
 }
 
 /** Whether `Home.open` needs a passphrase for this folder. */
 export function needsPassphrase(home: HomeFolder): Promise<boolean> {
-  return withDisk(
+  return reading(
     home,
     async ({ files }, store) =>
       store.has("device") &&
@@ -83,12 +89,25 @@ export function needsPassphrase(home: HomeFolder): Promise<boolean> {
   );
 }
 
-export async function withDisk<T>(
+function reading<T>(
   home: HomeFolder,
   use: (disk: Disk, store: KeyStore) => Promise<T>,
 ): Promise<T> {
+  return inTurn(home, { grace: 0 }, () => withDisk(home, use, { isReadOnly: true }));
+}
+
+async function inTurn<T>(home: HomeFolder, patience: Patience, work: () => Promise<T>): Promise<T> {
+  const turn = await takeTurn(home, patience);
+  return work().finally(turn.end);
+}
+
+export async function withDisk<T>(
+  home: HomeFolder,
+  use: (disk: Disk, store: KeyStore) => Promise<T>,
+  access: DiskAccess = {},
+): Promise<T> {
   // A failed write is thrown by `settle` and `close`.
-  const disk = await platformOf(home).openDisk(home.folder, () => undefined);
+  const disk = await platformOf(home).openDisk(home.folder, () => undefined, access);
   try {
     return await use(disk, storeOf(home, disk.files));
   } finally {

@@ -1,4 +1,5 @@
 /** The object that an application uses: one device of an account, with its folder and its connections. */
+import { ProtocolError } from "../../dsl/errors.ts";
 import type { GivenParams, Protocol } from "../../dsl/protocol.ts";
 import type { Participants } from "../../dsl/role.ts";
 import type { CountedValues, DerivedKey, DkdRequest, Link } from "../../protocols/index.ts";
@@ -46,7 +47,10 @@ import { defaultTime } from "./options.ts";
 import type { OpenHomeOptions } from "./options.ts";
 import { closeAll } from "./parts.ts";
 import { Starts } from "./starts.ts";
-import { statusOf, subscribe } from "./status.ts";
+import { StatusStore } from "./status-store.ts";
+import { handOver, takenOver } from "./take-over.ts";
+import { requireWanted, takeTurn } from "./turns.ts";
+import type { Turn } from "./turns.ts";
 import type { HomeChange, HomeStatus } from "./status.ts";
 import { hasContacts } from "../parties/contacts/opening.ts";
 import { LazyContacts } from "./lazy-contacts.ts";
@@ -65,14 +69,18 @@ export class Home {
   readonly #handlers: Handlers;
   #invitations: DeviceInvitations | undefined;
   readonly #losses: Losses;
+  readonly #status: StatusStore;
+  readonly #turn: Turn;
   #closing: Promise<void> | undefined;
 
-  private constructor(open: OpenDevice) {
+  private constructor(open: OpenDevice, turn: Turn) {
+    this.#turn = turn;
     this.#open = open;
     this.#starts = new Starts(open);
     this.#contacts = new LazyContacts(open, this.#starts);
     this.#handlers = new Handlers(open, this.#contacts, this.#starts);
     this.#losses = new Losses(open);
+    this.#status = new StatusStore(open, this.#losses);
     watchForks(open);
     watchMembership(open);
   }
@@ -82,16 +90,36 @@ export class Home {
    * backup first catches up; if it cannot, it opens read-only and tells `onError` what it needs.
    *
    * @throws ProtocolError `InvalidInput` for an invalid option; `Storage` if the folder has no device, is damaged, or
-   *   is open in another process
+   *   is open in another tab or process; `Aborted` if `signal` ends the wait, or another tab takes the device over first
    */
   static async open(options: OpenHomeOptions): Promise<Home> {
-    // A browser may be offline by the time it first decrypts.
-    await loadSuite();
-    const open = await OpenDevice.open({ ...options, time: options.time ?? defaultTime() });
-    const home = new Home(open);
-    await home.#contacts.resume().catch(options.onError);
-    await open.ready().then(() => open.untilPublished(), options.onError);
-    return home;
+    const signal = options.ifOpen && options.signal;
+    const turn = await takeTurn(options, { signal });
+    let home: Home | undefined;
+    let refusal: ProtocolError | undefined;
+    let onAsked = (): void => void (refusal = takenOver());
+    try {
+      // A browser may be offline by the time it first decrypts.
+      await loadSuite();
+      // A wait for another tab can be as long as a use.
+      turn.setInUse(options.ifOpen !== undefined);
+      const open = await openWhenFree(options, () => onAsked());
+      turn.setInUse(false);
+      const opened = (home = new Home(open, turn));
+      await opened.#contacts.resume().catch(options.onError);
+      await open.ready().then(() => open.untilPublished(), options.onError);
+      await opened.#status.refresh().catch(() => undefined);
+      requireWanted(signal);
+      if (refusal !== undefined) throw refusal;
+      onAsked = () => void handOver(open, () => opened.close()).catch(options.onError);
+      turn.setInUse(true);
+      return opened;
+    } catch (error) {
+      await (home?.close() ?? turn.end());
+      requireWanted(signal);
+      if (error === refusal && options.ifOpen === "wait") return Home.open(options);
+      throw error;
+    }
   }
 
   /** This device's name in the account. */
@@ -114,18 +142,24 @@ export class Home {
     return this.account.constitution;
   }
 
-  /** Members, keys with their thresholds, recoverability and pending work, as far as this device knows. */
-  status(): Promise<HomeStatus> {
-    return statusOf(this.#open, this.#losses);
-  }
+  /**
+   * Members, keys with their thresholds, recoverability and pending work, as far as this device knows. It returns the
+   * same promise until `snapshot` changes, so React can read `use(useSyncExternalStore(home.subscribe, home.status))`.
+   */
+  status = (): Promise<HomeStatus> => this.#status.promise();
 
   /**
-   * Calls the listener after each change of members, keys, connections, losses, forks or restore state. Returns a
-   * function that unsubscribes.
+   * The latest status, for `useSyncExternalStore(home.subscribe, home.snapshot)`. It is the same object until the status
+   * changes, and stays readable after `close`. It is kept current while a listener is subscribed; otherwise await `status`.
    */
-  subscribe(listener: (change: HomeChange) => void): () => void {
-    return subscribe(this.#open, this.#losses, listener);
-  }
+  snapshot = (): HomeStatus => this.#status.snapshot();
+
+  /**
+   * Calls the listener after each change of members, keys, connections, losses, forks or restore state. Once `status` or
+   * `snapshot` has been called, it also reports each new status. Returns a function that unsubscribes.
+   */
+  subscribe = (listener: (change: HomeChange) => void): (() => void) =>
+    this.#status.subscribe(listener);
 
   /**
    * A signed string with which other accounts invite this device: see `contact`. It grants no access to the account.
@@ -363,7 +397,9 @@ export class Home {
       () => this.#starts.retry(),
       async () => this.#invitations?.close(),
       () => open.close(),
+      this.#turn.end,
     ]);
+    this.#turn.setInUse(false);
     open.beginClosing();
     return this.#closing;
   }
@@ -378,5 +414,24 @@ export class Home {
   async #loadInvitations(): Promise<DeviceInvitations> {
     const code = await loadOnDemand();
     return (this.#invitations ??= new code.DeviceInvitations(this.#open));
+  }
+}
+
+async function openWhenFree(options: OpenHomeOptions, onAsked: () => void): Promise<OpenDevice> {
+  const { ifOpen } = options;
+  if (![undefined, "wait", "take-over"].includes(ifOpen))
+    throw new ProtocolError({
+      code: "InvalidInput",
+      what: "ifOpen is invalid",
+      todo: 'Pass "wait" or "take-over", or leave it out',
+    });
+  for (;;) {
+    try {
+      return await OpenDevice.open({ ...options, time: options.time ?? defaultTime() }, onAsked);
+    } catch (error) {
+      // Another waiting process can be quicker.
+      const isTaken = error instanceof ProtocolError && error.reason === "AlreadyOpen";
+      if (!isTaken || ifOpen === undefined) throw error;
+    }
   }
 }

@@ -7,9 +7,10 @@ import { eraseLeftOver } from "../../runtime/session/journal/erase.ts";
 import { reportOrphan } from "../../runtime/session/journal/orphan.ts";
 import { offerNext } from "../../runtime/session/sealing/one-time-keys.ts";
 import { drive } from "../../runtime/task.ts";
+import { Notifier } from "../../runtime/time/notifier.ts";
 import { waitUntil } from "../../runtime/time/wait-until.ts";
 import { voterIds } from "../account/calls.ts";
-import { AccountDevice } from "../account/device.ts";
+import { AccountDevice, partsOf } from "../account/device.ts";
 import { afterRestoring } from "../account/recovery-set/lost-history.ts";
 import { mayHaveStarted } from "../disk/storage.ts";
 import type { DeviceNetwork } from "../network/network.ts";
@@ -47,6 +48,10 @@ export class OpenDevice {
   wasRestored = false;
   /** Called once, before the next write to the ledger. It may throw to refuse it. */
   beforeNextAppend: (() => void) | undefined;
+  /** Notifies when the account's follow-up work may have changed. */
+  readonly activity: Notifier = new Notifier();
+  /** Notifies of each event, and each step of a session on this device. */
+  readonly steps: Notifier = new Notifier();
   readonly #closing = new AbortController();
   readonly #backlog: AccountBacklog;
   readonly #closers: Closers;
@@ -90,9 +95,11 @@ export class OpenDevice {
     }
     this.account = this.#startAccount();
     closers.unshift(this.ledger.subscribe(() => this.notify(), { session: this.ledger.account }));
+    closers.unshift(this.ledger.subscribe(() => this.steps.notify()));
   }
 
-  static async open(options: HomeOptions): Promise<OpenDevice> {
+  /** @param onAsked called when another tab asks for the device */
+  static async open(options: HomeOptions, onAsked: () => void): Promise<OpenDevice> {
     const closers: Closers = [];
     let open: OpenDevice | undefined;
     const onChange = (): void => {
@@ -106,7 +113,7 @@ export class OpenDevice {
     };
     const isRestoring = (): boolean => open?.catchUp !== undefined;
     try {
-      const storage = await openStorage(options, closers);
+      const storage = await openStorage(options, closers, onAsked);
       const network = await openNetwork({ ...options, onChange, onRefusal }, storage, closers);
       open = new OpenDevice(options, storage, network, closers);
       const backlog = open.#backlog;
@@ -339,11 +346,16 @@ export class OpenDevice {
       onError,
       // Not through the `onError` above: an orphan is reported even after `close`.
       onOrphan: options.onOrphan ?? ((orphan) => void reportOrphan(orphan, options)),
+      observe: (notice) => {
+        this.steps.notify();
+        options.observe?.(notice);
+      },
       backlog: this.#backlog,
       marks: storage.marks,
       connected: () => this.network.connected,
       onRoster: (roster) => void this.adopt(roster).catch(onError),
     });
+    partsOf(account).reconciler.watch(() => this.activity.notify());
     this.#suspend(account);
     return account;
   }

@@ -1,5 +1,5 @@
 /** Code that a page does not need in order to open a device. It is one module because each further one fragments a page's bundle. */
-export { nodeDisk } from "../../runtime/store/node-files.ts";
+export { nodeDisk, untilUnlocked } from "../../runtime/store/node-files.ts";
 export {
   Counters,
   KeyRequests,

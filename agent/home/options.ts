@@ -28,6 +28,18 @@ export interface OpenHomeOptions extends HomeFolder {
    * may be 0. Defaults to `"10s"`. Actions that are still running then are reported as orphans.
    */
   readonly closeTimeout?: number | Duration;
+  /**
+   * What to do if another tab or process has the device open. `"wait"` opens it once that has closed or crashed.
+   * `"take-over"` also asks a tab to close; a process is not asked. By default, `open` fails with the reason `AlreadyOpen`.
+   */
+  readonly ifOpen?: "wait" | "take-over" | undefined;
+  /** With `ifOpen`, cancels the opening. It has no effect once `open` has resolved. */
+  readonly signal?: AbortSignal;
+  /**
+   * Called when another tab takes the device over. The `Home` works until the function has finished, for up to
+   * `closeTimeout`, and then closes itself. Without it, `onError` gets the reason `TakenOver`.
+   */
+  readonly onTakeOver?: (() => Awaitable<void>) | undefined;
   /** Receives the reason when a connection to another device fails or is refused, such as one from a stranger. */
   readonly onRefusal?: (error: unknown) => void;
   /** Accepts direct connections from the other devices. Port 0 picks a free one. */

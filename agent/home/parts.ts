@@ -60,14 +60,18 @@ export interface Storage {
 }
 
 /** @throws ProtocolError `Storage` if the folder has no device, is damaged, or is open in another process */
-export async function openStorage(options: HomeOptions, closers: Closers): Promise<Storage> {
-  const { folder, onError } = options;
+export async function openStorage(
+  options: HomeOptions,
+  closers: Closers,
+  onAsked: () => void,
+): Promise<Storage> {
+  const { folder, onError, ifOpen, signal } = options;
   checkPolicy(options);
   retentionOf(options);
   closeTimeoutMs(options);
   const { openDisk, random } = platformOf(options);
   const url = options.relay === undefined ? undefined : readAddress(options.relay, options);
-  const disk = await openDisk(folder, onError);
+  const disk = await openDisk(folder, onError, { ifOpen, signal, onAsked });
   closers.unshift(disk.close);
   const { files } = disk;
   const store = storeOf(options, files);

@@ -2,7 +2,7 @@
 import type { RandomBytes } from "../../dsl/action.ts";
 import { systemEntropy } from "../../runtime/crypto/system-entropy.ts";
 import { nodeModule } from "../../runtime/node-module.ts";
-import type { Disk } from "../../runtime/store/files.ts";
+import type { Disk, DiskAccess } from "../../runtime/store/files.ts";
 import { openTab } from "../../runtime/store/tab-files.ts";
 import type { TimeSource } from "../../runtime/time/time-source.ts";
 import { wallClock } from "../../runtime/time/wall-clock.ts";
@@ -49,9 +49,21 @@ export function platformOf(options: PlatformOptions): Platform {
  * @param onError called when writing has stopped
  * @throws ProtocolError `Storage` if the browser has the database open already, or stores nothing
  */
-async function openDisk(folder: string, onError: (error: unknown) => void): Promise<Disk> {
-  if (nodeModule("node:fs") === undefined) return openTab(folder, onError);
-  return (await loadNodeParts()).nodeDisk(folder);
+async function openDisk(
+  folder: string,
+  onError: (error: unknown) => void,
+  access: DiskAccess,
+): Promise<Disk> {
+  if (isBrowser()) return openTab(folder, onError, access);
+  const { nodeDisk, untilUnlocked } = await loadNodeParts();
+  const disk = nodeDisk(folder);
+  if (access.ifOpen !== undefined)
+    await untilUnlocked(`${folder}/ledger`, wallClock({ epochMs: 1 }), access.signal);
+  return disk;
+}
+
+export function isBrowser(): boolean {
+  return nodeModule("node:fs") === undefined;
 }
 
 function changeTime(path: string): string {

@@ -1,7 +1,5 @@
-/** The state of a device for a user interface, and notifications when it changes. */
+/** The state of a device for a user interface. */
 import { present } from "../../dsl/present.ts";
-import { equalBytes } from "../../runtime/crypto/hash.ts";
-import { encode } from "../../runtime/value/cbor.ts";
 import { formatOf } from "../../runtime/ledger/format-support.ts";
 import type { GroupKey, Member } from "../../runtime/index.ts";
 import type { AccountStatus } from "../account/status.ts";
@@ -46,10 +44,10 @@ export type HomeChange =
   | { readonly kind: "connections"; readonly connected: readonly string[] }
   | { readonly kind: "losses"; readonly losses: readonly LossStatus[] }
   | { readonly kind: "forks"; readonly forks: readonly AccountFork[] }
-  | { readonly kind: "restoring"; readonly restoring: RestoreNeed | undefined };
+  | { readonly kind: "restoring"; readonly restoring: RestoreNeed | undefined }
+  | { readonly kind: "status"; readonly status: HomeStatus };
 
-export async function statusOf(open: OpenDevice, losses: Losses): Promise<HomeStatus> {
-  const status = await open.account.status();
+export function statusOf(open: OpenDevice, losses: Losses, status: AccountStatus): HomeStatus {
   const { ledger, device, network, relay, catchUp } = open;
   const { members, quorum } = ledger.state.constitution;
   const online = new Set([device.id, ...network.connected]);
@@ -70,12 +68,8 @@ export async function statusOf(open: OpenDevice, losses: Losses): Promise<HomeSt
   };
 }
 
-export function subscribe(
-  open: OpenDevice,
-  losses: Losses,
-  listener: (change: HomeChange) => void,
-): () => void {
-  const current = (): readonly HomeChange[] => [
+export function changesOf(open: OpenDevice, losses: Losses): readonly HomeChange[] {
+  return [
     { kind: "members", members: open.ledger.state.constitution.members },
     { kind: "keys", keys: open.ledger.state.constitution.keys },
     { kind: "connections", connected: open.network.connected.toSorted() },
@@ -83,17 +77,4 @@ export function subscribe(
     { kind: "forks", forks: forksIn(open.ledger) },
     { kind: "restoring", restoring: open.catchUp?.need },
   ];
-  const seen = new Map(current().map((change) => [change.kind, encode(present(change))]));
-  const unwatch = open.watch(() => {
-    for (const change of open.isClosed ? [] : current()) {
-      const [before, now] = [seen.get(change.kind), encode(present(change))];
-      if (before === undefined || equalBytes(before, now)) continue;
-      seen.set(change.kind, now);
-      open.reporting(() => listener(change));
-    }
-  });
-  return () => {
-    seen.clear();
-    unwatch();
-  };
 }

@@ -95,3 +95,14 @@ function writeAside(files: FileAccess, folder: string, name: string, bytes: Uint
 
 /** Ends the names of files that were not finished. */
 export const TEMPORARY = ".tmp";
+
+/** How to open a disk that somebody else may have open. */
+export interface DiskAccess {
+  /** Takes no lock, and stores no change in a browser. */
+  readonly isReadOnly?: boolean;
+  readonly ifOpen?: "wait" | "take-over" | undefined;
+  /** Ends the wait. */
+  readonly signal?: AbortSignal | undefined;
+  /** Called when another tab asks for the disk. */
+  readonly onAsked?: () => void;
+}

@@ -123,6 +123,7 @@ function holderHasItOpen(folder: string, file: number): boolean {
 function ledgerInUse(holder: string, folder: string): ProtocolError {
   return new ProtocolError({
     code: "Storage",
+    reason: "AlreadyOpen",
     what: `${holder} has the ledger in ${folder} open`,
     todo: "close it there or end that process, or open another folder; deleting files does not help",
   });

@@ -1,5 +1,7 @@
 /** Node's file system with its folder lock, which a page never needs. */
 import { ProtocolError } from "../../dsl/errors.ts";
+import type { TimeSource } from "../time/time-source.ts";
+import { waitUntil } from "../time/wait-until.ts";
 import { atOnce } from "./files.ts";
 import type { Disk, Files } from "./files.ts";
 import { lockFolder } from "./folder-lock.ts";
@@ -19,6 +21,31 @@ export function nodeDisk(folder: string): Disk {
     });
   const settle = async (): Promise<void> => undefined;
   return { files: nodeFiles, afterWriting: atOnce, settle, close: settle };
+}
+
+/** The operating system does not announce that a lock is free. In milliseconds. */
+const RETRY = 250;
+
+/**
+ * Waits until no process has the folder's lock. Any other failure is left to the attempt to open it.
+ *
+ * @throws the signal's reason
+ */
+export async function untilUnlocked(
+  folder: string,
+  time: TimeSource,
+  signal: AbortSignal | undefined,
+): Promise<void> {
+  for (;;) {
+    signal?.throwIfAborted();
+    try {
+      return lockFolder(folder)();
+    } catch (error) {
+      if (!(error instanceof ProtocolError) || error.reason !== "AlreadyOpen") return;
+    }
+    const deadline = { time, epoch: time.epoch() + RETRY };
+    await waitUntil(() => false, { watch: () => () => undefined, deadline, signal });
+  }
 }
 
 /**

@@ -15,23 +15,6 @@ export type FileChange = (parts: IDBObjectStore) => void;
 const PARTS = "parts";
 const kept = list(record<FilePart>({ path: text(), number: integer(), bytes: bytes() }));
 
-/** Until the function that it returns is called, or the tab is closed. */
-export function lock(name: string): Promise<() => Promise<void>> {
-  if (!isSecureContext) throw unkept("the page is not on https or localhost");
-  return new Promise((resolve, reject) => {
-    const held: Promise<unknown> = navigator.locks.request(name, { ifAvailable: true }, (got) => {
-      if (got === null) throw unkept("another tab has this device open");
-      return new Promise<void>((release) => {
-        resolve(async () => {
-          release();
-          await held;
-        });
-      });
-    });
-    held.catch(reject);
-  });
-}
-
 export function openDatabase(name: string): Promise<IDBDatabase> {
   const opening = indexedDB.open(name, 1);
   opening.addEventListener("upgradeneeded", () =>
@@ -74,7 +57,7 @@ export function unkept(cause: unknown): ProtocolError {
   return new ProtocolError({
     code: "Storage",
     what: `this tab cannot store a device (${why})`,
-    todo: "Use one tab, over https, and allow site data",
+    todo: "Serve the page over https, and allow site data",
     cause,
   });
 }

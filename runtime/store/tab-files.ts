@@ -3,9 +3,10 @@
  * what it does: see `WriteBehind`.
  */
 import { concatBytes } from "../crypto/hash.ts";
-import type { Disk, Files } from "./files.ts";
-import { lock, openDatabase, readParts, unkept, write } from "./tab-database.ts";
+import type { Disk, DiskAccess, Files } from "./files.ts";
+import { openDatabase, readParts, unkept, write } from "./tab-database.ts";
 import type { FileChange, FilePart } from "./tab-database.ts";
+import { lock } from "./tab-lock.ts";
 import { WriteBehind } from "./write-behind.ts";
 
 /**
@@ -14,24 +15,32 @@ import { WriteBehind } from "./write-behind.ts";
  * @param onError hears when the browser does not write any more
  * @throws ProtocolError `Storage` where another tab has it open, or the browser keeps nothing for this page
  */
-export async function openTab(name: string, onError: (error: unknown) => void): Promise<Disk> {
-  const unlock = await lock(`aura/${name}`);
+export async function openTab(
+  name: string,
+  onError: (error: unknown) => void,
+  access: DiskAccess = {},
+): Promise<Disk> {
+  if (!isSecureContext) throw unkept("the page is not on https or localhost");
+  const unlock = access.isReadOnly === true ? undefined : await lock(`aura/${name}`, access);
   try {
     const database = await openDatabase(`aura/${name}`);
     const writing = new WriteBehind<FileChange>((changes) => write(database, changes), onError);
-    const files = new TabFiles(await readParts(database), (change) => writing.add(change));
+    const files = new TabFiles(
+      await readParts(database),
+      (change) => unlock && writing.add(change),
+    );
     const settle = (): Promise<void> => writing.settle();
     const close = async (): Promise<void> => {
       try {
         await settle();
       } finally {
         database.close();
-        await unlock();
+        await unlock?.();
       }
     };
     return { files, afterWriting: (send) => writing.after(send), settle, close };
   } catch (error) {
-    await unlock();
+    await unlock?.();
     throw unkept(error);
   }
 }

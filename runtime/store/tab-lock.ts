@@ -1,0 +1,65 @@
+/**
+ * Gives a database to one tab at a time, with two Web Locks. Only the holder of the first writes, and it is never stolen.
+ * Tabs queue for it behind the second, and stealing that one asks its holder to close.
+ */
+import { ProtocolError } from "../../dsl/errors.ts";
+import type { DiskAccess } from "./files.ts";
+import { unkept } from "./tab-database.ts";
+
+type Unlock = () => Promise<void>;
+
+/** The names that this page has, so that an error does not blame another tab. */
+const heldHere = new Set<string>();
+
+/** Holds the name until the function that it returns is called, or the tab is closed. */
+export async function lock(name: string, access: DiskAccess): Promise<Unlock> {
+  const { ifOpen, signal, onAsked } = access;
+  const waiting = ifOpen === undefined ? { ifAvailable: true } : signal ? { signal } : {};
+  const place = ifOpen === "take-over" ? { steal: true } : waiting;
+  const leaveQueue = await request(name, `queue/${name}`, place, onAsked);
+  try {
+    const unlock = await request(name, name, waiting);
+    heldHere.add(name);
+    return async () => {
+      heldHere.delete(name);
+      await unlock();
+      await leaveQueue();
+    };
+  } catch (error) {
+    await leaveQueue();
+    throw error;
+  }
+}
+
+function request(
+  name: string,
+  key: string,
+  options: LockOptions,
+  onStolen?: () => void,
+): Promise<Unlock> {
+  return new Promise((resolve, reject) => {
+    let onFailure = (error: unknown): void => reject(unkept(error));
+    const held: Promise<unknown> = navigator.locks
+      .request(key, options, (granted) => {
+        if (granted === null) throw alreadyOpen(name);
+        onFailure = () => onStolen?.();
+        return new Promise<void>((release) => {
+          resolve(async () => {
+            release();
+            await held;
+          });
+        });
+      })
+      .catch((error: unknown) => onFailure(error));
+  });
+}
+
+function alreadyOpen(name: string): ProtocolError {
+  const holder = heldHere.has(name) ? "this page" : "another tab";
+  return new ProtocolError({
+    code: "Storage",
+    reason: "AlreadyOpen",
+    what: `this tab cannot store a device (${holder} has this device open)`,
+    todo: 'Close it there, or pass ifOpen: "wait" or "take-over" to Home.open',
+  });
+}
