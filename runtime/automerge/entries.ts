@@ -4,6 +4,7 @@
  */
 
 import { sha256Hex } from "../crypto/hash.ts";
+import { EVENT_LIMITS } from "../event/envelope.ts";
 
 export interface Entry {
   readonly key: string;
@@ -22,8 +23,8 @@ export interface DecodedChange {
 /** Begins the key of the list of a closed session's events. An event's key is its hash alone. */
 export const CLOSED = "closed/";
 
-/** Above the largest event and the largest list of a closed session. Longer values are not hashed. */
-const MAX_ENTRY_BYTES = 1024 * 1024;
+/** Above the longest list that a replica sends. */
+const MAX_LIST_BYTES = 512 * 1024;
 
 const KEY = /^(?:closed\/)?[0-9a-f]{64}$/;
 
@@ -37,16 +38,29 @@ export function isEntryKey(key: unknown): key is string {
 
 /** `undefined` unless the value is the bytes that the key names. */
 export function entryOf(key: string, value: unknown): Entry | undefined {
-  // Automerge's decoder gives bytes as an array of numbers.
-  const isList = value instanceof Uint8Array || Array.isArray(value);
-  if (!isList || value.length > MAX_ENTRY_BYTES || !isEntryKey(key)) return undefined;
-  const bytes = new Uint8Array(value);
-  return key.endsWith(sha256Hex(bytes)) ? { key, bytes } : undefined;
+  if (!(value instanceof Uint8Array) || !fits(key, value)) return undefined;
+  return key.endsWith(sha256Hex(value)) ? { key, bytes: new Uint8Array(value) } : undefined;
 }
 
-export function entriesOf({ ops }: DecodedChange): readonly Entry[] {
-  return ops.flatMap(({ obj, key = "", value }) =>
-    HOME.test(obj) ? (entryOf(key, value) ?? []) : [],
+/** The entries of a change. None if Automerge cannot decode it, as when it holds an integer above 2^53. */
+export function entriesOf(decode: () => DecodedChange | null | undefined): readonly Entry[] {
+  let ops: DecodedChange["ops"];
+  try {
+    ops = decode()?.ops ?? [];
+  } catch {
+    return [];
+  }
+  return ops.flatMap(({ obj, key = "", value }) => {
+    // Automerge's decoder gives bytes, and nothing else, as an array of numbers.
+    const bytes = Array.isArray(value) && fits(key, value) ? new Uint8Array(value) : value;
+    return HOME.test(obj) ? (entryOf(key, bytes) ?? []) : [];
+  });
+}
+
+/** Longer values are not even hashed. */
+function fits(key: string, { length }: { readonly length: number }): boolean {
+  return (
+    isEntryKey(key) && length <= (key.startsWith(CLOSED) ? MAX_LIST_BYTES : EVENT_LIMITS.maxBytes)
   );
 }
 

@@ -7,7 +7,7 @@ import { type Library, automerge } from "./library.ts";
 /**
  * The events that were ever put into a saved document, or that one change puts.
  *
- * @returns `undefined` if Automerge refuses the bytes, or cannot be loaded
+ * @returns `undefined` if Automerge refuses the document, or cannot be loaded
  */
 export function eventsInChunk(
   chunk: Uint8Array,
@@ -17,7 +17,7 @@ export function eventsInChunk(
   if (library === undefined) return undefined;
   try {
     return (isDocument ? changesOf(library, chunk) : [chunk])
-      .flatMap((change) => entriesOf(library.decodeChange(change)))
+      .flatMap((change) => entriesOf(() => library.decodeChange(change)))
       .flatMap(({ key, bytes }) => (key.startsWith(CLOSED) ? [] : [bytes]));
   } catch {
     return undefined;

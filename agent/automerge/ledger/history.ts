@@ -34,8 +34,8 @@ export class DocumentHistory {
     for (const change of changes) {
       if (change.length > MAX_CHANGE_BYTES) continue;
       if (latin1.decode(change).match(KEYS)?.some(isWanted) !== true) continue;
-      const decoded = backend.getDecodedChangeByHash(sha256Hex(change.subarray(UNHASHED_BYTES)));
-      if (decoded) yield* entriesOf(decoded);
+      const hash = sha256Hex(change.subarray(UNHASHED_BYTES));
+      yield* entriesOf(() => backend.getDecodedChangeByHash(hash));
     }
   }
 }

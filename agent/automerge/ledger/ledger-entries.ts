@@ -82,23 +82,26 @@ export class LedgerEntries {
     });
   }
 
-  /** @throws ProtocolError `Storage` if the ledger cannot store them */
-  take(entries: readonly Entry[]): void {
+  /**
+   * @returns the sessions whose lists the ledger has accepted
+   * @throws ProtocolError `Storage` if the ledger cannot store the events
+   */
+  take(entries: readonly Entry[]): readonly string[] {
     const events = entries.flatMap(({ key, bytes }) => (key.startsWith(CLOSED) ? [] : [bytes]));
     if (this.#memory !== undefined) this.#memory.receive(events, []);
     else for (const bytes of events) this.#ledger.append(bytes);
-    for (const entry of entries) if (entry.key.startsWith(CLOSED)) this.#learn(entry);
+    return entries.flatMap(({ key, bytes }) => (key.startsWith(CLOSED) ? this.#learn(bytes) : []));
   }
 
   noteUnstored(detail: string): void {
     this.#memory?.refuse("NotStored", detail);
   }
 
-  #learn({ bytes }: Entry): void {
+  #learn(bytes: Uint8Array): readonly string[] {
     const reading = readFrame(bytes);
-    if (!reading.ok || reading.frame.kind !== "closed") return;
+    if (!reading.ok || reading.frame.kind !== "closed") return [];
     const { session, leaves } = reading.frame;
-    this.#ledger.learnClosed({ session, leaves: unpackLeaves(leaves) });
+    return this.#ledger.learnClosed({ session, leaves: unpackLeaves(leaves) }) ? [session] : [];
   }
 
   #sessions(): readonly string[] {

@@ -2,7 +2,6 @@
 
 import { ProtocolError } from "../../../dsl/errors.ts";
 import {
-  CLOSED,
   type Entry,
   entryOf,
   isEntryKey,
@@ -211,7 +210,7 @@ class DocumentReplicator {
     const all = [...this.#incoming.values()].sort((a, b) => a.key.length - b.key.length);
     for (const entries of inBatches(all)) {
       try {
-        this.#ledger.take(entries);
+        for (const session of this.#ledger.take(entries)) this.#sessions.add(session);
       } catch (error) {
         if (!(error instanceof ProtocolError) || error.code !== "Storage") throw error;
         this.#ledger.noteUnstored(error.message);
@@ -220,7 +219,6 @@ class DocumentReplicator {
       }
       for (const { key } of entries) {
         this.#incoming.delete(key);
-        this.#mayHaveClosed ||= key.startsWith(CLOSED);
         this.#hasRefused ||= this.#ledger.find(key) === undefined;
       }
     }

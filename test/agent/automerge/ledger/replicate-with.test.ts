@@ -8,7 +8,7 @@ import { sha256Hex } from "../../../../runtime/crypto/hash.ts";
 import type { SignedEvent } from "../../../../runtime/event/envelope.ts";
 import type { Ledger } from "../../../../runtime/ledger/ledger.ts";
 import { MemoryLedger } from "../../../../runtime/ledger/memory.ts";
-import { documentOf } from "../../../../runtime/sync/document.ts";
+import { documentOf, readDocument } from "../../../../runtime/sync/document.ts";
 import { virtualClock } from "../../../../runtime/time/virtual-clock.ts";
 import * as account from "../../../runtime/account/fixtures.ts";
 import { sessionOf, story } from "../../../runtime/ledger/compaction-fixtures.ts";
@@ -112,7 +112,8 @@ describe("a ledger and a document", () => {
 
 describe("a hostile peer", () => {
   const forged = eventOf({ nonce: 7 }, "mallory");
-  const values = [two.bytes, "text", 7, null, { a: 1 }, [1, 2], new Uint8Array(2_000_000)];
+  const lists = [[{ toString: 1, valueOf: 1 }], [...one.bytes]];
+  const values = [two.bytes, "text", 7, null, { a: 1 }, new Uint8Array(2_000_000), ...lists];
 
   test("adds nothing with forged, misfiled, mistyped or huge entries", async () => {
     const { handle, ledger } = replica();
@@ -144,6 +145,15 @@ describe("a hostile peer", () => {
     expect(replica(copyOf(hostile)).ledger.size).toBe(3);
     await sync(reader.handle, hostile);
     expect([reader.ledger.size, reader.handle.doc()]).toEqual([3, rootOf([one, two, three])]);
+  });
+
+  test("stops no reader with a change that Automerge applies and cannot decode", async () => {
+    const { handle, ledger } = replica();
+    handle.change((root) => void (root[one.hash] = 2n ** 63n));
+    put(handle, [two]);
+    await settled();
+    expect(ledger.size).toBe(1);
+    expect(readDocument(Automerge.save(handle.doc()))).toEqual({ events: [two.bytes], damaged: 0 });
   });
 
   test("causes one repair in an epoch, however often it deletes", async () => {
