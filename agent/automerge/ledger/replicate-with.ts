@@ -134,9 +134,9 @@ class DocumentReplicator {
   #queue(): void {
     if (this.#isQueued) return;
     this.#isQueued = true;
-    queueMicrotask(() => {
+    void Promise.resolve().then(() => {
       this.#isQueued = false;
-      this.#step();
+      return this.#step();
     });
   }
 
