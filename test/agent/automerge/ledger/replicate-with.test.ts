@@ -6,6 +6,12 @@ import { describe, expect, test, vi } from "vitest";
 import { replicateWith } from "../../../../agent/automerge/index.ts";
 import { sha256Hex } from "../../../../runtime/crypto/hash.ts";
 import type { SignedEvent } from "../../../../runtime/event/envelope.ts";
+import {
+  expirable,
+  expiryVote,
+  manifestFor,
+} from "../../../../runtime/ledger/archive/expirable.ts";
+import { MANIFEST } from "../../../../runtime/ledger/archive/expiry.ts";
 import type { Ledger } from "../../../../runtime/ledger/ledger.ts";
 import { MemoryLedger } from "../../../../runtime/ledger/memory.ts";
 import { documentOf, readDocument } from "../../../../runtime/sync/document.ts";
@@ -14,6 +20,7 @@ import * as account from "../../../runtime/account/fixtures.ts";
 import { sessionOf, story } from "../../../runtime/ledger/compaction-fixtures.ts";
 import { ROSTER, emptyLedger, eventOf, failure } from "../../../runtime/ledger/fixtures.ts";
 import { reasonsOf } from "../../../runtime/ledger/fixtures.ts";
+import { Workload, bob, policy, summary } from "../../../runtime/store/workload.ts";
 import { type Handle, type Root, changesIn, copyOf, empty, filled } from "./fixtures.ts";
 import { newHandle, put, rootOf, settled, sync } from "./fixtures.ts";
 
@@ -231,6 +238,21 @@ describe("a ledger", () => {
     replica(handle, ledger);
     const shown = closed.filter(({ hash }) => hash in handle.doc());
     expect([shown, ledger.size, time.next()]).toEqual([kept, kept.length, undefined]);
+  });
+
+  test("agrees on expired events with a new peer, and does not write them again", async () => {
+    const workload = new Workload().run(8);
+    const { handle, ledger, time } = replica(newHandle(), workload.ledger);
+    const old = expirable(ledger.history, 5, policy);
+    const manifest = { session: "ab".repeat(32), type: MANIFEST, payload: manifestFor(old) };
+    workload.vote("CommitSnapshot", expiryVote(workload.write(bob, { ...manifest, iteration: 5 })));
+    empty(handle);
+    const peer = replica(newHandle(), new MemoryLedger(ledger.state.roster));
+    for (let round = 0; round < 3; round += 1) await sync(handle, peer.handle);
+    expect(old.filter(({ hash }) => ledger.hasExpired(hash))).not.toEqual([]);
+    expect(old.filter(({ hash }) => hash in handle.doc())).toEqual([]);
+    expect(summary(peer.ledger)).toEqual(summary(ledger));
+    expect([time.next(), peer.time.next()]).toEqual([undefined, undefined]);
   });
 
   test("tells a peer with late events what a closed session had", async () => {
