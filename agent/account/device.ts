@@ -56,16 +56,19 @@ import type {
 } from "./options.ts";
 import { checkPolicy } from "./policy.ts";
 import { Reconciler } from "./reconcile.ts";
+import type { DataKeys } from "./secrets/data-keys.ts";
 import { statusOf } from "./status.ts";
 import type { AccountStatus } from "./status.ts";
 import { retentionOf, startRetention } from "./history/retention.ts";
 import { dueShareReports } from "./key-change/missing-shares.ts";
 import { startHighMarks } from "./recovery-set/lost-history.ts";
 
-const contexts = new WeakMap<AccountDevice, KeyContext>();
+type Parts = KeyContext & { readonly dataKeys: DataKeys };
+
+const contexts = new WeakMap<AccountDevice, Parts>();
 
 /** The device's parts, for `Home`. The package does not export it. */
-export function partsOf(account: AccountDevice): KeyContext {
+export function partsOf(account: AccountDevice): Parts {
   const context = contexts.get(account);
   if (context === undefined) throw new TypeError("the account device is not constructed yet");
   return context;
@@ -119,8 +122,8 @@ export class AccountDevice {
     this.#locks = new Locks(context, loadInitiator);
     this.#locks.respond();
     this.#context = keyContext(context, this.#locks);
-    contexts.set(this, this.#context);
     const rewrap = new Rewrap(this.#context);
+    contexts.set(this, { ...this.#context, dataKeys: rewrap.keys });
     this.#rewrap = rewrap;
     rewrap.start();
     this.#encryption = new Encryption(context, rewrap, "application");

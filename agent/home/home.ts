@@ -34,12 +34,13 @@ import type {
 } from "../account/options.ts";
 import type { DeviceInvitation } from "../network/invitation.ts";
 import type { DeviceNetwork } from "../network/network.ts";
+import { postFences } from "./document-fences.ts";
 import { closeTimeoutMs, drainEffects } from "./drain.ts";
 import { requireAdoptable, watchForks } from "./forks.ts";
 import { Handlers } from "./handlers.ts";
 import type { Handler } from "./handlers.ts";
 import type { DeviceInvitations, DeviceRecovery, InviteOptions } from "./invitations.ts";
-import { OpenDevice } from "./lifecycle.ts";
+import { OpenDevice, openDevices } from "./lifecycle.ts";
 import { Losses } from "./lost.ts";
 import type { LostOptions } from "./lost.ts";
 import { loadOnDemand } from "./load.ts";
@@ -83,6 +84,8 @@ export class Home {
     this.#status = new StatusStore(open, this.#losses);
     watchForks(open);
     watchMembership(open);
+    postFences(open);
+    openDevices.set(this, open);
   }
 
   /**

@@ -30,6 +30,9 @@ const CATCH_UP_WAIT = 20;
 /** Epochs after opening in which the first connection to the relay is expected. */
 const CONNECT_WAIT = 3;
 
+/** By `Home`, for `aura-choreography/automerge`. */
+export const openDevices: WeakMap<object, OpenDevice> = new WeakMap();
+
 export class OpenDevice {
   readonly options: HomeOptions;
   readonly storage: Storage;
@@ -356,6 +359,7 @@ export class OpenDevice {
       onRoster: (roster) => void this.adopt(roster).catch(onError),
     });
     partsOf(account).reconciler.watch(() => this.activity.notify());
+    partsOf(account).dataKeys.onAdd = () => this.notify();
     this.#suspend(account);
     return account;
   }

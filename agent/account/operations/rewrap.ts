@@ -17,8 +17,8 @@ const ROTATION_DELAY = 3;
 const SETTLE_WAIT = 10;
 
 export class Rewrap {
+  readonly keys: DataKeys;
   readonly #context: KeyContext;
-  readonly #keys: DataKeys;
   readonly #escrow: EscrowSteps;
   readonly #inTurn = oneByOne();
   /** Hashes of the wrapped keys that this device has tried to open. */
@@ -28,8 +28,8 @@ export class Rewrap {
 
   constructor(context: KeyContext) {
     this.#context = context;
-    this.#keys = new DataKeys(context);
-    this.#escrow = new EscrowSteps(context, this.#keys);
+    this.keys = new DataKeys(context);
+    this.#escrow = new EscrowSteps(context, this.keys);
   }
 
   start(): void {
@@ -43,11 +43,11 @@ export class Rewrap {
   async currentKey(): Promise<DataKey> {
     return this.#inTurn(async () => {
       await this.#catchUp();
-      const current = await this.#keys.current();
+      const current = await this.keys.current();
       if (current !== undefined) return current;
       const suspension = this.#context.suspension();
       if (suspension !== undefined) throw suspension;
-      const made = await this.#keys.generate();
+      const made = await this.keys.generate();
       await this.#catchUp();
       return made;
     });
@@ -62,17 +62,17 @@ export class Rewrap {
     const { reconciler, recoverySet, ledger, device, time } = context;
     if (guardiansOf(ledger).length === 0 || ledger.state.member(device.id) === undefined) return;
     const isSettled = async (): Promise<boolean> =>
-      this.#keys.currentIds().length > 0 && (await this.isEscrowed()) && recoverySet.isDelivered();
+      this.keys.currentIds().length > 0 && (await this.isEscrowed()) && recoverySet.isDelivered();
     await reconciler.until(isSettled, { deadline: time.epoch() + SETTLE_WAIT });
   }
 
   /** Whether each data key of this device is in escrow. */
   async isEscrowed(): Promise<boolean> {
-    return this.#escrow.deposits(await this.#keys.all()).length === 0;
+    return this.#escrow.deposits(await this.keys.all()).length === 0;
   }
 
   async find(id: string): Promise<DataKey | undefined> {
-    return (await this.#keys.all()).find((key) => key.id === id);
+    return (await this.keys.all()).find((key) => key.id === id);
   }
 
   /** The other devices for which the ledger has this key. */
@@ -93,7 +93,7 @@ export class Rewrap {
     };
     if ((await this.#nextStep()) !== undefined)
       add("data keys", () => this.#inTurn(() => this.#catchUp()));
-    else if (this.#keys.currentIds().length === 0) add("new data key", () => this.#rotate());
+    else if (this.keys.currentIds().length === 0) add("new data key", () => this.#rotate());
     const recipients = recipientKeys(this.#context);
     const waitingFor = voters.filter((id) => !recipients.has(id));
     return waitingFor.length === 0 ? work : [...work, { subject: "recipient keys", waitingFor }];
@@ -104,7 +104,7 @@ export class Rewrap {
     const recipients = recipientKeys(this.#context);
     const first = onlineMembers(this.#context).find((id) => recipients.has(id));
     const delay = first === this.#context.device.id ? 0 : ROTATION_DELAY;
-    const isRotated = (): boolean => this.#keys.currentIds().length > 0;
+    const isRotated = (): boolean => this.keys.currentIds().length > 0;
     if (!(await new Call(this.#context, "key rotation").waitFor(isRotated, delay)))
       await this.currentKey();
   }
@@ -116,7 +116,7 @@ export class Rewrap {
 
   async #nextStep(): Promise<Step | undefined> {
     const context = this.#context;
-    const keys = await this.#keys.all();
+    const keys = await this.keys.all();
     if (context.signal.aborted || !voterIds(context).includes(context.device.id)) return undefined;
     if (!recipientKeys(context).has(context.device.id)) return () => publishRecipientKey(context);
     return (
@@ -135,7 +135,7 @@ export class Rewrap {
         ({ id, to, hash }) => to === context.device.id && !held.has(id) && !this.#opened.has(hash),
       )
       .map(({ id, sealed, hash }) => async () => {
-        await this.#keys.add(id, await unseal(context, id, sealed));
+        await this.keys.add(id, await unseal(context, id, sealed));
         this.#opened.add(hash);
       });
   }

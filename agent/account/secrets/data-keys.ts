@@ -23,6 +23,8 @@ const damaged = {
 
 /** Changes must not overlap: `Rewrap` makes them one at a time. */
 export class DataKeys {
+  /** Called when a key has been stored. */
+  onAdd: (() => void) | undefined;
   readonly #context: AccountContext;
   #keys: readonly DataKey[] | undefined;
 
@@ -69,6 +71,7 @@ export class DataKeys {
       encode({ version: 2, keys: keys.map((own) => own.key) }),
     );
     this.#keys = keys;
+    this.onAdd?.();
   }
 
   #generation(): string {
