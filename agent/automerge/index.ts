@@ -3,6 +3,10 @@
  * the library, so nothing here imports `@automerge/*` except for types.
  */
 
+export { documents } from "./documents/adapter.ts";
+export type { DocumentsAdapter } from "./documents/adapter.ts";
+export { encryptedStorage } from "./documents/encrypted-storage.ts";
+export type { DocumentsStatus } from "./documents/status.ts";
 export type { LedgerHandle } from "./ledger/handle.ts";
 export { replicateWith } from "./ledger/replicate-with.ts";
 export type { ReplicateWithOptions } from "./ledger/replicate-with.ts";

@@ -1,0 +1,238 @@
+/** The documents of one open `Home`. It connects the library with the relay's logs and with each `Repo`. */
+import { ProtocolError } from "../../../dsl/errors.ts";
+import { Notifier } from "../../../runtime/time/notifier.ts";
+import { waitUntil } from "../../../runtime/time/wait-until.ts";
+import { encode } from "../../../runtime/value/cbor.ts";
+import { equalBytes } from "../../../runtime/crypto/hash.ts";
+import type { OpenDevice } from "../../home/lifecycle.ts";
+import { Alarm } from "./alarm.ts";
+import { DocumentJournal } from "./journal.ts";
+import { KeyRing } from "./key-ring.ts";
+import { DocumentLibrary } from "./library.ts";
+import { DocumentLogs } from "./logs.ts";
+import { obstacleOf } from "./obstacles.ts";
+import type { Obstacle } from "./obstacles.ts";
+import { TOMBSTONE } from "./part.ts";
+import { Presence } from "./presence.ts";
+import { RepoPeer } from "./repo-peer.ts";
+import type { EphemeralMessage, RepoPort } from "./repo-peer.ts";
+import { nextStatus } from "./status.ts";
+import type { DocumentsStatus } from "./status.ts";
+import type { SyncMessage } from "./sync-message.ts";
+import { Uploader } from "./uploader.ts";
+
+/** Epochs that `find` waits for the relay before it gets this device's copy, or is told that there is none. */
+const [STALE_AFTER, UNAVAILABLE_AFTER] = [2, 5];
+/** Epochs between two attempts on a full disk, and between two writes that would only move a cursor. */
+const SAVE_INTERVAL = 5;
+/** On the platform's clock. */
+const CLOSE_WAIT_MS = 3000;
+
+export class AccountDocuments {
+  readonly open: OpenDevice;
+  status: DocumentsStatus;
+  /** Notified when `status` is another object. */
+  readonly changes: Notifier = new Notifier();
+  readonly #library: DocumentLibrary;
+  readonly #keys: KeyRing;
+  readonly #logs: DocumentLogs;
+  readonly #uploader: Uploader;
+  readonly #alarm: Alarm;
+  readonly #steps = new Notifier();
+  readonly #peers = new Set<RepoPeer>();
+  #presence: Presence | undefined;
+  #obstacle: Obstacle | undefined;
+  #diskError: ProtocolError | undefined;
+  #nextSave = -Infinity;
+  #isClosed = false;
+
+  /** @throws ProtocolError `Storage` if the device's copy cannot be read, `Outdated` if a newer release wrote it */
+  constructor(open: OpenDevice) {
+    const journal = new DocumentJournal(open.storage.disk.files, open.options.folder, open.device);
+    const library = new DocumentLibrary(journal);
+    const alarm = new Alarm(open, () => this.#step());
+    const wake = (epoch?: number): void => alarm.set(epoch);
+    const logs = new DocumentLogs(open, library, wake);
+    const reconcile = (id: string): void => this.#peers.forEach((peer) => peer.update(id));
+    [this.open, this.#library, this.#alarm, this.#logs] = [open, library, alarm, logs];
+    this.#keys = new KeyRing(open, wake);
+    this.#uploader = new Uploader({ open, library, logs, wake, reconcile });
+    this.status = nextStatus(undefined, library, { isCurrent: false, error: undefined });
+    if (library.wasDamaged) open.options.onError(damaged(open, journal.path));
+    open.watch(() => wake());
+    open.onClose(() => this.#close());
+    wake();
+  }
+
+  attach(port: RepoPort): RepoPeer {
+    const peer = new RepoPeer(this.#library, port);
+    if (this.#isClosed) port.close();
+    else this.#peers.add(peer);
+    return peer;
+  }
+
+  /** Takes the `Repo`'s last changes first. */
+  async detach(peer: RepoPeer): Promise<void> {
+    await this.#collect([peer]);
+    if (this.#peers.delete(peer)) peer.port.close();
+  }
+
+  receive(peer: RepoPeer, id: string, message: SyncMessage): void {
+    if (!this.#peers.has(peer)) return;
+    peer.receive(id, message, this.open.time.epoch());
+    this.#alarm.set();
+  }
+
+  broadcast(from: RepoPeer, id: string, message: EphemeralMessage): void {
+    if (this.#logs.knowsMembers) this.#presence?.publish(id, message);
+    this.#deliver(id, message, from);
+  }
+
+  remove(id: string): void {
+    this.open.requireOpen();
+    this.#library.add({ id, part: TOMBSTONE }, "repo");
+    this.#uploader.retry();
+    this.#step();
+  }
+
+  async flush(signal: AbortSignal | undefined): Promise<void> {
+    const { open } = this;
+    open.requireOpen();
+    await this.#collect(this.#peers);
+    const { refusals } = this.#uploader;
+    this.#nextSave = -Infinity;
+    this.#uploader.retry();
+    this.#step();
+    const failure = (): ProtocolError | undefined =>
+      this.#lastingError() ??
+      (this.#uploader.refusals === refusals ? undefined : this.#uploader.error);
+    const isDone = (): boolean =>
+      this.#logs.isCurrent && this.status.isCurrent && this.#library.unsent().length === 0;
+    const isOver = (): boolean => isDone() || failure() !== undefined || this.#isClosed;
+    await waitUntil(isOver, { watch: this.#steps.watch, signal });
+    const error = failure();
+    if (error !== undefined) throw error;
+    if (isDone()) return open.storage.disk.settle();
+    open.requireOpen();
+    throw open.aborted(
+      "Cancelled",
+      "flush was cancelled",
+      "The changes are kept, and are still sent",
+    );
+  }
+
+  #step(): void {
+    if (this.#isClosed) return;
+    const obstacle = (this.#obstacle = obstacleOf(this.open, this.#obstacle));
+    if (obstacle !== undefined) this.#logs.close();
+    else this.#logs.update(this.#keys.all, this.#keys.currentIds);
+    this.#library.compact();
+    this.#save();
+    this.#followPresence();
+    const isCurrent = this.#logs.isCurrent && this.#keys.isComplete;
+    for (const id of this.#library.takeChanged()) this.#spread(id);
+    this.#uploader.update();
+    for (const peer of this.#peers) this.#answer(peer, isCurrent || obstacle !== undefined);
+    this.#publish(isCurrent);
+    this.#steps.notify();
+  }
+
+  #save(): void {
+    const [library, now, { positions }] = [this.#library, this.open.time.epoch(), this.#logs];
+    const hasMoved = positions && !equalBytes(encode(positions), encode(library.positions));
+    if (!library.hasUnsaved && hasMoved !== true) return;
+    const isUrgent = library.hasUnsaved && this.#diskError === undefined;
+    if (!isUrgent && now < this.#nextSave) return this.#alarm.set(this.#nextSave);
+    this.#nextSave = now + SAVE_INTERVAL;
+    try {
+      library.save(positions);
+      this.#diskError = undefined;
+    } catch (error) {
+      if (!(error instanceof ProtocolError) || error.code !== "Storage") throw error;
+      this.#diskError ??= error;
+      this.#alarm.set(this.#nextSave);
+    }
+  }
+
+  /** A document that no `Repo` has open is sent to one only when it needs a snapshot. */
+  #spread(id: string): void {
+    const peers = [...this.#peers].filter((peer) => peer.hasOpened(id));
+    const needsSnapshot = this.#library.documents.get(id)?.needsSnapshot === true;
+    for (const peer of peers.length === 0 && needsSnapshot ? this.#peers : peers) peer.update(id);
+  }
+
+  #answer(peer: RepoPeer, isFinal: boolean): void {
+    const now = this.open.time.epoch();
+    for (const [id, since] of peer.requests()) {
+      const isHeld = (this.#library.documents.get(id)?.parts.length ?? 0) > 0;
+      const due = since + (isHeld ? STALE_AFTER : UNAVAILABLE_AFTER);
+      const mayArrive = !isHeld && this.open.relay?.isConnected() === true;
+      if (isFinal || (now >= due && !mayArrive)) peer.answer(id);
+      else this.#alarm.set(Math.max(due, now + 1));
+    }
+  }
+
+  #followPresence(): void {
+    const log = this.#logs.current;
+    if (this.#presence?.log === log) return;
+    this.#presence?.close();
+    const deliver = (id: string, message: EphemeralMessage): void => this.#deliver(id, message);
+    this.#presence = log && new Presence(log, this.open.device.random, deliver);
+  }
+
+  #deliver(id: string, message: EphemeralMessage, except?: RepoPeer): void {
+    for (const peer of this.#peers)
+      if (peer !== except && peer.hasOpened(id)) peer.port.broadcast(id, message);
+  }
+
+  #lastingError(): ProtocolError | undefined {
+    return this.#obstacle?.error ?? this.#diskError ?? this.#logs.outdated;
+  }
+
+  #publish(isCurrent: boolean): void {
+    const [before, error] = [this.status, this.#lastingError() ?? this.#uploader.error];
+    this.status = nextStatus(before, this.#library, { isCurrent, error });
+    if (error !== undefined && error !== before.error) this.open.options.onError(error);
+    if (this.status !== before) this.changes.notify();
+  }
+
+  /** A `Repo` answers within the same turn of the event loop. */
+  async #collect(peers: Iterable<RepoPeer>): Promise<void> {
+    const { clock } = this.open;
+    for (const peer of peers) peer.poll();
+    await new Promise<void>((resolve) => clock.at(clock.epoch(), resolve, "deadline"));
+  }
+
+  async #close(): Promise<void> {
+    const { clock, relay } = this.open;
+    try {
+      await this.#collect(this.#peers);
+      this.#uploader.retry();
+      this.#step();
+      const isOver = (): boolean =>
+        this.status.unsent === 0 ||
+        this.status.error !== undefined ||
+        relay?.isConnected() !== true;
+      const deadline = { time: clock, epoch: clock.epoch() + CLOSE_WAIT_MS };
+      await waitUntil(isOver, { watch: this.#steps.watch, deadline });
+      this.#nextSave = -Infinity;
+      this.#save();
+    } finally {
+      this.#isClosed = true;
+      for (const part of [this.#alarm, this.#keys, this.#logs, this.#presence]) part?.close();
+      for (const { port } of this.#peers) port.close();
+      this.#peers.clear();
+      this.#steps.notify();
+    }
+    if (this.#library.hasUnsaved && this.status.unsent > 0 && this.#diskError !== undefined)
+      throw this.#diskError;
+  }
+}
+
+function damaged(open: OpenDevice, path: string): ProtocolError {
+  return open.error(
+    "Storage",
+    `part of ${path} is damaged`,
+    "Check the disk. The device reads the documents from the relay again. Changes that were only in the damaged part return if the Repo's storage has them",
+  );
+}

@@ -1,0 +1,56 @@
+/** The data keys of an open device, without waiting, and whether more are on their way. */
+import { partsOf } from "../../account/device.ts";
+import { SECRETS_SESSION, readRecords } from "../../account/secret-records.ts";
+import type { DataKey } from "../../account/secrets/data-keys.ts";
+import type { OpenDevice } from "../../home/lifecycle.ts";
+
+/** Epochs after which a key that the ledger mentions is taken to be out of reach for now. */
+const KEY_WAIT = 30;
+
+export class KeyRing {
+  all: readonly DataKey[] = [];
+  /** The keys that no removed device has. */
+  currentIds: readonly string[] = [];
+  readonly close: () => void;
+  readonly #open: OpenDevice;
+  readonly #wake: (epoch?: number) => void;
+  #missing = "";
+  #missingSince = -Infinity;
+
+  /** @param wake asks for the keys to be looked at, at once or in that epoch */
+  constructor(open: OpenDevice, wake: (epoch?: number) => void) {
+    [this.#open, this.#wake] = [open, wake];
+    const load = (): void => {
+      // Not after the wait: a key must not stay current for a moment after a removal.
+      this.currentIds = partsOf(open.account).dataKeys.currentIds();
+      // The account reports a damaged key file.
+      this.#load().catch(() => undefined);
+    };
+    const stops = [open.watch(load), open.ledger.subscribe(load, { session: SECRETS_SESSION })];
+    this.close = () => stops.forEach((stop) => stop());
+    load();
+  }
+
+  get isComplete(): boolean {
+    const due = this.#missingSince + KEY_WAIT;
+    if (this.#missing === "" || this.#open.time.epoch() >= due) return true;
+    this.#wake(due);
+    return false;
+  }
+
+  async #load(): Promise<void> {
+    const { account, time } = this.#open;
+    this.all = await partsOf(account).dataKeys.all();
+    const context = partsOf(account);
+    const mentioned = [
+      ...readRecords(context, "WrappedDataKey"),
+      ...readRecords(context, "EscrowedDataKey"),
+    ];
+    const held = new Set(this.all.map(({ id }) => id));
+    const missing = [...new Set(mentioned.map(({ id }) => id))]
+      .filter((id) => !held.has(id))
+      .join();
+    if (missing !== this.#missing) [this.#missing, this.#missingSince] = [missing, time.epoch()];
+    this.#wake();
+  }
+}

@@ -1,0 +1,88 @@
+/** A part of a document's history: Automerge's bytes, and the heads that say where they belong. */
+import { boolean, bytes, integer, list, record, text } from "../../../runtime/schema.ts";
+import type { Schema } from "../../../runtime/schema.ts";
+
+export interface Part {
+  /** With the changes up to `base`, the data has every change up to these. */
+  readonly heads: readonly string[];
+  /** Ancestors of `heads`. */
+  readonly base: readonly string[];
+  /** Whether the data needs no earlier part. */
+  readonly isWhole: boolean;
+  /** The number of single changes in the data, which a snapshot would compress. */
+  readonly changes: number;
+  readonly data: Uint8Array;
+}
+
+export interface DocumentPart {
+  /** The document id. */
+  readonly id: string;
+  readonly part: Part;
+}
+
+/** No change has this hash. */
+const REMOVED = "0".repeat(64);
+
+/** Replaces the history of a document that was deleted from the account. */
+export const TOMBSTONE: Part = {
+  heads: [REMOVED],
+  base: [],
+  isWhole: true,
+  changes: 0,
+  data: new Uint8Array(),
+};
+
+export function isTombstone(part: Part | undefined): boolean {
+  return part?.heads[0] === REMOVED;
+}
+
+export const hashes: Schema<readonly string[]> = list(text({ matches: /^[0-9a-f]{64}$/ }));
+/** Base58, as in a document's URL. */
+export const documentId: Schema<string> = text({ matches: /^[1-9A-HJ-NP-Za-km-z]{8,128}$/ });
+
+export const documentPart: Schema<DocumentPart> = record<DocumentPart>({
+  id: documentId,
+  part: record<Part>({
+    heads: hashes,
+    base: hashes,
+    isWhole: boolean(),
+    changes: integer({ min: 0 }),
+    data: bytes(),
+  }),
+});
+
+/** Roughly the bytes of the parts when they are encoded. */
+export function sizeOf(parts: readonly Part[]): number {
+  return parts.reduce(
+    (sum, { heads, base, data }) => sum + data.length + 66 * (heads.length + base.length + 1),
+    0,
+  );
+}
+
+/** The heads of the parts together. A few may be ancestors of others. */
+export function headsOf(parts: readonly Part[]): readonly string[] {
+  const heads = new Set<string>();
+  for (const part of parts) advance(heads, part);
+  return [...heads];
+}
+
+export function advance(heads: Set<string>, part: Part): void {
+  for (const hash of part.base) heads.delete(hash);
+  for (const hash of part.heads) heads.add(hash);
+}
+
+export function includesAll(set: ReadonlySet<string>, members: readonly string[]): boolean {
+  return members.every((member) => set.has(member));
+}
+
+/** The parts that a holder of these changes provably has. */
+export function partsUpTo(parts: readonly Part[], changes: Iterable<string>): readonly Part[] {
+  const held = new Set(changes);
+  const found: Part[] = [];
+  for (const part of parts.toReversed()) {
+    if (!includesAll(held, part.heads)) continue;
+    found.push(part);
+    for (const hash of part.base) held.add(hash);
+  }
+  return found.toReversed();
+}

@@ -1,0 +1,184 @@
+/**
+ * The peer that one `Repo` syncs with. It answers from the library, and never opens a document itself: each message
+ * claims the library's heads, so the `Repo` answers with exactly the changes that the library lacks.
+ */
+import { joinBytes } from "../../../runtime/crypto/hash.ts";
+import { getOrMake } from "../../../runtime/get-or-make.ts";
+import type { PartHistory } from "./history.ts";
+import type { DocumentLibrary } from "./library.ts";
+import { includesAll, partsUpTo } from "./part.ts";
+import type { Part } from "./part.ts";
+import { encodeSnapshotRequest, encodeSync, isSavedDocument } from "./sync-message.ts";
+import type { SyncMessage } from "./sync-message.ts";
+
+/** Messages to the `Repo`. */
+export interface RepoPort {
+  readonly sync: (id: string, message: Uint8Array) => void;
+  readonly unavailable: (id: string) => void;
+  readonly broadcast: (id: string, message: EphemeralMessage) => void;
+  readonly close: () => void;
+}
+
+/** A message of `handle.broadcast`, with the fields by which a `Repo` recognises a repetition. */
+export interface EphemeralMessage {
+  readonly senderId: string;
+  readonly sessionId: string;
+  readonly count: number;
+  readonly data: Uint8Array;
+}
+
+interface Session {
+  /** Parts that the `Repo` has, or has been sent. */
+  delivered: WeakSet<Part>;
+  /** The last heads of the `Repo` that the library has. */
+  heads: readonly string[];
+  claimed: string | undefined;
+  /** Consecutive messages that left the two apart. */
+  stalls: number;
+  /** The `Repo` could not reach the library's heads, so a device has posted a damaged part. */
+  isDoubtful: boolean;
+  /** When the `Repo` asked for a document that it does not have. */
+  requestedAt: number | undefined;
+}
+
+/** A few stalls are normal, because messages cross. More mean that the `Repo` has dropped the document. */
+const [RESEND_AT, DOUBT_AT, SILENT_AT] = [3, 6, 9];
+
+export class RepoPeer {
+  readonly port: RepoPort;
+  readonly #library: DocumentLibrary;
+  readonly #sessions = new Map<string, Session>();
+
+  constructor(library: DocumentLibrary, port: RepoPort) {
+    [this.#library, this.port] = [library, port];
+  }
+
+  /** Whether the `Repo` has the document open, or has asked for it. */
+  hasOpened(id: string): boolean {
+    return this.#sessions.has(id);
+  }
+
+  /** The documents for which the `Repo` waits, each with the epoch of its request. */
+  requests(): readonly (readonly [id: string, epoch: number])[] {
+    return [...this.#sessions].flatMap(([id, { requestedAt }]) =>
+      requestedAt === undefined ? [] : [[id, requestedAt] as const],
+    );
+  }
+
+  receive(id: string, message: SyncMessage, epoch: number): void {
+    const session = this.#session(id);
+    if (message.heads.length === 0) {
+      session.requestedAt ??= epoch;
+      return;
+    }
+    session.requestedAt = undefined;
+    this.#store(id, session, message);
+    const history = this.#library.documents.get(id);
+    if (history?.isRemoved === true) return;
+    if (history?.knows(message.heads) === true) session.heads = message.heads;
+    if (history !== undefined && isInStep(history, session, message)) {
+      this.#follow(id, history, session, message);
+      return;
+    }
+    for (const part of partsUpTo(history?.parts ?? [], message.heads)) session.delivered.add(part);
+    session.stalls += 1;
+    if (session.stalls === RESEND_AT) session.delivered = new WeakSet();
+    session.isDoubtful ||= session.stalls === DOUBT_AT;
+    if (session.stalls < SILENT_AT) this.#send(id, session);
+  }
+
+  /** Ends a request with the document, or says that there is none. */
+  answer(id: string): void {
+    const [session, history] = [this.#session(id), this.#library.documents.get(id)];
+    [session.requestedAt, session.heads, session.delivered] = [undefined, [], new WeakSet()];
+    session.stalls += 1;
+    const isHeld = history !== undefined && history.parts.length > 0 && !history.isRemoved;
+    if (isHeld && session.stalls < SILENT_AT) this.#send(id, session);
+    else this.port.unavailable(id);
+  }
+
+  /** Sends the parts that the `Repo` lacks. It opens the document if it has not yet. */
+  update(id: string): void {
+    const [session, history] = [this.#session(id), this.#library.documents.get(id)];
+    if (history === undefined || history.isRemoved || session.requestedAt !== undefined) return;
+    for (const part of partsUpTo(history.parts, session.heads)) session.delivered.add(part);
+    if (undelivered(history, session).length === 0) return;
+    session.stalls = 0;
+    this.#send(id, session);
+  }
+
+  /** Makes the `Repo` send its latest changes now, instead of after its usual delay. */
+  poll(): void {
+    for (const [id, session] of this.#sessions) {
+      const isOpen = session.requestedAt === undefined && session.heads.length > 0;
+      if (isOpen && this.#library.documents.get(id)?.isRemoved === false) this.#send(id, session);
+    }
+  }
+
+  #store(id: string, session: Session, { heads, shared, chunks }: SyncMessage): void {
+    const history = this.#library.documents.get(id);
+    const isKnown = history?.knows(heads) === true;
+    const isSaved = isSavedDocument(chunks[0]);
+    if (chunks.length === 0 && !isKnown) return;
+    // Without changes, the message can come from a document that was reloaded in an older state.
+    const before = chunks.length > 0 ? session.heads : [];
+    const part = {
+      heads,
+      base: [...new Set([...shared, ...before])],
+      isWhole: isSaved || (!isKnown && (history?.parts.length ?? 0) === 0),
+      changes: isSaved || isKnown ? 0 : chunks.length,
+      data: joinBytes(isKnown && !isSaved ? [] : chunks),
+    };
+    if (chunks.length > 0) session.stalls = 0;
+    if (isKnown && isSaved) return history.offer(part);
+    const kept = this.#library.add({ id, part }, "repo");
+    if (kept !== undefined) session.delivered.add(kept);
+  }
+
+  /** Acknowledges changes, and asks for a snapshot while the `Repo` has nothing unsent. */
+  #follow(id: string, history: PartHistory, session: Session, message: SyncMessage): void {
+    session.stalls = 0;
+    if (!session.isDoubtful) for (const part of history.parts) session.delivered.add(part);
+    const isClaimed = session.claimed === claimOf(history, session).join();
+    const { needsSnapshot } = history;
+    if (message.chunks.length > 0 || !isClaimed || needsSnapshot) this.#send(id, session);
+    if (!needsSnapshot) return;
+    history.noteSnapshotRequest();
+    session.claimed = undefined;
+    this.port.sync(id, encodeSnapshotRequest());
+  }
+
+  #send(id: string, session: Session): void {
+    const history = this.#library.documents.get(id);
+    const parts = history === undefined ? [] : undelivered(history, session);
+    const claim = history === undefined ? [] : claimOf(history, session);
+    for (const part of parts) session.delivered.add(part);
+    session.claimed = claim.join();
+    const chunks = parts.map(({ data }) => data).filter(({ length }) => length > 0);
+    this.port.sync(id, encodeSync(claim, chunks));
+  }
+
+  #session(id: string): Session {
+    return getOrMake(this.#sessions, id, () => ({
+      delivered: new WeakSet(),
+      heads: [],
+      claimed: undefined,
+      stalls: 0,
+      isDoubtful: false,
+      requestedAt: undefined,
+    }));
+  }
+}
+
+function undelivered({ parts, detached }: PartHistory, session: Session): readonly Part[] {
+  return [...parts, ...detached].filter((part) => !session.delivered.has(part));
+}
+
+function claimOf(history: PartHistory, session: Session): readonly string[] {
+  return session.isDoubtful ? session.heads : history.heads;
+}
+
+function isInStep(history: PartHistory, session: Session, message: SyncMessage): boolean {
+  const held = new Set([...message.heads, ...message.shared]);
+  return history.knows(message.heads) && (session.isDoubtful || includesAll(held, history.heads));
+}

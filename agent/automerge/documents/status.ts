@@ -1,0 +1,41 @@
+/** What `documents(home).status()` returns. */
+import type { AutomergeUrl } from "@automerge/automerge-repo/slim";
+import type { ProtocolError } from "../../../dsl/errors.ts";
+import type { DocumentLibrary } from "./library.ts";
+
+/** The state of an account's documents on one device. */
+export interface DocumentsStatus {
+  /** All documents of the account that this device knows, in ascending order. */
+  readonly urls: readonly AutomergeUrl[];
+  /** Whether the device had read all that the relay holds when it was last connected. False until it first is. */
+  readonly isCurrent: boolean;
+  /** The number of documents with changes that the relay does not have. */
+  readonly unsent: number;
+  /** Why changes are not being saved or sent, such as a full quota. `onError` receives it too. */
+  readonly error: ProtocolError | undefined;
+}
+
+/** Keeps the objects of `before` that have not changed, as `useSyncExternalStore` needs. */
+export function nextStatus(
+  before: DocumentsStatus | undefined,
+  library: DocumentLibrary,
+  { isCurrent, error }: Pick<DocumentsStatus, "isCurrent" | "error">,
+): DocumentsStatus {
+  const unsent = library.unsent().length;
+  const all = [...library.documents]
+    .filter(([, { parts, isRemoved }]) => parts.length > 0 && !isRemoved)
+    .map(([id]) => `automerge:${id}`)
+    .filter(isUrl)
+    .toSorted();
+  const urls = before?.urls.join() === all.join() ? before.urls : Object.freeze(all);
+  const isSame =
+    before?.urls === urls &&
+    before.isCurrent === isCurrent &&
+    before.unsent === unsent &&
+    before.error === error;
+  return isSame ? before : Object.freeze({ urls, isCurrent, unsent, error });
+}
+
+function isUrl(text: string): text is AutomergeUrl {
+  return text.startsWith("automerge:");
+}

@@ -1,0 +1,209 @@
+/** Posts what the relay lacks, and deletes there what is superseded. */
+import { ProtocolError } from "../../../dsl/errors.ts";
+import { batches } from "../../../runtime/sync/batches.ts";
+import { onlineMembers } from "../../account/context.ts";
+import { partsOf } from "../../account/device.ts";
+import type { OpenDevice } from "../../home/lifecycle.ts";
+import type { DocumentLibrary } from "./library.ts";
+import type { DocumentLog } from "./log.ts";
+import type { DocumentLogs } from "./logs.ts";
+import { sizeOf } from "./part.ts";
+import type { DocumentPart } from "./part.ts";
+import { PIECE_BYTES } from "./pieces.ts";
+
+/** A log may be this much more than twice the size of the documents. */
+const SLACK_BYTES = 64 * 1024;
+/** The following are in epochs. */
+const MAX_RETRY = 30;
+/** After a survey, each online device waits this much longer than the one before it, which may post the same. */
+const NEXT_AFTER = 2;
+const MAX_HOLD = 60;
+const EVICTION_INTERVAL = 600;
+
+export interface UploaderOptions {
+  readonly open: OpenDevice;
+  readonly library: DocumentLibrary;
+  readonly logs: DocumentLogs;
+  /** Asks for `update` to be called, at once or in that epoch. */
+  readonly wake: (epoch?: number) => void;
+  /** Has the `Repo` relate this device's parts of a document to the relay's. */
+  readonly reconcile: (id: string) => void;
+}
+
+export class Uploader {
+  /** Set from a refusal until the relay has everything. */
+  error: ProtocolError | undefined;
+  refusals = 0;
+  readonly #options: UploaderOptions;
+  #isBusy = false;
+  #notBefore = -Infinity;
+  #failures = 0;
+  #hold: { readonly end: number; pieces: number } | undefined;
+  /** Only a device that has made the log grow rewrites it, so that its readers do not all do so at once. */
+  #hasPosted = false;
+  #evictedAt = -Infinity;
+  #isOwnGap = false;
+
+  constructor(options: UploaderOptions) {
+    this.#options = options;
+  }
+
+  /** Ends the pause after a failure. */
+  retry(): void {
+    if (this.#failures > 0) this.#notBefore = -Infinity;
+  }
+
+  update(): void {
+    const { open, library, logs, wake } = this.#options;
+    const log = logs.current;
+    if (!this.#isBusy && library.unsent().length === 0) this.error = undefined;
+    if (this.#isBusy || log === undefined || !this.#mayPost(log)) return;
+    this.#holdBack(log);
+    if (open.time.epoch() < this.#notBefore) return wake(this.#notBefore);
+    const task = this.#nextTask(log);
+    if (task === undefined) return;
+    this.#isBusy = true;
+    void this.#run(task).finally(() => {
+      this.#isBusy = false;
+      wake();
+    });
+  }
+
+  #mayPost(log: DocumentLog): boolean {
+    const { open, logs } = this.#options;
+    const isReady = logs.current === log && logs.isCurrent && logs.knowsMembers;
+    return isReady && open.catchUp === undefined;
+  }
+
+  /** After a survey, leaves time for the `Repo` to show what the relay has after all, and for others to post it. */
+  #holdBack(log: DocumentLog): void {
+    const { open, library, logs, reconcile } = this.#options;
+    const now = open.time.epoch();
+    const unsent = library.unsent();
+    if (logs.isSurveying && unsent.length > 0 && !this.#isOwnGap) {
+      const { voters } = open.ledger.state.constitution;
+      const online = onlineMembers(partsOf(open.account));
+      const rank = voters.filter(({ id }) => id < open.device.id && online.includes(id)).length;
+      this.#hold = { end: now + MAX_HOLD, pieces: log.foreignPieces };
+      this.#notBefore = now + 1 + NEXT_AFTER * rank;
+      for (const id of unsent)
+        if (library.documents.get(id)?.postedHeads.length !== 0) reconcile(id);
+    }
+    if (logs.isSurveying) [logs.isSurveying, this.#isOwnGap] = [false, false];
+    const hold = this.#hold;
+    if (hold === undefined || now < this.#notBefore) return;
+    const isOtherPosting = !log.isBetweenUploads && log.foreignPieces > hold.pieces;
+    hold.pieces = log.foreignPieces;
+    if (isOtherPosting && now < hold.end) this.#notBefore = now + NEXT_AFTER;
+    else this.#hold = undefined;
+  }
+
+  /** A task returns whether it has achieved its aim. */
+  #nextTask(log: DocumentLog): (() => Promise<boolean>) | undefined {
+    const { open, library, logs } = this.#options;
+    if (library.unsent().length > 0) return () => this.#postUnsent(log);
+    if (open.isClosed) return undefined;
+    const isBloated = log.bytes > 2 * library.size + SLACK_BYTES;
+    if (this.#hasPosted && isBloated && log.isUnderstood && log.isBetweenUploads)
+      return () => this.#rewrite(log);
+    const old = logs.old.find(({ bytes, isUnderstood }) => bytes > 0 && isUnderstood);
+    // A recovery must find the new key before the old log goes.
+    const isEscrowed = old !== undefined && open.relay?.room.storedSets.isComplete === true;
+    return isEscrowed ? () => this.#retire(old, log) : undefined;
+  }
+
+  async #run(task: () => Promise<boolean>): Promise<void> {
+    const { open } = this.#options;
+    try {
+      if (await task()) return void (this.#failures = 0);
+    } catch (error) {
+      const code = error instanceof ProtocolError ? error.code : undefined;
+      if (error instanceof ProtocolError && code === "Storage") {
+        if (await this.#evict().catch(() => false)) return;
+        if (this.#options.library.unsent().length > 0) this.error ??= overQuota(open, error);
+        this.refusals += 1;
+      } else if (code !== "Aborted") open.options.onError(error);
+    }
+    this.#notBefore = open.time.epoch() + Math.min(2 ** this.#failures, MAX_RETRY);
+    this.#failures += 1;
+  }
+
+  /** Posts one batch, of the smallest documents, so that a large one holds up no other. */
+  async #postUnsent(log: DocumentLog): Promise<boolean> {
+    const { documents } = this.#options.library;
+    const unsent = [...documents]
+      .filter(([, { hasUnsent }]) => hasUnsent)
+      .toSorted(([, a], [, b]) => a.unsentSize - b.unsentSize);
+    const [first = []] = batches(unsent, Infinity, PIECE_BYTES, ([, one]) => one.unsentSize);
+    const parts = first.map(([id, history]) => ({ id, part: history.unsent() }));
+    if (!(await log.post({ parts }))) return false;
+    this.#hasPosted = true;
+    return true;
+  }
+
+  /** The relay deletes only from the start of a log, so all documents are posted again first. */
+  async #rewrite(log: DocumentLog): Promise<boolean> {
+    const { cursor, bytes } = log;
+    const wholes = [...this.#options.library.documents]
+      .filter(([, { parts }]) => parts.length > 0)
+      .map(([id, history]) => ({ id, part: history.whole() }));
+    if (!(await this.#postAll(log, [...wholes, ...this.#detached()]))) return false;
+    this.#hasPosted = false;
+    await log.truncate(cursor);
+    return log.post({ parts: [], remaining: Math.max(0, log.bytes - bytes) });
+  }
+
+  async #retire(old: DocumentLog, log: DocumentLog): Promise<boolean> {
+    const { cursor, bytes } = old;
+    if (!(await this.#postAll(log, this.#detached()))) return false;
+    await old.truncate(cursor);
+    old.bytes = Math.max(0, old.bytes - bytes);
+    return true;
+  }
+
+  /**
+   * Over the quota, there is no room to post a replacement first. If superseded messages are the cause, they are deleted
+   * all the same, and the device posts its own copy at once.
+   */
+  async #evict(): Promise<boolean> {
+    const { open, library, logs } = this.#options;
+    const [log, now] = [logs.current, open.time.epoch()];
+    const isSafe = !library.hasUnsaved && logs.all.every(({ isUnderstood }) => isUnderstood);
+    if (log === undefined || !this.#mayPost(log) || !isSafe || open.isClosed) return false;
+    if (now < this.#evictedAt + EVICTION_INTERVAL || library.unsent().length === 0) return false;
+    const total = logs.all.reduce((sum, { bytes }) => sum + bytes, 0);
+    const isReplaceable = (one: DocumentLog): boolean =>
+      one.bytes > 0 && total >= (one === log ? library.size + SLACK_BYTES : 0.9 * library.size);
+    const old = logs.old.filter(isReplaceable);
+    const doomed = old.length > 0 ? old : [log].filter(isReplaceable);
+    if (doomed.length === 0) return false;
+    [this.#evictedAt, this.#isOwnGap] = [now, doomed.includes(log)];
+    await Promise.all(doomed.map((one) => one.truncate(one.cursor)));
+    for (const one of doomed) one.bytes = 0;
+    return true;
+  }
+
+  #detached(): readonly DocumentPart[] {
+    return [...this.#options.library.documents].flatMap(([id, { detached }]) =>
+      detached.map((part) => ({ id, part })),
+    );
+  }
+
+  async #postAll(log: DocumentLog, all: readonly DocumentPart[]): Promise<boolean> {
+    const { interruptions } = log;
+    for (const parts of batches(all, Infinity, PIECE_BYTES, ({ part }) => sizeOf([part])))
+      if (this.#options.open.isClosed || !(await log.post({ parts }))) return false;
+    return log.interruptions === interruptions;
+  }
+}
+
+function overQuota(open: OpenDevice, cause: ProtocolError): ProtocolError {
+  return new ProtocolError({
+    code: "Storage",
+    reason: "LimitExceeded",
+    what: "documents are not syncing: the account is over its quota at the relay",
+    todo: "Ask the relay's operator to raise the quota, or remove documents. This device keeps the changes and sends them when there is room",
+    where: { device: open.device.id },
+    cause,
+  });
+}
