@@ -36,6 +36,10 @@ export class DocumentLibrary {
     return [...this.documents.values()].reduce((sum, { size }) => sum + size, 0);
   }
 
+  get postedSize(): number {
+    return [...this.documents.values()].reduce((sum, one) => sum + one.size - one.unsentSize, 0);
+  }
+
   /** Whether the journal lacks a part. */
   get hasUnsaved(): boolean {
     return this.#added.length > 0;

@@ -8,7 +8,12 @@ import type { PartHistory } from "./history.ts";
 import type { DocumentLibrary } from "./library.ts";
 import { includesAll, partsUpTo } from "./part.ts";
 import type { Part } from "./part.ts";
-import { encodeSnapshotRequest, encodeSync, isSavedDocument } from "./sync-message.ts";
+import {
+  countChanges,
+  encodeSnapshotRequest,
+  encodeSync,
+  isSavedDocument,
+} from "./sync-message.ts";
 import type { SyncMessage } from "./sync-message.ts";
 
 /** Messages to the `Repo`. */
@@ -122,12 +127,13 @@ export class RepoPeer {
     if (chunks.length === 0 && !isKnown) return;
     // Without changes, the message can come from a document that was reloaded in an older state.
     const before = chunks.length > 0 ? session.heads : [];
+    const data = joinBytes(isKnown && !isSaved ? [] : chunks);
     const part = {
       heads,
       base: [...new Set([...shared, ...before])],
       isWhole: isSaved || (!isKnown && (history?.parts.length ?? 0) === 0),
-      changes: isSaved || isKnown ? 0 : chunks.length,
-      data: joinBytes(isKnown && !isSaved ? [] : chunks),
+      changes: countChanges(data),
+      data,
     };
     if (chunks.length > 0) session.stalls = 0;
     if (isKnown && isSaved) return history.offer(part);

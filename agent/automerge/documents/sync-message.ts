@@ -41,28 +41,23 @@ export function encodeSnapshotRequest(): Uint8Array {
 
 /** Returns nothing for a message of an unknown version, or a malformed one. */
 export function decodeSync(bytes: Uint8Array): SyncMessage | undefined {
-  let at = 1;
-  const number = (): number => {
-    let value = 0;
-    for (let scale = 1; at < bytes.length; scale *= 0x80) {
-      const byte = bytes[at++] ?? 0;
-      value += (byte % 0x80) * scale;
-      if (byte < 0x80) return value;
-    }
-    at = Infinity;
-    return 0;
-  };
-  const take = (length: number): Uint8Array => bytes.subarray(at, (at += length));
-  const list = <T>(item: () => T): readonly T[] =>
-    Array.from({ length: Math.min(number(), bytes.length) }, item);
-  const hashes = (): readonly string[] => list(() => toHex(take(HASH_BYTES)));
-  const heads = hashes();
+  const reader = new EnvelopeReader(bytes);
+  const [version] = reader.take(1);
+  const heads = reader.hashes();
   // The changes that the sender needs.
-  hashes();
-  const summaries = list(() => ({ shared: hashes(), bloomFilter: take(number()) }));
-  const chunks = list(() => take(number()));
-  const isValid = (bytes[0] === V1 || bytes[0] === V2) && at <= bytes.length;
+  reader.hashes();
+  const summaries = reader.list(() => ({ shared: reader.hashes(), bloomFilter: reader.sized() }));
+  const chunks = reader.list(() => reader.sized());
+  const isValid = (version === V1 || version === V2) && reader.remaining >= 0;
   return isValid ? { heads, shared: summaries[0]?.shared ?? [], chunks } : undefined;
+}
+
+/** A message may carry its changes singly or joined. */
+export function countChanges(joined: Uint8Array): number {
+  let count = 0;
+  for (const reader = new EnvelopeReader(joined); reader.remaining > 0; reader.sized())
+    if (!isSavedDocument(reader.take(TYPE_AT + 1))) count += 1;
+  return count;
 }
 
 /** Whether the bytes begin with a saved document rather than a change. */
@@ -74,4 +69,47 @@ export function isSavedDocument(chunk: Uint8Array | undefined): boolean {
 function unsigned(value: number): Uint8Array {
   if (value < 0x80) return Uint8Array.of(value);
   return Uint8Array.of((value % 0x80) + 0x80, ...unsigned(Math.floor(value / 0x80)));
+}
+
+class EnvelopeReader {
+  readonly #bytes: Uint8Array;
+  #at = 0;
+
+  constructor(bytes: Uint8Array) {
+    this.#bytes = bytes;
+  }
+
+  /** Negative after reading past the end. */
+  get remaining(): number {
+    return this.#bytes.length - this.#at;
+  }
+
+  take(length: number): Uint8Array {
+    return this.#bytes.subarray(this.#at, (this.#at += length));
+  }
+
+  /** Bytes after their length. */
+  sized(): Uint8Array {
+    return this.take(this.#unsigned());
+  }
+
+  list<Item>(item: () => Item): readonly Item[] {
+    const items: Item[] = [];
+    for (let left = this.#unsigned(); left > 0 && this.remaining >= 0; left -= 1)
+      items.push(item());
+    return items;
+  }
+
+  hashes(): readonly string[] {
+    return this.list(() => toHex(this.take(HASH_BYTES)));
+  }
+
+  #unsigned(): number {
+    let value = 0;
+    for (let scale = 1; ; scale *= 0x80) {
+      const [byte = 0] = this.take(1);
+      value += (byte % 0x80) * scale;
+      if (byte < 0x80) return value;
+    }
+  }
 }

@@ -18,7 +18,7 @@ const MAX_RETRY = 30;
 /** After a survey, each online device waits this much longer than the one before it, which may post the same. */
 const NEXT_AFTER = 2;
 const MAX_HOLD = 60;
-const EVICTION_INTERVAL = 600;
+const EVICTION_INTERVAL = 60;
 
 export interface UploaderOptions {
   readonly open: OpenDevice;
@@ -41,7 +41,8 @@ export class Uploader {
   #hold: { readonly end: number; pieces: number } | undefined;
   /** Only a device that has made the log grow rewrites it, so that its readers do not all do so at once. */
   #hasPosted = false;
-  #evictedAt = -Infinity;
+  /** One that has not helped is repeated only with more room to gain. */
+  #eviction = { at: -Infinity, room: -Infinity };
   #isOwnGap = false;
 
   constructor(options: UploaderOptions) {
@@ -56,7 +57,7 @@ export class Uploader {
   update(): void {
     const { open, library, logs, wake } = this.#options;
     const log = logs.current;
-    if (!this.#isBusy && library.unsent().length === 0) this.error = undefined;
+    if (this.error !== undefined && library.unsent().length === 0) this.error = undefined;
     if (this.#isBusy || log === undefined || !this.#mayPost(log)) return;
     this.#holdBack(log);
     if (open.time.epoch() < this.#notBefore) return wake(this.#notBefore);
@@ -138,6 +139,7 @@ export class Uploader {
     const parts = first.map(([id, history]) => ({ id, part: history.unsent() }));
     if (!(await log.post({ parts }))) return false;
     this.#hasPosted = true;
+    if (first.length === unsent.length) this.#eviction.room = -Infinity;
     return true;
   }
 
@@ -170,14 +172,17 @@ export class Uploader {
     const [log, now] = [logs.current, open.time.epoch()];
     const isSafe = !library.hasUnsaved && logs.all.every(({ isUnderstood }) => isUnderstood);
     if (log === undefined || !this.#mayPost(log) || !isSafe || open.isClosed) return false;
-    if (now < this.#evictedAt + EVICTION_INTERVAL || library.unsent().length === 0) return false;
     const total = logs.all.reduce((sum, { bytes }) => sum + bytes, 0);
-    const isReplaceable = (one: DocumentLog): boolean =>
-      one.bytes > 0 && total >= (one === log ? library.size + SLACK_BYTES : 0.9 * library.size);
-    const old = logs.old.filter(isReplaceable);
-    const doomed = old.length > 0 ? old : [log].filter(isReplaceable);
+    // The relay had room for `total`, and for less than another piece.
+    const room = total + PIECE_BYTES - library.size;
+    const { at, room: before } = this.#eviction;
+    const isRepeat = room < before + SLACK_BYTES || now < at + EVICTION_INTERVAL;
+    if (room < 0 || isRepeat || library.unsent().length === 0) return false;
+    const old = logs.old.filter(({ bytes }) => bytes > 0);
+    const hasWaste = log.bytes >= library.postedSize + SLACK_BYTES;
+    const doomed = old.length === 0 && hasWaste ? [log] : old;
     if (doomed.length === 0) return false;
-    [this.#evictedAt, this.#isOwnGap] = [now, doomed.includes(log)];
+    [this.#eviction, this.#isOwnGap] = [{ at: now, room }, doomed.includes(log)];
     await Promise.all(doomed.map((one) => one.truncate(one.cursor)));
     for (const one of doomed) one.bytes = 0;
     return true;

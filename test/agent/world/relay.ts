@@ -7,6 +7,7 @@ import type {
   NegotiatedClient,
 } from "../../../agent/network/log/log-client.ts";
 import type { TopicListener } from "../../../agent/network/relay-client.ts";
+import { relayCannotStore } from "../../../agent/network/relay-errors.ts";
 import { SwitchingClient } from "../../../agent/network/switching-client.ts";
 import { getOrMake } from "../../../runtime/get-or-make.ts";
 import { virtualClock } from "../../../runtime/index.ts";
@@ -55,6 +56,8 @@ export class MemoryRelay {
   readonly stalled = new Set<string>();
   /** The messages in one page, and the epochs between two pages of a backlog. */
   paging = { messages: Infinity, epochs: 0 };
+  /** The bytes that each host stores before it refuses messages, except permanent ones. */
+  quota = Infinity;
   /** Bytes of stored messages that devices have sent and received. */
   readonly traffic = { up: 0, down: 0 };
   /** Every message that was sent to an inbox, by host. */
@@ -179,7 +182,7 @@ export class MemoryRelay {
       wasOnline: false,
       deadUntil: -Infinity,
     };
-    const request = (work: () => void): Promise<void> =>
+    const request = (work: () => void | Promise<never>): Promise<void> =>
       new Promise((resolve) =>
         (isOnline() ? this.#inFlight : connection.requests).push(() => resolve(work())),
       );
@@ -190,7 +193,11 @@ export class MemoryRelay {
       onConnect: connection.connects.watch,
       revive: () => void (connection.deadUntil = -Infinity),
       append: (id, message, lifetime = "retention") =>
-        request(() => this.#append(`${host} ${id}`, message, lifetime)),
+        request(() =>
+          lifetime !== "permanent" && this.#isOverQuota(host, message)
+            ? Promise.reject(relayCannotStore(`ws://${host}`, "quota"))
+            : this.#append(`${host} ${id}`, message, lifetime),
+        ),
       truncate: (id, cursor) => request(() => this.#truncate(`${host} ${id}`, cursor)),
       read: (id, cursor, onPage) => {
         const reader = { key: `${host} ${id}`, cursor, onPage, isDue: true, notBefore: 0 };
@@ -207,6 +214,10 @@ export class MemoryRelay {
       },
       close: async () => void this.#connections.delete(connection),
     };
+  }
+
+  #isOverQuota(host: string, { length }: Uint8Array): boolean {
+    return this.quota < Infinity && this.storedBytes(host) + length > this.quota;
   }
 
   #keysOf(host: string): readonly string[] {

@@ -1,5 +1,7 @@
 /** Applications with a real `Repo` on simulated devices. `flush` takes a `Repo`'s changes without its real-time delay. */
-import { Repo } from "@automerge/automerge-repo";
+import assert from "node:assert/strict";
+import * as Automerge from "@automerge/automerge";
+import { Repo, generateAutomergeUrl, parseAutomergeUrl } from "@automerge/automerge-repo";
 import type {
   AutomergeUrl,
   Chunk,
@@ -7,10 +9,14 @@ import type {
   StorageAdapterInterface,
   StorageKey,
 } from "@automerge/automerge-repo";
+import { partsOf } from "../../../../agent/account/device.ts";
+import type { Batch } from "../../../../agent/automerge/documents/log.ts";
+import { PieceCodec } from "../../../../agent/automerge/documents/pieces.ts";
+import { requireHome } from "../../../../agent/automerge/documents/require-home.ts";
 import { documents } from "../../../../agent/automerge/index.ts";
 import { seededEntropy } from "../../../../runtime/crypto/entropy.ts";
-import { HOUR } from "../../world/world.ts";
-import type { World } from "../../world/world.ts";
+import { encode } from "../../../../runtime/value/cbor.ts";
+import { HOUR, World } from "../../world/world.ts";
 
 export type Note = Record<string, unknown>;
 
@@ -29,6 +35,13 @@ export function appOn(world: World, name: string, config: RepoConfig = {}) {
       const { url } = repo.create(note);
       await flush();
       return url;
+    },
+    /** So many changes in one message. */
+    type: async (url: AutomergeUrl, changes: number) => {
+      const handle = await find(url);
+      for (let made = 0; made < changes; made += 1)
+        handle.change((doc) => void (doc.count = Number(doc.count ?? 0) + 1));
+      await flush();
     },
     /** The change reaches the device's copy, and the relay if it can. */
     edit: async (url: AutomergeUrl, fields: Note) => {
@@ -77,4 +90,46 @@ export class MemoryStorage implements StorageAdapterInterface {
   async removeRange(prefix: StorageKey) {
     for (const { key } of await this.loadRange(prefix)) await this.remove(key);
   }
+}
+
+/** Two devices, each with a `Repo`. */
+export async function pair(seed = 1) {
+  const world = new World(seed);
+  await world.account(["laptop", "phone"]);
+  return { world, laptop: appOn(world, "laptop"), phone: appOn(world, "phone") };
+}
+
+/** What a device that has only the relay reads. */
+export async function readByNewDevice(world: World, inviter: string, url: AutomergeUrl) {
+  const name = `new-${world.devices.size}`;
+  await world.add(inviter, name);
+  await world.close(inviter);
+  return appOn(world, name).read(url);
+}
+
+/** Any client of the device's log, such as a changed program on that device. */
+export async function logOf(world: World, name: string) {
+  const open = requireHome(world.home(name), "the test");
+  const [key] = await partsOf(open.account).dataKeys.all();
+  const logs = world.relay.connect(() => true).logs?.();
+  assert(key !== undefined && logs !== undefined);
+  const codec = new PieceCodec(key, open.device);
+  const post = async (batch: Batch, signer = codec) => {
+    for (const message of signer.seal(signer.newUpload(), encode(batch)))
+      await world.run(logs.append(codec.channel, message, "until-truncated"));
+  };
+  return { key, logs, codec, post, device: open.device };
+}
+
+/** A new document as a device would post it. */
+export function documentOf(note: Note) {
+  const [doc, url] = [Automerge.from(note), generateAutomergeUrl()];
+  const part = {
+    heads: Automerge.getHeads(doc),
+    base: [],
+    isWhole: true,
+    changes: 0,
+    data: Automerge.save(doc),
+  };
+  return { url, batch: { parts: [{ id: parseAutomergeUrl(url).documentId, part }] } };
 }

@@ -1,16 +1,9 @@
 /** Documents between an account's devices, with real `Repo`s on simulated `Home`s. */
-import { Repo } from "@automerge/automerge-repo";
-import { generateAutomergeUrl } from "@automerge/automerge-repo";
+import { Repo, generateAutomergeUrl } from "@automerge/automerge-repo";
 import { describe, expect, it } from "vitest";
 import { documents } from "../../../../agent/automerge/index.ts";
 import { DAY, World } from "../../world/world.ts";
-import { MemoryStorage, appOn, noise, reopen } from "./apps.ts";
-
-async function pair() {
-  const world = new World();
-  await world.account(["laptop", "phone"]);
-  return { world, laptop: appOn(world, "laptop"), phone: appOn(world, "phone") };
-}
+import { MemoryStorage, appOn, noise, pair, reopen } from "./apps.ts";
 
 describe("a document", () => {
   it("follows edits in both directions, and merges those made offline", async () => {
