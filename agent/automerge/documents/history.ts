@@ -118,7 +118,9 @@ export class PartHistory {
   /** A snapshot waits while it would turn a small upload into a large one. */
   dueSnapshot(): Part | undefined {
     const snapshot = this.#snapshot;
-    if (snapshot === undefined) return undefined;
+    // Without a snapshot, as from Automerge 2, joining the parts at least bounds the cost of an edit.
+    if (snapshot === undefined)
+      return this.parts.length >= 2 * MAX_PARTS && !this.hasUnsent ? this.whole() : undefined;
     const unsent = this.#coveredBy(snapshot).filter((part) => !this.#posted.has(part));
     if (unsent.length > 0 && sizeOf(unsent) < snapshot.data.length) return undefined;
     this.#snapshot = undefined;

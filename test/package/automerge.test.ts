@@ -5,6 +5,7 @@ import { join } from "node:path";
 import { build } from "esbuild";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import manifest from "../../package.json" with { type: "json" };
+import { relayProcess } from "../agent/relay/process.ts";
 import { root } from "../tidy/source.ts";
 import { install, run, tsc } from "./project.ts";
 
@@ -128,16 +129,51 @@ it("replicates with another version of automerge-repo, and loads no Automerge be
   expect(modules.filter((line) => !line.includes(`/${OWN}/`))).toEqual([]);
 });
 
-it("accepts the type of a handle of either version", () => {
+it("syncs encrypted documents with another version, and loads no Automerge beside it", async () => {
+  const relay = await relayProcess(["--folder", join(project, "relay")]);
+  const { modules, instances, printed } = watched(`
+    import { rmSync } from "node:fs";
+    import { Home, createAccount } from "aura-choreography";
+    import { documents } from "aura-choreography/automerge";
+    import { Repo } from "${OWN}";
+    const options = { folder: "laptop", onError: console.error };
+    await createAccount(options, "laptop", "${relay.url}");
+    const first = await Home.open(options);
+    const network = documents(first);
+    const handle = new Repo({ network: [network] }).create({ count: 0 });
+    for (let round = 0; round < 10; round += 1) {
+      for (let edit = 0; edit < 50; edit += 1) handle.change((doc) => void (doc.count += 1));
+      await network.flush();
+    }
+    await first.close();
+    rmSync("laptop/documents");
+    const second = await Home.open(options);
+    const found = await new Repo({ network: [documents(second)] }).find(handle.url);
+    console.log(found.doc().count);
+    await second.close();
+    process.exit();`);
+  expect([instances, printed]).toEqual([1, ["500"]]);
+  expect(modules.filter((line) => !line.includes(`/${OWN}/`))).toEqual([]);
+});
+
+it("has types that fit the handles and Repos of either version", () => {
   const program = `
-    import { replicateWith } from "aura-choreography/automerge";
+    import type { Home } from "aura-choreography";
+    import { documents, encryptedStorage, replicateWith } from "aura-choreography/automerge";
+    import * as present from "@automerge/automerge-repo";
+    import * as own from "${OWN}";
     import type { Ledger } from "aura-choreography/runtime";
     import type { DocHandle } from "@automerge/automerge-repo";
     import type { DocHandle as Own } from "${OWN}";
     interface Notes { title: string }
     declare const ledger: Ledger;
     declare const handles: [DocHandle<Notes>, DocHandle<unknown>, Own<Notes>, Own<unknown>];
-    for (const handle of handles) replicateWith(ledger, handle);`;
+    for (const handle of handles) replicateWith(ledger, handle);
+    declare const home: Home;
+    declare const storage: own.StorageAdapterInterface;
+    const config = { network: [documents(home)], storage: encryptedStorage(home, storage) };
+    const [url] = documents(home).status().urls;
+    void [new present.Repo(config).find(url), new own.Repo(config).find(url)];`;
   writeFileSync(join(project, "types.ts"), program);
   const options = ["--noEmit", "--strict", "--skipLibCheck", "--module", "nodenext", "types.ts"];
   expect(tsc("typescript", project, options)).toBe("");
