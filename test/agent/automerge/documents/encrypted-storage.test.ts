@@ -85,12 +85,12 @@ describe("encryptedStorage", () => {
   it("and documents name the mistake of a missing await", async () => {
     const { world, inner } = await stored();
     const pending = Promise.resolve(world.home("laptop"));
-    expect(() => Reflect.apply(documents, undefined, [pending])).toThrow("await Home.open");
-    expect(() => Reflect.apply(encryptedStorage, undefined, [pending, inner])).toThrow(
+    expect(() => void Reflect.apply(documents, undefined, [pending])).toThrow("await Home.open");
+    expect(() => void Reflect.apply(encryptedStorage, undefined, [pending, inner])).toThrow(
       "await Home.open",
     );
-    expect(() =>
-      Reflect.apply(encryptedStorage, undefined, [world.home("laptop"), MemoryStorage]),
+    expect(
+      () => void Reflect.apply(encryptedStorage, undefined, [world.home("laptop"), MemoryStorage]),
     ).toThrow("Pass an instance");
   });
 });
