@@ -4,6 +4,7 @@ import { Notifier } from "../../../runtime/time/notifier.ts";
 import { waitUntil } from "../../../runtime/time/wait-until.ts";
 import { encode } from "../../../runtime/value/cbor.ts";
 import { equalBytes } from "../../../runtime/crypto/hash.ts";
+import { partsOf } from "../../account/device.ts";
 import type { OpenDevice } from "../../home/lifecycle.ts";
 import { Alarm } from "./alarm.ts";
 import { DocumentJournal } from "./journal.ts";
@@ -60,6 +61,8 @@ export class AccountDocuments {
     this.status = nextStatus(undefined, library, { isCurrent: false, error: undefined });
     if (library.wasDamaged) open.options.onError(damaged(open, journal.path));
     open.watch(() => wake());
+    // The relay's answer counts for a second, and a hidden tab's timers take longer.
+    partsOf(open.account).backlog?.watch(() => alarm.ringNow());
     open.onClose(() => this.#close());
     wake();
   }

@@ -31,6 +31,11 @@ export class Alarm {
     }
   }
 
+  /** Runs the task once its caller has returned. */
+  ringNow(): void {
+    void Promise.resolve().then(() => this.#isClosed || this.#open.reporting(this.#task));
+  }
+
   close(): void {
     this.#isClosed = true;
     this.#cancelSoon?.();

@@ -6,6 +6,7 @@ import { newerFormat } from "../../../runtime/format.ts";
 import type { Constitution, Ledger } from "../../../runtime/index.ts";
 import { fits, integer, list, optional, record } from "../../../runtime/schema.ts";
 import { Notifier } from "../../../runtime/time/notifier.ts";
+import type { TimeSource } from "../../../runtime/time/time-source.ts";
 import { waitUntil } from "../../../runtime/time/wait-until.ts";
 import { encode } from "../../../runtime/value/cbor.ts";
 import type { DataKey } from "../../account/secrets/data-keys.ts";
@@ -31,8 +32,9 @@ export interface DocumentLogOptions {
   readonly device: Device;
   readonly ledger: Ledger;
   readonly position: LogPosition | undefined;
-  /** There are pages for `read`. */
-  readonly onPage: () => void;
+  readonly time: TimeSource;
+  /** Asks for `read` to be called, at once or in that epoch. */
+  readonly wake: (epoch?: number) => void;
 }
 
 export interface LogReader {
@@ -42,6 +44,9 @@ export interface LogReader {
 
 /** What a message takes at the relay beyond its content. */
 const MESSAGE_OVERHEAD = 400;
+
+/** Epochs for the votes of a removal to arrive after its fence. Without them, the fence is of a fork. */
+const VOTES_WAIT = 15;
 
 const batchSchema = record<Batch>({
   parts: list(documentPart),
@@ -69,13 +74,14 @@ export class DocumentLog {
   readonly #stop: readonly (() => void)[];
   #assembly = new Assembly();
   #isAtEnd = false;
+  #pausedUntil = -Infinity;
   /** The membership under which an author was unknown. */
   #strangerAt: string | undefined;
   #own: { readonly upload: string; isRead?: boolean } | undefined;
   #isClosed = false;
 
   constructor(options: DocumentLogOptions) {
-    const { key, logs, device, position, onPage } = options;
+    const { key, logs, device, position, wake } = options;
     [this.#options, this.key, this.logs] = [options, key, logs];
     [this.cursor, this.bytes] = [position?.cursor ?? "", position?.bytes ?? 0];
     this.#fenced = new Set(position?.fenced);
@@ -86,7 +92,7 @@ export class DocumentLog {
       logs.read(this.#codec.channel, this.cursor, (page) => {
         this.#pages.push(page);
         this.#isAtEnd = page.isCurrent;
-        onPage();
+        wake();
       }),
     ];
   }
@@ -103,7 +109,7 @@ export class DocumentLog {
 
   /** Whether reading could resume at the cursor. */
   get isBetweenUploads(): boolean {
-    return this.#assembly.isIdle;
+    return this.#assembly.isIdle && !this.#isPaused;
   }
 
   /** Whether a change of members may have admitted an author whose messages were passed over. */
@@ -117,15 +123,26 @@ export class DocumentLog {
 
   /** Applies the pages that have arrived. Call it only while the membership is up to date. */
   read({ onGap, onPart }: LogReader): void {
-    for (const { messages, cursor, isGap } of this.#pages.splice(0)) {
-      if (isGap) {
+    for (let page = this.#pages[0]; page !== undefined; page = this.#pages[0]) {
+      if (page.isGap) {
         [this.#assembly, this.bytes] = [new Assembly(), 0];
         [this.#strangerAt, this.outdated] = [undefined, undefined];
         this.interruptions += 1;
         onGap();
       }
-      for (const message of messages) this.#receive(message)?.parts.forEach(onPart);
-      this.cursor = cursor;
+      const messages = [...page.messages];
+      for (const message of page.messages) {
+        if (this.#isPaused) break;
+        this.#receive(message)?.parts.forEach(onPart);
+        messages.shift();
+      }
+      if (messages.length > 0 || this.#isPaused) {
+        this.#pages[0] = { ...page, messages, isGap: false };
+        this.#options.wake(this.#pausedUntil);
+        break;
+      }
+      this.#pages.shift();
+      this.cursor = page.cursor;
     }
     this.#progress.notify();
   }
@@ -163,6 +180,12 @@ export class DocumentLog {
     return this.#options.ledger.state.constitution;
   }
 
+  /** A fence can overtake its removal. The device then neither reads nor posts until it knows. */
+  get #isPaused(): boolean {
+    if (this.#options.time.epoch() >= this.#pausedUntil) return false;
+    return this.#constitution.voters.some(({ id }) => this.#fenced.has(id));
+  }
+
   /** A request on a connection that the device has left may never be answered. */
   async #unlessClosed(request: Promise<void>): Promise<void> {
     let unwatch = (): void => undefined;
@@ -193,11 +216,13 @@ export class DocumentLog {
 
   #fence(message: Uint8Array): undefined {
     const { members, former } = this.#constitution;
+    const before = this.#fenced.size;
     for (const { id } of [...members, ...former]) {
       const tag = fenceTag(this.key, id);
       for (let at = TAG_BYTES; at < message.length; at += TAG_BYTES)
         if (equalBytes(message.subarray(at, at + TAG_BYTES), tag)) this.#fenced.add(id);
     }
+    if (this.#fenced.size > before) this.#pausedUntil = this.#options.time.epoch() + VOTES_WAIT;
   }
 
   /** The signing key of an author whose message counts at this point of the log. */

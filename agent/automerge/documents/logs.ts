@@ -1,5 +1,6 @@
 /** The logs of all data keys that a device has. It reads each into the library, and writes to that of the current key. */
 import type { ProtocolError } from "../../../dsl/errors.ts";
+import { partsOf } from "../../account/device.ts";
 import type { DataKey } from "../../account/secrets/data-keys.ts";
 import type { OpenDevice } from "../../home/lifecycle.ts";
 import type { Positions } from "./journal.ts";
@@ -13,12 +14,12 @@ export class DocumentLogs {
   isSurveying = false;
   readonly #open: OpenDevice;
   readonly #library: DocumentLibrary;
-  readonly #onPage: () => void;
+  readonly #wake: (epoch?: number) => void;
   readonly #logs = new Map<string, DocumentLog>();
   #currentId: string;
 
-  constructor(open: OpenDevice, library: DocumentLibrary, onPage: () => void) {
-    [this.#open, this.#library, this.#onPage] = [open, library, onPage];
+  constructor(open: OpenDevice, library: DocumentLibrary, wake: (epoch?: number) => void) {
+    [this.#open, this.#library, this.#wake] = [open, library, wake];
     this.#currentId = library.positions.current;
   }
 
@@ -43,6 +44,14 @@ export class DocumentLogs {
   get knowsMembers(): boolean {
     const { relay } = this.#open;
     return relay?.isBehind() === false && relay.room.board.aheadOfDevice().length === 0;
+  }
+
+  /**
+   * As `knowsMembers`, but first asks the relay again unless it has just answered. A connection that looks open may have
+   * died long ago, and what is posted to it would be sent on the next one, under a key that a removed device has.
+   */
+  confirmMembers(): boolean {
+    return this.knowsMembers && partsOf(this.#open.account).backlog?.isUnread() !== true;
   }
 
   /** Nothing while reading could not resume at the cursors. */
@@ -72,7 +81,7 @@ export class DocumentLogs {
   }
 
   #follow(key: DataKey, isFromStart: boolean): void {
-    const { relay, device, ledger } = this.#open;
+    const { relay, device, ledger, time } = this.#open;
     const [logs, before] = [relay?.client.logs?.(), this.#logs.get(key.id)];
     if (logs === undefined || (before?.logs === logs && !before.needsRereading && !isFromStart))
       return;
@@ -80,8 +89,8 @@ export class DocumentLogs {
     const last = before?.position ?? this.#library.positions.logs[key.id];
     const isResumed = before === undefined && !isFromStart;
     const position = isResumed ? last : last && { cursor: "", bytes: 0, fenced: last.fenced };
-    const onPage = this.#onPage;
-    this.#logs.set(key.id, new DocumentLog({ key, logs, device, ledger, position, onPage }));
+    const wake = this.#wake;
+    this.#logs.set(key.id, new DocumentLog({ key, logs, device, ledger, time, position, wake }));
     if (!isResumed && key.id === this.#currentId) this.#survey();
   }
 

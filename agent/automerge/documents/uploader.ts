@@ -62,7 +62,7 @@ export class Uploader {
     this.#holdBack(log);
     if (open.time.epoch() < this.#notBefore) return wake(this.#notBefore);
     const task = this.#nextTask(log);
-    if (task === undefined) return;
+    if (task === undefined || !logs.confirmMembers()) return;
     this.#isBusy = true;
     void this.#run(task).finally(() => {
       this.#isBusy = false;

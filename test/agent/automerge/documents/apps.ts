@@ -110,7 +110,10 @@ export async function readByNewDevice(world: World, inviter: string, url: Autome
 /** Any client of the device's log, such as a changed program on that device. */
 export async function logOf(world: World, name: string) {
   const open = requireHome(world.home(name), "the test");
-  const [key] = await partsOf(open.account).dataKeys.all();
+  await world.settle();
+  const keys = await partsOf(open.account).dataKeys.all();
+  // Devices that start together may each generate a key. Documents use the first.
+  const [key] = keys.toSorted((a, b) => (a.id < b.id ? -1 : 1));
   const logs = world.relay.connect(() => true).logs?.();
   assert(key !== undefined && logs !== undefined);
   const codec = new PieceCodec(key, open.device);

@@ -1,6 +1,8 @@
 /** Documents when devices are removed and the account is recovered. */
 import { describe, expect, it } from "vitest";
 import { PieceCodec } from "../../../../agent/automerge/documents/pieces.ts";
+import { fenceTag } from "../../../../agent/home/document-fences.ts";
+import { joinBytes } from "../../../../runtime/crypto/hash.ts";
 import { DAY, World } from "../../world/world.ts";
 import { appOn, documentOf, logOf, noise, pair, readByNewDevice, reopen } from "./apps.ts";
 
@@ -66,27 +68,42 @@ describe("a removed device", () => {
     expect(again.network.status().urls).toEqual([url]);
   });
 
-  it("gets none of the edits that a device made offline, unaware of the removal", async () => {
-    const world = new World();
-    await world.account(["laptop", "phone", "tablet", "desk"]);
-    const [desk, thief] = [appOn(world, "desk"), await logOf(world, "tablet")];
-    const url = await desk.create({ a: 1 });
-    world.offline("desk");
-    await desk.edit(url, { b: 2 });
-    await world.run(world.home("laptop").removeDevice("tablet"));
-    await world.pass(40 * DAY);
-    const seen: string[] = [];
-    thief.logs.read(thief.codec.channel, "", ({ messages }) =>
-      seen.push(...messages.map((one) => thief.codec.open(one).kind)),
-    );
-    await world.pass(1);
-    const before = [...seen];
-    world.online("desk");
-    await desk.flush();
-    expect(seen.filter((kind) => kind === "piece")).toEqual(
-      before.filter((kind) => kind === "piece"),
-    );
-    expect(await appOn(world, "phone").read(url)).toEqual({ a: 1, b: 2 });
+  it.each(["offline", "asleep"])(
+    "gets no edit of a device that was %s during the removal",
+    async (absence) => {
+      const world = new World();
+      await world.account(["laptop", "phone", "tablet", "desk"]);
+      const [desk, thief] = [appOn(world, "desk"), await logOf(world, "tablet")];
+      const url = await desk.create({ a: 1 });
+      const seen: string[] = [];
+      thief.logs.read(thief.codec.channel, "", ({ messages }) =>
+        seen.push(...messages.map((one) => thief.codec.open(one).kind)),
+      );
+      if (absence === "offline") world.offline("desk");
+      else world.suspend("desk");
+      await world.run(world.home("laptop").removeDevice("tablet"));
+      await world.pass(40 * DAY);
+      if (absence === "asleep") world.resume("desk");
+      await desk.edit(url, { b: 2 });
+      world.online("desk");
+      await desk.flush();
+      expect(seen.filter((kind) => kind === "piece")).toHaveLength(1);
+      expect(await appOn(world, "phone").read(url)).toEqual({ a: 1, b: 2 });
+    },
+  );
+
+  it("cannot write while its fence is ahead of the votes; a fence without votes only delays", async () => {
+    const world = await trio();
+    const [phone, tablet] = [appOn(world, "phone"), await logOf(world, "tablet")];
+    await phone.flush();
+    const fence = joinBytes(["", "tablet"].map((id) => fenceTag(tablet.key, id)));
+    await world.run(tablet.logs.append(tablet.codec.channel, fence, "permanent"));
+    const { url, batch } = documentOf({ late: true });
+    await tablet.post(batch);
+    await world.pass(5);
+    expect(phone.network.status().urls).toEqual([]);
+    await world.pass(15);
+    expect(phone.network.status().urls).toEqual([url]);
   });
 
   it("leaves one copy of the documents at the relay, under the new key", async () => {
