@@ -5,6 +5,7 @@
  */
 import { benchAgeing } from "./ageing/index.ts";
 import { benchDkd } from "./dkd.ts";
+import { benchDocuments } from "./documents/index.ts";
 import { benchEditor } from "./editor.ts";
 import { benchLedger } from "./ledger.ts";
 import { benchMessage } from "./message.ts";
@@ -22,6 +23,7 @@ import { benchServe } from "./serve.ts";
 const benches: Readonly<Record<string, (print: (line: string) => void) => void | Promise<void>>> = {
   ageing: benchAgeing,
   dkd: benchDkd,
+  documents: benchDocuments,
   editor: benchEditor,
   ledger: benchLedger,
   message: benchMessage,
