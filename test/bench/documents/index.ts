@@ -131,8 +131,11 @@ async function makeAccount(root: string, relay: string): Promise<void> {
 /** What counts against the quota. */
 async function messageBytes(folder: string): Promise<number> {
   const relay = await startRelay({ host: "127.0.0.1", port: 0, folder });
-  const credentials = await relay.credentials.list().finally(() => relay.close());
-  return sum(credentials.map(({ usedBytes }) => usedBytes));
+  try {
+    return sum((await relay.credentials.list()).map(({ usedBytes }) => usedBytes));
+  } finally {
+    await relay.close();
+  }
 }
 
 function fileBytes(folder: string): number {
