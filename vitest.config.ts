@@ -6,7 +6,7 @@ const long = [
   "agent/{account-device,apart,killing,lost,replaced-key,tab,react/react}",
   "agent/account/{crashes,interference,key-changes,recovery,absence,removals,recovery-set,returning}",
   "agent/home/{ageing,audit,backup,lost}",
-  "agent/lives/{follow-ups,stories}",
+  "agent/lives/{follow-ups,stories,documents/stories}",
   "agent/network/{relay,room/account-room,room/mailbox}",
   "examples/{24-derive,39-account}",
   "package/{declarations,examples,explorer-page,explorer-server,first-day,parties,programs,relay,relay-faults}",

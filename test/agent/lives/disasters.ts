@@ -20,6 +20,12 @@ function prospectAfter(life: Life, { all }: View, gone: readonly string[]): Pros
   return status && prospectOf(life, witness, status);
 }
 
+export function noteRelayLoss(life: Life): void {
+  life.model.isRelayWiped = true;
+  life.model.documents.forgetRelay();
+  for (const [id, machine] of life.machines) machine.hasLostProof ||= !life.isCurrent(id);
+}
+
 /** The devices are gone, sometimes with the relay's database, and it can be a year until the owner acts. */
 async function strike(life: Life, gone: readonly string[], wipeRate: number): Promise<void> {
   life.remember();
@@ -29,8 +35,7 @@ async function strike(life: Life, gone: readonly string[], wipeRate: number): Pr
   if (life.chance.happens(wipeRate)) {
     life.note(`${life.relayHost} loses its database`);
     life.world.relay.wipe(life.relayHost);
-    life.model.isRelayWiped = true;
-    for (const [id, machine] of life.machines) machine.hasLostProof ||= !life.isCurrent(id);
+    noteRelayLoss(life);
   }
   const delay = life.pick([0, 0, HOUR, 32 * DAY, 365 * DAY]);
   if (delay > 0) await passTime(life, delay);

@@ -5,6 +5,7 @@ import { ProtocolError } from "../../../dsl/index.ts";
 import { toHex } from "../../../runtime/index.ts";
 import { DAY, HOUR } from "../world/world.ts";
 import { adoptWhereAdvised } from "./absences.ts";
+import { checkDocuments } from "./documents/invariants.ts";
 import type { Life } from "./life.ts";
 
 export async function check(life: Life): Promise<void> {
@@ -36,6 +37,7 @@ export async function check(life: Life): Promise<void> {
     model.isRelayWiped = false;
     await checkShares(life, status);
   }
+  await checkDocuments(life, devices, isTogether);
   checkReports(life);
 }
 

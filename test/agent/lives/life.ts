@@ -9,6 +9,7 @@ import type { Constitution } from "../../../runtime/index.ts";
 import { Chance } from "../../../runtime/simulator/world/chance.ts";
 import type { Backup } from "../world/disk.ts";
 import { World } from "../world/world.ts";
+import { App } from "./documents/app.ts";
 import { Model } from "./model.ts";
 
 /** What the open members' `status()` said just before an operation. */
@@ -73,6 +74,9 @@ export class Life {
   readonly log: string[] = [];
   /** The machines that the owner and the guardians still have. */
   readonly machines = new Map<string, Machine>();
+  /** The latest application on each device, also on a lost one. Empty in a life without documents. */
+  readonly apps = new Map<string, App>();
+  readonly hasDocuments: boolean;
   /** The faults that have not ended, or whose end the members may not have noticed yet. */
   readonly faults = new Set<Fault>();
   /** Passed to the current call. */
@@ -82,13 +86,14 @@ export class Life {
   readonly movedTo: string[] = [];
   /** The application's setting, which each device gets at its next start. */
   retention: number | undefined;
+  readonly #lost = new Map<string, Machine>();
   readonly #isScripted: boolean;
   readonly #start: number;
   #constitution: Constitution | undefined;
   #names = 0;
 
-  constructor(seed: number, isScripted: boolean) {
-    this.#isScripted = isScripted;
+  constructor(seed: number, { isScripted = false, hasDocuments = false }) {
+    [this.#isScripted, this.hasDocuments] = [isScripted, hasDocuments];
     this.world = new World(seed);
     this.chance = new Chance(seed, "life");
     this.#start = this.world.clock.now;
@@ -160,6 +165,10 @@ export class Life {
     return this.machine(id).home ?? assert.fail(`${id} has never been open`);
   }
 
+  app(id: string): App {
+    return this.apps.get(id) ?? assert.fail(`${id} has never had documents`);
+  }
+
   pick<Item>(items: readonly Item[]): Item {
     return items[this.chance.below(items.length)] ?? assert.fail("nothing to choose from");
   }
@@ -191,19 +200,33 @@ export class Life {
     id: string,
     options: Pick<OpenHomeOptions, "restored" | "relay"> = {},
   ): Promise<void> {
-    const device = this.world.device(id);
     const machine = this.machines.get(id) ?? { overrides: this.model.overrides };
+    const home = await this.#launch(id, machine, options);
+    this.machines.set(id, Object.assign(machine, { home, awayUntil: undefined }));
+  }
+
+  /** Starts the application on a lost machine, which stays lost to the owner. */
+  async startLost(id: string): Promise<void> {
+    await this.#launch(id, this.#lost.get(id) ?? assert.fail(`${id} was never lost`), {});
+  }
+
+  async #launch(id: string, machine: Machine, options: Partial<OpenHomeOptions>): Promise<Home> {
+    const device = this.world.device(id);
     const [{ passphrase }, { retention }] = [machine, this];
     const given = { ...device.options(), ...present({ passphrase, retention }), ...options };
     const home = await Home.open(given);
     home.handle(pingPong, () => ({ onRun: () => undefined }));
     home.handle(checkout, () => ({ inputs: { cents: 450 } }));
     device.home = home;
-    this.machines.set(id, Object.assign(machine, { home, awayUntil: undefined }));
+    const isGuardian = home.account.agent.ledger.state.member(id)?.kind === "guardian";
+    if (this.hasDocuments && !isGuardian) this.apps.set(id, new App(home, device));
+    return home;
   }
 
   /** The machine is gone for good. */
   lose(id: string): void {
+    const machine = this.machines.get(id);
+    if (machine !== undefined) this.#lost.set(id, machine);
     this.machines.delete(id);
     this.world.crash(id);
     this.model.lockClaims.delete(id);

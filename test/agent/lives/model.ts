@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import type { OwnLock } from "../../../agent/index.ts";
 import type { Link } from "../../../protocols/index.ts";
+import { DocumentModel } from "./documents/model.ts";
 
 /** A ciphertext or a link. */
 interface Secret {
@@ -39,6 +40,7 @@ export class Model {
   overrides = 0;
   /** The relay has lost its database, and the members have not all been online together since. */
   isRelayWiped = false;
+  readonly documents = new DocumentModel();
   readonly #results = new Map<string, Uint8Array>();
 
   get secrets(): readonly Secret[] {

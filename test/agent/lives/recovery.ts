@@ -7,6 +7,7 @@ import { DAY, HOUR } from "../world/world.ts";
 import { inTurns, summon } from "./absences.ts";
 import { attempt, insist } from "./calls.ts";
 import type { Call } from "./calls.ts";
+import { checkReturned } from "./documents/editing.ts";
 import { counting, locking, usingKey } from "./everyday.ts";
 import { outlastFaults } from "./faults.ts";
 import { checkSecretsOn } from "./invariants.ts";
@@ -139,12 +140,13 @@ export async function recover(life: Life, recovery: Recovery): Promise<void> {
   if (recovery.isInTurns === true) life.world.online(...prospect.guardians);
 }
 
-/** Every entrusted key and every secret is back, and counters and locks continue. */
+/** Every entrusted key, secret and document is back, and counters and locks continue. */
 async function checkRecovered(life: Life, id: string, prospect: Prospect): Promise<void> {
   const home = life.home(id);
   const { ledger } = home.account.agent;
   assert(life.devices.includes(id), `${id} has no vote`);
   await checkSecretsOn(life, id);
+  if (life.hasDocuments) await checkReturned(life, id);
   assert(ledger.state.sessionEpoch > prospect.sessionEpoch, "the session epoch was not bumped");
   const { keys } = await home.status();
   for (const { keyset } of prospect.keys) {

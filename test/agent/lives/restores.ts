@@ -66,6 +66,7 @@ function acceptRollback(life: Life, id: string): void {
   life.note("  the account is back at the backup's state");
   life.remember(life.home(id).constitution);
   for (const map of [model.chain, model.groupKeys, model.floors, model.chosen]) map.clear();
+  model.documents.forgetRelay();
 }
 
 /** Gives a restored holder its shares back, as `status().keys[].missing` calls for. */
@@ -86,6 +87,7 @@ async function restore(life: Life, id: string, copy: Copy, prospect?: Prospect):
   world.restore(id, disk, { isImage: copy !== "a copied folder" });
   Object.assign(machine, { passphrase, overrides, wasRestored: true });
   for (const secret of model.secrets) if (!secrets.includes(secret)) secret.readers.delete(id);
+  model.documents.forgetDevice(id);
   if (model.lock?.holder === id) model.lock = undefined;
   if (isOffline) world.offline(id);
   await world.run(life.start(id, copy === "a disk image, declared" ? { restored: true } : {}));

@@ -143,6 +143,10 @@ export class MemoryRelay {
     return this.stored(host).reduce((sum, { length }) => sum + length, 0);
   }
 
+  channelBytes(channel: string, host = DEFAULT_HOST): number {
+    return this.#log(`${host} ${channel}`).reduce((sum, { message }) => sum + message.length, 0);
+  }
+
   /** Delivers the messages in flight. Returns whether there were any. */
   deliver(): boolean {
     for (const connection of this.#connections) {
