@@ -7,6 +7,7 @@ import { joinBytes, toHex } from "../../runtime/crypto/hash.ts";
 import { hkdf } from "../../runtime/crypto/kdf.ts";
 import { partsOf } from "../account/device.ts";
 import type { DataKey } from "../account/secrets/data-keys.ts";
+import type { LogClient } from "../network/log/log-client.ts";
 import type { OpenDevice } from "./lifecycle.ts";
 
 export const TAG_BYTES = 16;
@@ -21,14 +22,23 @@ export function fenceTag({ key }: DataKey, device: string): Uint8Array {
   return hkdf(key, "aura/documents/fence/v1", device, TAG_BYTES);
 }
 
-/** The relay stores equal messages once, so the first fence keeps its place. Repeating it repairs a lost database. */
+/** The relay stores equal messages once, so the first fence keeps its place. Each connection repeats it, in case the relay lacks it. */
 export function postFences(open: OpenDevice): void {
   const posted = new Set<string>();
+  let followed: LogClient | undefined;
   const post = async (): Promise<void> => {
     const { former } = open.ledger.state.constitution;
     const removed = former.filter(({ kind }) => kind === "device").map(({ id }) => id);
     const [keys, logs] = [partsOf(open.account).dataKeys, open.relay?.client.logs?.()];
     if (removed.length === 0 || open.isClosed || logs?.isConnected() !== true) return;
+    if (logs !== followed) {
+      followed = logs;
+      posted.clear();
+      logs.onConnect(() => {
+        posted.clear();
+        run();
+      });
+    }
     const isNew = ({ id }: DataKey): boolean => !posted.has(id + removed.join());
     for (const key of (await keys.all()).filter(isNew)) {
       posted.add(key.id + removed.join());
@@ -39,5 +49,6 @@ export function postFences(open: OpenDevice): void {
     }
   };
   // So does the account a damaged key file.
-  open.watch(() => void post().catch(() => undefined));
+  const run = (): void => void post().catch(() => undefined);
+  open.watch(run);
 }
