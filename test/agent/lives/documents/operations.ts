@@ -79,6 +79,12 @@ async function editBesideRemoved(life: Life, removed: string): Promise<void> {
   await useRemovedDevice(life, removed);
 }
 
+/** No device is online to delete what the removed one posts, so the next to read it may be a new one. */
+async function leaveToRemoved(life: Life, removed: string): Promise<void> {
+  await leave(life, healthyDevices(life));
+  await useRemovedDevice(life, removed);
+}
+
 /** At the end of a life, all devices show the same documents, also where edits conflict. */
 export async function compareDocuments(life: Life): Promise<void> {
   const [first = "", ...others] = life.devices;
@@ -128,4 +134,5 @@ export const documentOperations = {
   rollBackRelay: on(healthyDevices, 2, rollBackRelay),
   wipeRelay: on(healthyDevices, 2, (life, id) => rollBackRelay(life, id, true)),
   useRemovedDevice: on(removedDevices, 10, editBesideRemoved),
+  leaveToRemoved: on(removedDevices, 5, leaveToRemoved),
 } satisfies Record<string, Operation>;

@@ -17,8 +17,7 @@ it.each([
   [["editOften"]],
   [["addDevice", ...pair, "lost", "useRemovedDevice", "adopt", "useRemovedDevice"]],
   [[...pair, "removeSelf", "rollBackRelay", "useRemovedDevice"]],
-  [["addDevice", ...pair, "lost", "wipeRelay", "useRemovedDevice", "addDevice"]],
-  [["addDevice", ...pair, "lost", "moveRelay", "useRemovedDevice"]],
+  [[...pair, "removeSelf", "wipeRelay", "leaveToRemoved", "addDevice"]],
 ] as const)("keeps every invariant in %j", async (script) => {
   expect(await scriptedLife(1, script)).toContainEqual(expect.stringMatching(/of document 1/));
 });
