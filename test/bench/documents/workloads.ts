@@ -9,7 +9,7 @@ export interface Note {
   files: (Uint8Array | ImmutableString)[];
 }
 
-export type Edit = (note: Note) => void;
+type Edit = (note: Note) => void;
 
 export interface Workload {
   /** Called before the measurement starts. */
