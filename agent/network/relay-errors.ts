@@ -16,6 +16,7 @@ export function relayUnreachable(url: string, cause: string = ""): ProtocolError
     CAUSES[/(?<=server response: )\d+|wrong version/.exec(cause)?.[0] ?? ""] ?? peerText(cause);
   return new ProtocolError({
     code: "InvalidState",
+    reason: "Disconnected",
     what: `cannot connect to the relay at ${new URL(url).host}${reason && ` (${reason})`}`,
     todo: "Check that it is running, and that its URL is complete, including the token. If the URL has changed, pass `relay` to Home.open (aura device open --relay), or join with a new code",
   });

@@ -195,6 +195,7 @@ it("a device with another token is told so, and so is one that it invites", asyn
   const { code } = await desktop.invite();
   const joining = joinAccount({ folder: `${root}/watch` }, "watch", code, time);
   await expect(joining).rejects.toThrow(closed);
+  await expect(joining).rejects.toMatchObject({ code: "InvalidState", reason: "Disconnected" });
 });
 
 it("who has no share of the key is told so before anybody joins to recover it", async () => {
