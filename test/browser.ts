@@ -1,5 +1,5 @@
 /** Chromium, from `CHROMIUM` or the path. */
-import type { Browser } from "playwright-core";
+import type { Browser, BrowserContext, BrowserType } from "playwright-core";
 import { findProgram, testWith } from "./tools.ts";
 
 const executablePath =
@@ -8,8 +8,20 @@ const executablePath =
 export const browserTest = testWith(executablePath);
 
 export async function openBrowser(): Promise<Browser> {
-  if (executablePath === undefined)
-    throw new Error("Install chromium, or set CHROMIUM to its path");
-  const { chromium } = await import("playwright-core");
-  return chromium.launch({ executablePath });
+  return (await browserType()).launch({ executablePath: requirePath() });
+}
+
+/** A browser that keeps its storage in the folder. */
+export async function openProfile(folder: string): Promise<BrowserContext> {
+  const options = { executablePath: requirePath(), viewport: { width: 1000, height: 720 } };
+  return (await browserType()).launchPersistentContext(folder, options);
+}
+
+async function browserType(): Promise<BrowserType> {
+  return (await import("playwright-core")).chromium;
+}
+
+function requirePath(): string {
+  if (executablePath !== undefined) return executablePath;
+  throw new Error("Install chromium, or set CHROMIUM to its path");
 }

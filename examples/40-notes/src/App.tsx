@@ -1,0 +1,69 @@
+import { useSyncExternalStore } from "react";
+import type { ReactNode } from "react";
+import { Guardian } from "./account/Guardian.tsx";
+import { Question } from "./account/Question.tsx";
+import { Recovering } from "./account/Recovering.tsx";
+import { Welcome } from "./account/Welcome.tsx";
+import type { Device } from "./device/device.ts";
+import { useDevice } from "./device/use-device.ts";
+import { Card } from "./ui/Card.tsx";
+import { Problem, Problems } from "./ui/Problem.tsx";
+import { Workspace } from "./Workspace.tsx";
+
+export function App(): ReactNode {
+  const [state, open] = useDevice();
+  switch (state.kind) {
+    case "opening":
+      return <Card title="Opening your notes…" />;
+    case "new":
+      return <Welcome onDone={() => open()} />;
+    case "elsewhere":
+      return (
+        <Card title="Notes is open in another tab">
+          <p>This tab continues when you close the other one.</p>
+          <button className="primary" onClick={() => open("take-over")}>
+            Use here
+          </button>
+        </Card>
+      );
+    case "failed":
+      return (
+        <Card title="Your notes could not be opened">
+          <Problem error={state.error} />
+          <button onClick={() => open()}>Try again</button>
+        </Card>
+      );
+    case "open":
+      return <Member device={state.device} />;
+  }
+}
+
+/** What this device may do follows from its place in the account. */
+function Member({ device }: { device: Device }): ReactNode {
+  const { home } = device;
+  const status = useSyncExternalStore(home.subscribe, home.snapshot);
+  const self = status.members.find(({ id }) => id === home.id);
+  const isReplaced = status.recoveries.some(
+    ({ state, remove }) => state === "committed" && remove.includes(home.id),
+  );
+  if (self === undefined || isReplaced)
+    return (
+      <Card title="This device was removed">
+        <p>It gets no new notes. Clear this site’s data in your browser to erase the old ones.</p>
+      </Card>
+    );
+  const canVote = home.constitution.voters.some(({ id }) => id === home.id);
+  return (
+    <>
+      {canVote ? (
+        <Workspace device={device} status={status} />
+      ) : self.kind === "guardian" ? (
+        <Guardian home={home} status={status} />
+      ) : (
+        <Recovering home={home} status={status} />
+      )}
+      <Question />
+      <Problems />
+    </>
+  );
+}

@@ -1,0 +1,35 @@
+import type { HomeStatus } from "aura-choreography/agent";
+import { useState } from "react";
+import type { ReactNode } from "react";
+import { Devices } from "./account/Devices.tsx";
+import { Recovery } from "./account/Recovery.tsx";
+import type { Device } from "./device/device.ts";
+import { Notes } from "./notes/Notes.tsx";
+import { SyncState } from "./notes/SyncState.tsx";
+
+export function Workspace({ device, status }: { device: Device; status: HomeStatus }): ReactNode {
+  const { home, notebook } = device;
+  const [page, setPage] = useState("Notes");
+  return (
+    <div className="workspace">
+      <header>
+        <nav>
+          {["Notes", "Devices"].map((name) => (
+            <button key={name} aria-current={name === page} onClick={() => setPage(name)}>
+              {name}
+            </button>
+          ))}
+        </nav>
+        <SyncState notebook={notebook} isOnline={status.relay === "connected"} />
+      </header>
+      {/* Both stay mounted, so that an open invitation survives a look at the notes. */}
+      <main className="notes" hidden={page !== "Notes"}>
+        <Notes notebook={notebook} />
+      </main>
+      <main className="settings" hidden={page !== "Devices"}>
+        <Devices home={home} status={status} />
+        <Recovery home={home} status={status} />
+      </main>
+    </div>
+  );
+}

@@ -1,0 +1,53 @@
+import type { ReactNode } from "react";
+import { Problem } from "../ui/Problem.tsx";
+import { useTask } from "../ui/use-task.ts";
+import { Invite } from "./Invite.tsx";
+import { Members } from "./Members.tsx";
+import type { AccountProps } from "./Members.tsx";
+
+/** Guardians hold shares of this key, and the notes' keys are escrowed to it. */
+const KEY = "dkd";
+
+export function Recovery({ home, status }: AccountProps): ReactNode {
+  const enabling = useTask();
+  const idsOf = (kind: string): string[] =>
+    status.members.filter((member) => member.kind === kind).map(({ id }) => id);
+  const [devices, guardians] = [idsOf("device"), idsOf("guardian")];
+  const key = status.keys.find(({ keyset }) => keyset === KEY);
+  const holders = key?.guardians;
+
+  async function enable(): Promise<void> {
+    if (key === undefined)
+      await home.makeKey(KEY, { members: devices, threshold: Math.min(2, devices.length) });
+    const majority = Math.floor(guardians.length / 2) + 1;
+    await home.entrust(KEY, { members: guardians, threshold: majority });
+  }
+
+  return (
+    <section className="card">
+      <h2>Guardians</h2>
+      <p>
+        People you trust, who get your notes back if you lose your devices. They receive no notes.
+      </p>
+      <p className={status.recoverable ? "state good" : "state warning"}>
+        {status.recoverable && holders
+          ? `Recovery is on. It takes ${holders.threshold} of ${holders.members.length}.`
+          : holders
+            ? "Recovery is out of date. Ask your guardians to open Notes."
+            : "Recovery is off."}
+      </p>
+      <Members home={home} status={status} kind="guardian" />
+      <Problem error={enabling.error} />
+      {guardians.some((id) => holders?.members.includes(id) !== true) && (
+        <button
+          className="primary"
+          disabled={enabling.isRunning}
+          onClick={() => enabling.run(enable)}
+        >
+          {holders ? "Include all guardians" : "Turn on recovery"}
+        </button>
+      )}
+      <Invite label="Invite a guardian" invite={(signal) => home.invite("guardian", { signal })} />
+    </section>
+  );
+}

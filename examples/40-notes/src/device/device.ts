@@ -1,0 +1,45 @@
+import { Home, ProtocolError } from "aura-choreography";
+import type { OpenHomeOptions } from "aura-choreography";
+import { Notebook } from "../notes/notebook.ts";
+import { FOLDER } from "../settings.ts";
+import { report } from "../ui/problems.ts";
+import { policy } from "./policy.ts";
+
+export type Opening = Pick<OpenHomeOptions, "ifOpen" | "signal">;
+
+/** This browser's `Home` and its notes, which close in the right order. */
+export class Device {
+  readonly home: Home;
+  #notebook: Notebook | undefined;
+
+  private constructor(home: Home) {
+    this.home = home;
+  }
+
+  static async open(opening: Opening, onTakenOver: () => void): Promise<Device> {
+    const onTakeOver = (): Promise<void> => {
+      onTakenOver();
+      return device.close();
+    };
+    const options = { ...opening, folder: FOLDER, policy, onError, onTakeOver };
+    const device: Device = new Device(await Home.open(options));
+    return device;
+  }
+
+  /** Opened at first use: a guardian has no notes, nor has a device that is still being recovered. */
+  get notebook(): Notebook {
+    return (this.#notebook ??= new Notebook(this.home));
+  }
+
+  async close(): Promise<void> {
+    // The notebook encrypts its last changes with the Home.
+    await this.#notebook?.close().catch(report);
+    await this.home.close();
+  }
+}
+
+function onError(error: unknown): void {
+  // The header shows that the relay is unreachable, and the device keeps trying.
+  if (error instanceof ProtocolError && error.reason === "Disconnected") console.warn(error);
+  else report(error);
+}

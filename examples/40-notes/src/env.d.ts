@@ -1,0 +1,4 @@
+interface ImportMetaEnv {
+  readonly VITE_RELAY?: string;
+  readonly VITE_COOLDOWN_SECONDS?: string;
+}

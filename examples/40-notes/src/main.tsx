@@ -1,0 +1,14 @@
+import wasmUrl from "@automerge/automerge/automerge.wasm?url";
+import { initializeWasm } from "@automerge/automerge/slim";
+import { StrictMode } from "react";
+import { createRoot } from "react-dom/client";
+import { App } from "./App.tsx";
+
+// The `slim` entry points share this one instance, and need no Vite plugin.
+await initializeWasm(wasmUrl);
+
+createRoot(document.querySelector("#app") ?? document.body).render(
+  <StrictMode>
+    <App />
+  </StrictMode>,
+);

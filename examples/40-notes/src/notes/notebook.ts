@@ -1,0 +1,91 @@
+/** The notes: one Automerge document each, encrypted in this browser and at the relay. */
+import { IndexedDBStorageAdapter } from "@automerge/automerge-repo-storage-indexeddb";
+import { Repo, updateText } from "@automerge/automerge-repo/slim";
+import type { AutomergeUrl, DocHandle } from "@automerge/automerge-repo/slim";
+import { wallClock } from "aura-choreography";
+import type { Home } from "aura-choreography";
+import { documents, encryptedStorage } from "aura-choreography/automerge";
+import type { DocumentsAdapter } from "aura-choreography/automerge";
+import { FOLDER } from "../settings.ts";
+import { report } from "../ui/problems.ts";
+import { Store } from "../ui/store.ts";
+
+interface NoteDocument {
+  text: string;
+  /** Unix time in milliseconds. */
+  editedAt: number;
+}
+
+export interface Note extends NoteDocument {
+  url: AutomergeUrl;
+}
+
+const clock = wallClock({ epochMs: 1 });
+
+export class Notebook {
+  /** The latest edit comes first. */
+  readonly notes = new Store<readonly Note[]>([]);
+  readonly network: DocumentsAdapter;
+  readonly #repo: Repo;
+  readonly #handles = new Map<AutomergeUrl, DocHandle<NoteDocument>>();
+  #urls: readonly AutomergeUrl[] = [];
+  #closing: Promise<void> | undefined;
+
+  constructor(home: Home) {
+    this.network = documents(home);
+    const storage = encryptedStorage(home, new IndexedDBStorageAdapter(FOLDER));
+    this.#repo = new Repo({ network: [this.network], storage });
+    this.network.subscribe(() => this.#follow());
+    this.#follow();
+  }
+
+  create(): AutomergeUrl {
+    const handle = this.#repo.create({ text: "", editedAt: clock.epoch() });
+    this.#show(handle);
+    return handle.url;
+  }
+
+  edit(url: AutomergeUrl, text: string): void {
+    this.#handles.get(url)?.change((note) => {
+      // Records only the difference, so that edits from two devices merge.
+      updateText(note, ["text"], text);
+      note.editedAt = clock.epoch();
+    });
+  }
+
+  delete(url: AutomergeUrl): void {
+    this.network.remove(url);
+    this.#forget(url);
+  }
+
+  close(): Promise<void> {
+    return (this.#closing ??= this.#repo.shutdown());
+  }
+
+  /** The account's documents are the list of notes. */
+  #follow(): void {
+    const [before, { urls }] = [this.#urls, this.network.status()];
+    if (urls === before) return;
+    this.#urls = urls;
+    for (const url of urls.filter((one) => !before.includes(one)))
+      this.#repo.find<NoteDocument>(url).then((handle) => this.#show(handle), report);
+    for (const url of before.filter((one) => !urls.includes(one))) this.#forget(url);
+  }
+
+  #forget(url: AutomergeUrl): void {
+    if (this.#handles.delete(url)) this.#repo.delete(url);
+    this.#list();
+  }
+
+  #show(handle: DocHandle<NoteDocument>): void {
+    if (this.#handles.has(handle.url)) return;
+    this.#handles.set(handle.url, handle);
+    handle.on("change", () => this.#list());
+    this.#list();
+  }
+
+  #list(): void {
+    const all = [...this.#handles].map(([url, handle]) => ({ ...handle.doc(), url }));
+    this.notes.set(all.sort((a, b) => b.editedAt - a.editedAt));
+  }
+}

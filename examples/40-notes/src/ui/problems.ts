@@ -1,0 +1,16 @@
+import { ProtocolError } from "aura-choreography";
+import { Store } from "./store.ts";
+
+/** The latest error that belongs to no button, such as a full disk. */
+export const problem = new Store<unknown>(undefined);
+
+export function report(error: unknown): void {
+  console.error(error);
+  problem.set(error);
+}
+
+/** A `ProtocolError`'s `what` is for the user. Its `todo` is for the developer, who finds it in the console. */
+export function describe(error: unknown): string {
+  if (error instanceof ProtocolError) return `${error.what.replace(/^./, (c) => c.toUpperCase())}.`;
+  return error instanceof Error ? error.message : String(error);
+}

@@ -1,0 +1,21 @@
+import { useState } from "react";
+
+interface Task {
+  isRunning: boolean;
+  error: unknown;
+  run: (work: () => Promise<unknown>) => void;
+}
+
+/** The state of the work that a button starts. */
+export function useTask(): Task {
+  const [state, setState] = useState<Omit<Task, "run">>({ isRunning: false, error: undefined });
+  const finish = (error?: unknown): void => {
+    if (error !== undefined) console.warn(error);
+    setState({ isRunning: false, error });
+  };
+  const run: Task["run"] = (work) => {
+    setState({ isRunning: true, error: undefined });
+    work().then(() => finish(), finish);
+  };
+  return { ...state, run };
+}

@@ -1,0 +1,35 @@
+/** `npm run tabs`: a relay, and the notes example on this repository's build. */
+import { createRequire } from "node:module";
+import { resolve } from "node:path";
+import { createServer } from "vite";
+import type { Plugin } from "vite";
+import { startRelay } from "../../../agent/relay/index.ts";
+
+/** The example imports the package by name, and it is not installed here. */
+const thisPackage: Plugin = {
+  name: "this-package",
+  enforce: "pre",
+  resolveId: (name) =>
+    /^aura-choreography(\/|$)/.test(name) ? createRequire(import.meta.url).resolve(name) : null,
+};
+
+const relay = await startRelay({ host: "127.0.0.1", port: 4711, folder: ".aura/relay" });
+process.env["VITE_RELAY"] = relay.url;
+process.env["VITE_COOLDOWN_SECONDS"] = "10";
+const server = await createServer({
+  root: "examples/40-notes",
+  cacheDir: resolve("node_modules/.vite-notes"),
+  plugins: [thisPackage],
+  server: { host: "127.0.0.1", port: 4712, strictPort: true },
+});
+await server.listen();
+
+process.stdout.write(`Encrypted notes. Each address is another device:
+
+  http://127.0.0.1:4712/                 Create an account, and write a note
+  http://127.0.0.1:4712/?profile=phone   Join with the code from Devices > Link a device
+  http://127.0.0.1:4712/?profile=friend  Join with the code from Devices > Invite a guardian
+  http://127.0.0.1:4712/?profile=new     Join with the friend's code, to recover the account
+
+Open one address twice to move a device between tabs. Ctrl-C stops the relay and the page.
+`);

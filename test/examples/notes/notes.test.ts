@@ -1,0 +1,229 @@
+/** The notes example in Chromium, as somebody who has copied it runs it. */
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import type { BrowserContext } from "playwright-core";
+import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
+import { startRelay } from "../../../agent/relay/index.ts";
+import manifest from "../../../package.json" with { type: "json" };
+import { browserTest as it, openProfile } from "../../browser.ts";
+import { tsc } from "../../package/project.ts";
+import { copyExample, dependencies, serve } from "./project.ts";
+import { Tab } from "./tab.ts";
+import { filesIn, placesWithChunks, placesWithText, storageOf } from "./traces.ts";
+
+const JAM = "Quince marmalade\n\nTwo kilos of fruit";
+const RIPE = "Quince marmalade\n\nTwo kilos of ripe fruit";
+const MERGED = `${RIPE}, and cardamom`;
+const MARKUP = "<img src=x onerror=alert(1)> Zürich";
+const LATER = "Surprise party for Ada";
+const WORDS = ["marmalade", "kilos of", "cardamom", "Zürich", "Surprise party"];
+
+const scratch = mkdtempSync(join(tmpdir(), "notes-"));
+const project = join(scratch, "project");
+beforeAll(() => copyExample(project));
+afterAll(() => rmSync(scratch, { recursive: true, force: true }));
+
+interface Scene {
+  readonly profile: BrowserContext;
+  readonly folders: { readonly relay: string; readonly profile: string };
+  /** Uncaught errors, and what React or the app logs as one. */
+  readonly errors: readonly string[];
+  readonly tab: (name: string) => Promise<Tab>;
+  readonly withoutRelay: (work: () => Promise<void>) => Promise<void>;
+}
+
+async function start(mode: "dev" | "build"): Promise<Scene> {
+  const folder = mkdtempSync(join(scratch, `${mode}-`));
+  const folders = { relay: join(folder, "relay"), profile: join(folder, "profile") };
+  let relay = await startRelay({ port: 0, folder: folders.relay });
+  onTestFinished(() => relay.close());
+  const url = await serve(project, mode, relay.url);
+  const profile = await openProfile(folders.profile);
+  onTestFinished(() => profile.close());
+  profile.setDefaultTimeout(40_000);
+  await profile.addInitScript(countWasmInstances);
+  const errors: string[] = [];
+  profile.on("weberror", (error) => errors.push(String(error.error())));
+  profile.on("console", (line) => {
+    const isOutage = line.text().startsWith("WebSocket connection to");
+    if (line.type() === "error" && !isOutage) errors.push(line.text());
+  });
+  onTestFinished(async ({ task }) => {
+    if (task.result?.state !== "fail") return;
+    const screens = await Promise.all(profile.pages().map((page) => page.innerText("body")));
+    console.error(errors, screens);
+  });
+  const tab = async (name: string): Promise<Tab> => {
+    const page = await profile.newPage();
+    await page.goto(`${url}?profile=${name}`);
+    return new Tab(page, name);
+  };
+  const withoutRelay = async (work: () => Promise<void>): Promise<void> => {
+    await relay.close();
+    await work();
+    relay = await startRelay({ port: Number(new URL(relay.url).port), folder: folders.relay });
+  };
+  return { profile, folders, errors, tab, withoutRelay };
+}
+
+declare global {
+  var wasmInstances: number;
+}
+
+function countWasmInstances(): void {
+  globalThis.wasmInstances = 0;
+  const counted = <Make extends object>(make: Make): Make =>
+    new Proxy(make, {
+      apply: (...call): unknown => (++globalThis.wasmInstances, Reflect.apply(...call)),
+    });
+  WebAssembly.instantiate = counted(WebAssembly.instantiate);
+  WebAssembly.instantiateStreaming = counted(WebAssembly.instantiateStreaming);
+}
+
+async function link({ tab }: Scene, laptop: Tab): Promise<Tab> {
+  const phone = await tab("phone");
+  await phone.click("I have a code");
+  await phone.enter("not a code");
+  await phone.page.getByRole("alert").waitFor();
+  await phone.picture("wrong-code");
+  await laptop.click("Devices");
+  await phone.join("Link a device", laptop);
+  await phone.reads("Quince marmalade", JAM);
+  await phone.write(MARKUP);
+  await laptop.reads(MARKUP, MARKUP);
+  await laptop.click("Delete note");
+  await laptop.click("Delete");
+  await phone.sees("Choose a note.");
+  return phone;
+}
+
+async function editOffline({ withoutRelay }: Scene, laptop: Tab, phone: Tab): Promise<void> {
+  await withoutRelay(async () => {
+    await laptop.open("Quince marmalade");
+    await laptop.editor.pressSequentially(", and cardamom");
+    await phone.open("Quince marmalade");
+    await phone.editor.fill(RIPE);
+    await phone.sees("Offline, saved on this device");
+    // A read waits for the writes before it.
+    await storageOf(phone.page);
+    await phone.page.reload();
+    await phone.reads("Quince marmalade", RIPE);
+    await phone.picture("offline");
+  });
+  for (const device of [laptop, phone]) await device.reads("Quince marmalade", MERGED);
+  await laptop.sees("Synced");
+  await laptop.picture("notes");
+  await phone.page.setViewportSize({ width: 390, height: 720 });
+  await phone.picture("notes-narrow");
+}
+
+async function remove(laptop: Tab, phone: Tab): Promise<void> {
+  await laptop.click("Devices");
+  await laptop.click("Remove phone");
+  await laptop.click("Remove");
+  await phone.sees("Remove phone?");
+  await phone.picture("remove");
+  await laptop.picture("remove-waiting");
+  await phone.click("Remove");
+  await phone.sees("This device was removed");
+  await phone.picture("removed");
+  await phone.page.close();
+}
+
+/** The first tab's last edit is made just before it has to close. */
+async function moveToNewTab({ tab }: Scene, first: Tab): Promise<Tab> {
+  const second = await tab(first.name);
+  await second.sees("Notes is open in another tab");
+  await second.picture("other-tab");
+  await first.write(LATER);
+  await second.click("Use here");
+  await first.sees("Notes is open in another tab");
+  await second.reads(LATER, LATER);
+  await second.page.close();
+  await first.sees("Synced");
+  return first;
+}
+
+async function recover({ tab }: Scene, laptop: Tab): Promise<Tab> {
+  const friend = await tab("friend");
+  await friend.click("I have a code");
+  await laptop.click("Devices");
+  await friend.join("Invite a guardian", laptop);
+  await laptop.click("Turn on recovery");
+  await laptop.sees("Recovery is on. It takes 1 of 1.");
+  await laptop.picture("devices");
+  await laptop.page.close();
+
+  const tablet = await tab("tablet");
+  await tablet.click("I have a code");
+  await friend.page.getByLabel("laptop").check();
+  await friend.picture("guardian");
+  await tablet.join("Start a recovery", friend);
+  for (const each of [friend, tablet]) await each.sees("Recover the account?");
+  const [code, same] = await Promise.all(
+    [friend, tablet].map(({ page }) => page.innerText("dialog .digits")),
+  );
+  expect(code).toBe(same);
+  await tablet.picture("recovery-code");
+  await tablet.click("Recover");
+  await tablet.picture("recovering");
+  await friend.click("Recover");
+  await friend.picture("recovering-guardian");
+  return tablet;
+}
+
+test("the example declares the versions that are tested, and compiles in its own project", () => {
+  const tested = {
+    ...manifest.dependencies,
+    ...manifest.devDependencies,
+    [manifest.name]: `^${manifest.version}`,
+  };
+  expect(tested).toMatchObject(dependencies);
+  expect(tsc("typescript", project)).toBe("");
+});
+
+it.each(["dev", "build"] as const)(
+  "notes outlive their devices and are stored unreadably, under vite %s",
+  async (mode) => {
+    const scene = await start(mode);
+    const laptop = await scene.tab("laptop");
+    await laptop.createAccount();
+    await laptop.write(JAM);
+    const phone = await link(scene, laptop);
+    await editOffline(scene, laptop, phone);
+    await remove(laptop, phone);
+    const tablet = await recover(scene, await moveToNewTab(scene, laptop));
+    await tablet.reads(LATER, LATER);
+    await tablet.reads("Quince marmalade", MERGED);
+    await tablet.picture("recovered");
+    expect(await tablet.page.evaluate(() => wasmInstances)).toBe(1);
+    expect(scene.errors).toEqual([expect.stringMatching(/device phone: .* was removed/)]);
+
+    const stored = [...(await storageOf(tablet.page)), ...filesIn(scene.folders.relay)];
+    await scene.profile.close();
+    expect(placesWithText([...stored, ...filesIn(scene.folders.profile)], WORDS)).toEqual([]);
+    // A ledger keeps its signed events in such chunks, and does not deflate them.
+    expect(placesWithChunks(stored).filter((place) => !place.includes("/ledger/"))).toEqual([]);
+  },
+  180_000,
+);
+
+it("the search finds a note that was stored without encryptedStorage", async () => {
+  const file = join(project, "src/notes/notebook.ts");
+  const source = readFileSync(file, "utf8");
+  writeFileSync(file, source.replace("encryptedStorage(home, ", "("));
+  onTestFinished(() => writeFileSync(file, source));
+  const { tab, profile, folders } = await start("build");
+  const laptop = await tab("laptop");
+  await laptop.createAccount();
+  await laptop.write(JAM);
+  await expect
+    .poll(async () => placesWithText(await storageOf(laptop.page), WORDS))
+    .toContainEqual(expect.stringMatching(/^notes-laptop /));
+  expect(placesWithChunks(await storageOf(laptop.page))).toContainEqual(
+    expect.stringMatching(/^notes-laptop /),
+  );
+  await profile.close();
+  expect(placesWithText(filesIn(folders.profile), WORDS).join()).toContain("IndexedDB");
+});

@@ -1,0 +1,77 @@
+/** What a user does in one tab of the notes app. With `SCREENSHOTS` set to a folder, `picture` writes there. */
+import type { Locator, Page } from "playwright-core";
+import { expect } from "vitest";
+
+export class Tab {
+  readonly page: Page;
+  readonly name: string;
+
+  constructor(page: Page, name: string) {
+    [this.page, this.name] = [page, name];
+  }
+
+  get editor(): Locator {
+    return this.page.getByRole("textbox", { name: "Note", exact: true });
+  }
+
+  click(name: string): Promise<void> {
+    return this.page.getByRole("button", { name, exact: true }).click();
+  }
+
+  sees(text: string): Promise<void> {
+    return this.page.getByText(text, { exact: true }).filter({ visible: true }).first().waitFor();
+  }
+
+  async picture(name: string): Promise<void> {
+    const folder = process.env["SCREENSHOTS"];
+    if (folder !== undefined) await this.page.screenshot({ path: `${folder}/${name}.png` });
+  }
+
+  async createAccount(): Promise<void> {
+    await this.page.getByLabel("Name of this device").fill(this.name);
+    await this.picture("welcome");
+    await this.click("Create an account");
+    await this.sees("No notes yet.");
+  }
+
+  async enter(code: string): Promise<void> {
+    await this.page.getByLabel("Name of this device").fill(this.name);
+    await this.page.getByRole("textbox", { name: "Code" }).fill(code);
+    await this.click("Join");
+  }
+
+  /** Joins with the code that the first tab's button makes. Each tab compares the fingerprint. */
+  async join(button: string, inviter: Tab, ...others: readonly Tab[]): Promise<void> {
+    await inviter.click(button);
+    const code = await inviter.page.locator("code").innerText();
+    await inviter.picture(`invite-${this.name}`);
+    await this.enter(code);
+    const fingerprint = await this.page.locator(".digits").innerText();
+    await this.picture("fingerprint");
+    for (const tab of [inviter, ...others]) {
+      await becomes(() => tab.page.innerText("dialog .digits"), fingerprint);
+      await tab.picture(`compare-${this.name}`);
+      await tab.click("They match");
+    }
+  }
+
+  async write(text: string): Promise<void> {
+    await this.click("Notes");
+    await this.click("New note");
+    await this.editor.fill(text);
+  }
+
+  async open(title: string): Promise<void> {
+    await this.click("Notes");
+    await this.page.getByRole("listitem").getByText(title, { exact: true }).click();
+  }
+
+  async reads(title: string, text: string): Promise<void> {
+    await this.open(title);
+    await becomes(() => this.editor.inputValue(), text);
+  }
+}
+
+async function becomes(read: () => Promise<string>, text: string): Promise<void> {
+  await expect.poll(read).toBe(text);
+}
