@@ -109,8 +109,7 @@ export class AccountDocuments {
     const failure = (): ProtocolError | undefined =>
       this.#lastingError() ??
       (this.#uploader.refusals === refusals ? undefined : this.#uploader.error);
-    const isDone = (): boolean =>
-      this.#logs.isCurrent && this.status.isCurrent && this.#library.unsent().length === 0;
+    const isDone = (): boolean => this.#logs.isCurrent && this.status.isCurrent && this.#isIdle();
     const isOver = (): boolean => isDone() || failure() !== undefined || this.#isClosed;
     await waitUntil(isOver, { watch: this.#steps.watch, signal });
     const error = failure();
@@ -188,6 +187,11 @@ export class AccountDocuments {
       if (peer !== except && peer.hasOpened(id)) peer.port.broadcast(id, message);
   }
 
+  /** A rewrite counts, or a program that flushes and closes would never finish one. */
+  #isIdle(): boolean {
+    return !this.#uploader.isBusy && this.#library.unsent().length === 0;
+  }
+
   #lastingError(): ProtocolError | undefined {
     return this.#obstacle?.error ?? this.#diskError ?? this.#logs.outdated;
   }
@@ -213,9 +217,7 @@ export class AccountDocuments {
       this.#uploader.retry();
       this.#step();
       const isOver = (): boolean =>
-        this.status.unsent === 0 ||
-        this.status.error !== undefined ||
-        relay?.isConnected() !== true;
+        this.#isIdle() || this.status.error !== undefined || relay?.isConnected() !== true;
       const deadline = { time: clock, epoch: clock.epoch() + CLOSE_WAIT_MS };
       await waitUntil(isOver, { watch: this.#steps.watch, deadline });
       this.#nextSave = -Infinity;

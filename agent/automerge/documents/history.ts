@@ -3,8 +3,9 @@ import { joinBytes } from "../../../runtime/crypto/hash.ts";
 import { advance, headsOf, includesAll, isTombstone, partsUpTo, sizeOf } from "./part.ts";
 import type { Part } from "./part.ts";
 
-/** Automerge keeps all history, so a snapshot gains little over a few changes, however large. */
+/** Automerge keeps all history, so a snapshot gains little over a few changes, or over large ones. */
 const MIN_CHANGES = 64;
+const MAX_MEAN_CHANGE_BYTES = 32 * 1024;
 const MIN_BYTES = 16 * 1024;
 const MAX_PARTS = 1000;
 /** Heads from just before a snapshot, on which a concurrent change may be based. */
@@ -103,7 +104,9 @@ export class PartHistory {
     if (this.#snapshot !== undefined || this.#changes < 2 * this.#changesAtRequest + MIN_CHANGES)
       return false;
     const saved = sizeOf(this.parts.slice(0, 1).filter(({ changes }) => changes === 0));
-    return this.size - saved >= Math.max(saved, MIN_BYTES) || this.parts.length >= MAX_PARTS;
+    const added = this.size - saved;
+    const mayShrink = added < this.#changes * MAX_MEAN_CHANGE_BYTES || this.#hasCopies();
+    return (mayShrink && added >= Math.max(saved, MIN_BYTES)) || this.parts.length >= MAX_PARTS;
   }
 
   noteSnapshotRequest(): void {
@@ -125,6 +128,10 @@ export class PartHistory {
     if (unsent.length > 0 && sizeOf(unsent) < snapshot.data.length) return undefined;
     this.#snapshot = undefined;
     return snapshot;
+  }
+
+  #hasCopies(): boolean {
+    return this.parts.slice(1).some(({ isWhole }) => isWhole);
   }
 
   #coveredBy({ heads, base }: Part): readonly Part[] {

@@ -17,7 +17,7 @@ import type { LogPosition } from "./journal.ts";
 import { documentPart } from "./part.ts";
 import type { DocumentPart } from "./part.ts";
 import { PieceCodec } from "./pieces.ts";
-import type { Piece } from "./pieces.ts";
+import type { OpenedPiece, Piece, SealedPiece } from "./pieces.ts";
 import { tryDecoding } from "./sealed.ts";
 
 export interface Batch {
@@ -40,6 +40,14 @@ export interface DocumentLogOptions {
 export interface LogReader {
   readonly onGap: () => void;
   readonly onPart: (document: DocumentPart) => void;
+}
+
+interface OwnUpload {
+  readonly upload: string;
+  /** Messages that need not be decrypted when they come back. */
+  readonly unread: SealedPiece[];
+  /** Set when the last piece has come back: whether all had. */
+  isRead?: boolean;
 }
 
 /** What a message takes at the relay beyond its content. */
@@ -77,7 +85,7 @@ export class DocumentLog {
   #pausedUntil = -Infinity;
   /** The membership under which an author was unknown. */
   #strangerAt: string | undefined;
-  #own: { readonly upload: string; isRead?: boolean } | undefined;
+  #own: OwnUpload | undefined;
   #isClosed = false;
 
   constructor(options: DocumentLogOptions) {
@@ -153,10 +161,12 @@ export class DocumentLog {
    * @throws ProtocolError `Storage` over the quota
    */
   async post(batch: Batch): Promise<boolean> {
-    const own: { readonly upload: string; isRead?: boolean } = { upload: this.#codec.newUpload() };
+    const own: OwnUpload = { upload: this.#codec.newUpload(), unread: [] };
     this.#own = own;
-    for (const message of this.#codec.seal(own.upload, encode(batch))) {
+    for (const sealed of this.#codec.seal(own.upload, encode(batch))) {
+      const { message } = sealed;
       if (this.#isClosed) return false;
+      own.unread.push(sealed);
       await this.#unlessClosed(this.logs.append(this.#codec.channel, message, "until-truncated"));
     }
     const { interruptions } = this;
@@ -203,7 +213,7 @@ export class DocumentLog {
 
   #receive(message: Uint8Array): Batch | undefined {
     if (equalBytes(message.subarray(0, TAG_BYTES), this.#fenceMark)) return this.#fence(message);
-    const opened = this.#codec.open(message);
+    const opened = this.#open(message);
     this.bytes +=
       MESSAGE_OVERHEAD + (opened.kind === "piece" ? opened.piece.length : message.length);
     // Behind a fence, the writer may be a removed device.
@@ -212,6 +222,13 @@ export class DocumentLog {
     if (opened.kind !== "piece") return undefined;
     const key = this.#keyOf(opened.piece.author);
     return key !== undefined && opened.isSignedBy(key) ? this.#assemble(opened.piece) : undefined;
+  }
+
+  #open(message: Uint8Array): OpenedPiece {
+    const [own] = this.#own?.unread ?? [];
+    if (own === undefined || !equalBytes(own.message, message)) return this.#codec.open(message);
+    this.#own?.unread.shift();
+    return { kind: "piece", piece: own.piece, isSignedBy: () => true };
   }
 
   #fence(message: Uint8Array): undefined {

@@ -30,6 +30,11 @@ export interface Piece {
   readonly data: Uint8Array;
 }
 
+export interface SealedPiece {
+  readonly message: Uint8Array;
+  readonly piece: Piece;
+}
+
 export type OpenedPiece =
   | {
       readonly kind: "piece";
@@ -66,15 +71,18 @@ export class PieceCodec {
     return toHex(this.#device.random(8));
   }
 
-  *seal(upload: string, batch: Uint8Array): Generator<Uint8Array> {
+  /** Each message comes with its piece, uncompressed. */
+  *seal(upload: string, batch: Uint8Array): Generator<SealedPiece> {
     const { id: author, signing, random } = this.#device;
     const count = Math.ceil(batch.length / PIECE_BYTES);
     for (let index = 0; index < count; index += 1) {
       const plain = batch.subarray(index * PIECE_BYTES, (index + 1) * PIECE_BYTES);
-      const [length, data] = [plain.length, compressed(plain)];
-      const body = encode({ version: FORMAT, author, upload, index, count, length, data });
+      const { length } = plain;
+      const piece: Piece = { version: FORMAT, author, upload, index, count, length, data: plain };
+      const body = encode({ ...piece, data: compressed(plain) });
       const signature = signatures.sign(signing.secretKey, this.#signed(body));
-      yield sealAtRest(concatBytes(signature, body), this.#key, this.#aad, random);
+      const message = sealAtRest(concatBytes(signature, body), this.#key, this.#aad, random);
+      yield { message, piece };
     }
   }
 

@@ -34,16 +34,16 @@ export class Uploader {
   /** Set from a refusal until the relay has everything. */
   error: ProtocolError | undefined;
   refusals = 0;
+  isBusy = false;
   readonly #options: UploaderOptions;
-  #isBusy = false;
   #notBefore = -Infinity;
   #failures = 0;
   #hold: { readonly end: number; pieces: number } | undefined;
-  /** Only a device that has made the log grow rewrites it, so that its readers do not all do so at once. */
-  #hasPosted = false;
   /** One that has not helped is repeated only with more room to gain. */
   #eviction = { at: -Infinity, room: -Infinity };
   #isOwnGap = false;
+  /** The size of the log after a rewrite that failed. The next one waits until the log has grown. */
+  #failedRewriteAt = -Infinity;
 
   constructor(options: UploaderOptions) {
     this.#options = options;
@@ -58,14 +58,14 @@ export class Uploader {
     const { open, library, logs, wake } = this.#options;
     const log = logs.current;
     if (this.error !== undefined && library.unsent().length === 0) this.error = undefined;
-    if (this.#isBusy || log === undefined || !this.#mayPost(log)) return;
+    if (this.isBusy || log === undefined || !this.#mayPost(log)) return;
     this.#holdBack(log);
     if (open.time.epoch() < this.#notBefore) return wake(this.#notBefore);
     const task = this.#nextTask(log);
     if (task === undefined || !logs.confirmMembers()) return;
-    this.#isBusy = true;
+    this.isBusy = true;
     void this.#run(task).finally(() => {
-      this.#isBusy = false;
+      this.isBusy = false;
       wake();
     });
   }
@@ -102,11 +102,10 @@ export class Uploader {
   /** A task returns whether it has achieved its aim. */
   #nextTask(log: DocumentLog): (() => Promise<boolean>) | undefined {
     const { open, library, logs } = this.#options;
-    if (library.unsent().length > 0) return () => this.#postUnsent(log);
+    // Only a device that has made the log grow rewrites it, so that its readers do not all do so at once.
+    if (library.unsent().length > 0)
+      return async () => (await this.#postUnsent(log)) && this.#rewriteIfBloated(log);
     if (open.isClosed) return undefined;
-    const isBloated = log.bytes > 2 * library.size + SLACK_BYTES;
-    if (this.#hasPosted && isBloated && log.isUnderstood && log.isBetweenUploads)
-      return () => this.#rewrite(log);
     const old = logs.old.find(({ bytes, isUnderstood }) => bytes > 0 && isUnderstood);
     // A recovery must find the new key before the old log goes.
     const isEscrowed = old !== undefined && open.relay?.room.storedSets.isComplete === true;
@@ -138,19 +137,26 @@ export class Uploader {
     const [first = []] = batches(unsent, Infinity, PIECE_BYTES, ([, one]) => one.unsentSize);
     const parts = first.map(([id, history]) => ({ id, part: history.unsent() }));
     if (!(await log.post({ parts }))) return false;
-    this.#hasPosted = true;
     if (first.length === unsent.length) this.#eviction.room = -Infinity;
     return true;
   }
 
   /** The relay deletes only from the start of a log, so all documents are posted again first. */
-  async #rewrite(log: DocumentLog): Promise<boolean> {
-    const { cursor, bytes } = log;
-    const wholes = [...this.#options.library.documents]
+  async #rewriteIfBloated(log: DocumentLog): Promise<boolean> {
+    const { open, library } = this.#options;
+    const [{ cursor, bytes }, { size }] = [log, library];
+    const isBloated = bytes > 2 * size + SLACK_BYTES;
+    // A rewrite that is cut short only adds to the log.
+    const hasTime = !open.isClosed || size <= PIECE_BYTES;
+    const mayCut = log.isUnderstood && log.isBetweenUploads && this.#mayPost(log);
+    if (!isBloated || !hasTime || !mayCut || bytes < this.#failedRewriteAt + SLACK_BYTES)
+      return true;
+    const wholes = [...library.documents]
       .filter(([, { parts }]) => parts.length > 0)
       .map(([id, history]) => ({ id, part: history.whole() }));
-    if (!(await this.#postAll(log, [...wholes, ...this.#detached()]))) return false;
-    this.#hasPosted = false;
+    const posting = this.#postAll(log, [...wholes, ...this.#detached()]);
+    if (!(await posting.finally(() => (this.#failedRewriteAt = log.bytes)))) return false;
+    this.#failedRewriteAt = -Infinity;
     await log.truncate(cursor);
     return log.post({ parts: [], remaining: Math.max(0, log.bytes - bytes) });
   }
@@ -197,7 +203,7 @@ export class Uploader {
   async #postAll(log: DocumentLog, all: readonly DocumentPart[]): Promise<boolean> {
     const { interruptions } = log;
     for (const parts of batches(all, Infinity, PIECE_BYTES, ({ part }) => sizeOf([part])))
-      if (this.#options.open.isClosed || !(await log.post({ parts }))) return false;
+      if (!(await log.post({ parts }))) return false;
     return log.interruptions === interruptions;
   }
 }

@@ -118,7 +118,7 @@ export async function logOf(world: World, name: string) {
   assert(key !== undefined && logs !== undefined);
   const codec = new PieceCodec(key, open.device);
   const post = async (batch: Batch, signer = codec) => {
-    for (const message of signer.seal(signer.newUpload(), encode(batch)))
+    for (const { message } of signer.seal(signer.newUpload(), encode(batch)))
       await world.run(logs.append(codec.channel, message, "until-truncated"));
   };
   return { key, logs, codec, post, device: open.device };

@@ -32,6 +32,20 @@ describe("the relay", () => {
     expect(world.errors).toEqual([]);
   });
 
+  it("holds a bounded amount if devices open only for one edit each", async () => {
+    const { world, laptop } = await pair();
+    const url = await laptop.create({});
+    await world.close("laptop", "phone");
+    const empty = world.relay.storedBytes();
+    for (let visit = 0; visit < 12; visit += 1) {
+      const name = visit % 2 === 0 ? "laptop" : "phone";
+      const handle = await (await reopen(world, name)).find(url);
+      for (let edit = 0; edit < 300; edit += 1) handle.change((doc) => void (doc.edit = edit));
+      await world.close(name);
+    }
+    expect(world.relay.storedBytes() - empty).toBeLessThan(100_000);
+  });
+
   it("gets nothing again from a device that was away during a rewrite, and sends nothing at a restart", async () => {
     const { world, laptop, phone } = await pair();
     const url = await laptop.create({ blob: noise(100_000) });

@@ -46,7 +46,7 @@ async function ignoreRemoval(life: Life, id: string): Promise<void> {
       for (const opened of messages.map((message) => codec.open(message)))
         if (opened.kind === "piece") read.push(assembly.add(opened.piece) ?? new Uint8Array());
     });
-    for (const message of codec.seal(codec.newUpload(), encode(batch)))
+    for (const { message } of codec.seal(codec.newUpload(), encode(batch)))
       await world.run(logs.append(codec.channel, message, "until-truncated"));
   }
   await logs.close();
