@@ -11,19 +11,16 @@ import { DocumentJournal } from "./journal.ts";
 import { KeyRing } from "./key-ring.ts";
 import { DocumentLibrary } from "./library.ts";
 import { DocumentLogs } from "./logs.ts";
-import { obstacleOf } from "./obstacles.ts";
-import type { Obstacle } from "./obstacles.ts";
+import { Obstacles } from "./obstacles.ts";
 import { TOMBSTONE } from "./part.ts";
 import { Presence } from "./presence.ts";
-import { RepoPeer } from "./repo-peer.ts";
-import type { EphemeralMessage, RepoPort } from "./repo-peer.ts";
+import type { EphemeralMessage, RepoPeer, RepoPort } from "./repo-peer.ts";
+import { Repos } from "./repos.ts";
 import { nextStatus } from "./status.ts";
 import type { DocumentsStatus } from "./status.ts";
 import type { SyncMessage } from "./sync-message.ts";
 import { Uploader } from "./uploader.ts";
 
-/** Epochs that `find` waits for the relay before it gets this device's copy, or is told that there is none. */
-const [STALE_AFTER, UNAVAILABLE_AFTER] = [2, 5];
 /** Epochs between two attempts on a full disk, and between two writes that would only move a cursor. */
 const SAVE_INTERVAL = 5;
 /** On the platform's clock. */
@@ -34,15 +31,15 @@ export class AccountDocuments {
   status: DocumentsStatus;
   /** Notified when `status` is another object. */
   readonly changes: Notifier = new Notifier();
+  readonly repos: Repos;
   readonly #library: DocumentLibrary;
   readonly #keys: KeyRing;
   readonly #logs: DocumentLogs;
   readonly #uploader: Uploader;
   readonly #alarm: Alarm;
+  readonly #obstacles: Obstacles;
   readonly #steps = new Notifier();
-  readonly #peers = new Set<RepoPeer>();
   #presence: Presence | undefined;
-  #obstacle: Obstacle | undefined;
   #diskError: ProtocolError | undefined;
   #nextSave = -Infinity;
   #isClosed = false;
@@ -54,9 +51,11 @@ export class AccountDocuments {
     const alarm = new Alarm(open, () => this.#step());
     const wake = (epoch?: number): void => alarm.set(epoch);
     const logs = new DocumentLogs(open, library, wake);
-    const reconcile = (id: string): void => this.#peers.forEach((peer) => peer.update(id));
+    const reconcile = (id: string): void => this.repos.update(id, true);
+    this.repos = new Repos(open, library);
     [this.open, this.#library, this.#alarm, this.#logs] = [open, library, alarm, logs];
     this.#keys = new KeyRing(open, wake);
+    this.#obstacles = new Obstacles(open, logs);
     this.#uploader = new Uploader({ open, library, logs, wake, reconcile });
     this.status = nextStatus(undefined, library, { isCurrent: false, error: undefined });
     if (library.wasDamaged) open.options.onError(damaged(open, journal.path));
@@ -68,40 +67,33 @@ export class AccountDocuments {
   }
 
   attach(port: RepoPort): RepoPeer {
-    const peer = new RepoPeer(this.#library, port);
-    if (this.#isClosed) port.close();
-    else this.#peers.add(peer);
+    const peer = this.repos.attach(port);
+    if (this.#isClosed) this.repos.close();
     return peer;
   }
 
-  /** Takes the `Repo`'s last changes first. */
-  async detach(peer: RepoPeer): Promise<void> {
-    await this.#collect([peer]);
-    if (this.#peers.delete(peer)) peer.port.close();
-  }
-
   receive(peer: RepoPeer, id: string, message: SyncMessage): void {
-    if (!this.#peers.has(peer)) return;
+    if (!this.repos.has(peer)) return;
     peer.receive(id, message, this.open.time.epoch());
     this.#alarm.set();
   }
 
   broadcast(from: RepoPeer, id: string, message: EphemeralMessage): void {
     if (this.#logs.knowsMembers) this.#presence?.publish(id, message);
-    this.#deliver(id, message, from);
+    this.repos.broadcast(id, message, from);
   }
 
   remove(id: string): void {
     this.open.requireOpen();
     this.#library.add({ id, part: TOMBSTONE }, "repo");
-    this.#uploader.retry();
+    this.#uploader.noteRemoval();
     this.#step();
   }
 
   async flush(signal: AbortSignal | undefined): Promise<void> {
     const { open } = this;
     open.requireOpen();
-    await this.#collect(this.#peers);
+    await this.repos.collect();
     const { refusals } = this.#uploader;
     this.#nextSave = -Infinity;
     this.#uploader.retry();
@@ -109,7 +101,7 @@ export class AccountDocuments {
     const failure = (): ProtocolError | undefined =>
       this.#lastingError() ??
       (this.#uploader.refusals === refusals ? undefined : this.#uploader.error);
-    const isDone = (): boolean => this.#logs.isCurrent && this.status.isCurrent && this.#isIdle();
+    const isDone = (): boolean => this.#logs.isCurrent && this.#isIdle();
     const isOver = (): boolean => isDone() || failure() !== undefined || this.#isClosed;
     await waitUntil(isOver, { watch: this.#steps.watch, signal });
     const error = failure();
@@ -125,16 +117,16 @@ export class AccountDocuments {
 
   #step(): void {
     if (this.#isClosed) return;
-    const obstacle = (this.#obstacle = obstacleOf(this.open, this.#obstacle));
-    if (obstacle !== undefined) this.#logs.close();
-    else this.#logs.update(this.#keys.all, this.#keys.currentIds);
+    if (this.#obstacles.mayRead) this.#logs.update(this.#keys.all, this.#keys.currentIds);
+    else this.#logs.close();
     this.#library.compact();
     this.#save();
     this.#followPresence();
     const isCurrent = this.#logs.isCurrent && this.#keys.isComplete;
-    for (const id of this.#library.takeChanged()) this.#spread(id);
+    for (const id of this.#library.takeChanged()) this.repos.update(id);
     this.#uploader.update();
-    for (const peer of this.#peers) this.#answer(peer, isCurrent || obstacle !== undefined);
+    const isFinal = this.#logs.isCurrent && !this.#keys.isAwaited;
+    this.#alarm.set(this.repos.answer(isFinal || this.#obstacles.error !== undefined));
     this.#publish(isCurrent);
     this.#steps.notify();
   }
@@ -156,35 +148,13 @@ export class AccountDocuments {
     }
   }
 
-  /** A document that no `Repo` has open is sent to one only when it needs a snapshot. */
-  #spread(id: string): void {
-    const peers = [...this.#peers].filter((peer) => peer.hasOpened(id));
-    const needsSnapshot = this.#library.documents.get(id)?.needsSnapshot === true;
-    for (const peer of peers.length === 0 && needsSnapshot ? this.#peers : peers) peer.update(id);
-  }
-
-  #answer(peer: RepoPeer, isFinal: boolean): void {
-    const now = this.open.time.epoch();
-    for (const [id, since] of peer.requests()) {
-      const isHeld = (this.#library.documents.get(id)?.parts.length ?? 0) > 0;
-      const due = since + (isHeld ? STALE_AFTER : UNAVAILABLE_AFTER);
-      const mayArrive = !isHeld && this.open.relay?.isConnected() === true;
-      if (isFinal || (now >= due && !mayArrive)) peer.answer(id);
-      else this.#alarm.set(Math.max(due, now + 1));
-    }
-  }
-
   #followPresence(): void {
     const log = this.#logs.current;
     if (this.#presence?.log === log) return;
     this.#presence?.close();
-    const deliver = (id: string, message: EphemeralMessage): void => this.#deliver(id, message);
+    const deliver = (id: string, message: EphemeralMessage): void =>
+      this.repos.broadcast(id, message);
     this.#presence = log && new Presence(log, this.open.device.random, deliver);
-  }
-
-  #deliver(id: string, message: EphemeralMessage, except?: RepoPeer): void {
-    for (const peer of this.#peers)
-      if (peer !== except && peer.hasOpened(id)) peer.port.broadcast(id, message);
   }
 
   /** A rewrite counts, or a program that flushes and closes would never finish one. */
@@ -193,7 +163,7 @@ export class AccountDocuments {
   }
 
   #lastingError(): ProtocolError | undefined {
-    return this.#obstacle?.error ?? this.#diskError ?? this.#logs.outdated;
+    return this.#obstacles.error ?? this.#diskError ?? this.#logs.outdated;
   }
 
   #publish(isCurrent: boolean): void {
@@ -203,17 +173,10 @@ export class AccountDocuments {
     if (this.status !== before) this.changes.notify();
   }
 
-  /** A `Repo` answers within the same turn of the event loop. */
-  async #collect(peers: Iterable<RepoPeer>): Promise<void> {
-    const { clock } = this.open;
-    for (const peer of peers) peer.poll();
-    await new Promise<void>((resolve) => clock.at(clock.epoch(), resolve, "deadline"));
-  }
-
   async #close(): Promise<void> {
     const { clock, relay } = this.open;
     try {
-      await this.#collect(this.#peers);
+      await this.repos.collect();
       this.#uploader.retry();
       this.#step();
       const isOver = (): boolean =>
@@ -225,8 +188,7 @@ export class AccountDocuments {
     } finally {
       this.#isClosed = true;
       for (const part of [this.#alarm, this.#keys, this.#logs, this.#presence]) part?.close();
-      for (const { port } of this.#peers) port.close();
-      this.#peers.clear();
+      this.repos.close();
       this.#steps.notify();
     }
     if (this.#library.hasUnsaved && this.status.unsent > 0 && this.#diskError !== undefined)

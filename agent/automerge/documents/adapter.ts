@@ -69,8 +69,12 @@ class RepoAdapter extends EventEmitter<NetworkAdapterEvents> implements Document
     super();
     const { ledger, device } = account.open;
     this.#account = account;
+    account.repos.connecting.add(this.#isConnecting);
     this.#name = branded(`aura-${ledger.account.slice(0, 8)}-${device.id}`);
   }
+
+  /** A `Repo` listens from its constructor on. */
+  readonly #isConnecting = (): boolean => this.listenerCount("peer-candidate") > 0;
 
   readonly status = (): DocumentsStatus => this.#account.status;
 
@@ -103,6 +107,7 @@ class RepoAdapter extends EventEmitter<NetworkAdapterEvents> implements Document
       return this.#refuse("one adapter was passed to two Repos", "Call documents(home) for each");
     const isFirst = this.#repo === undefined;
     this.#repo = peerId;
+    this.#account.repos.connecting.delete(this.#isConnecting);
     if (isFirst) this.#join(peerId);
     else this.#leaving = this.#leaving.then(() => this.#join(peerId));
     if (isFirst && this.#isShutDownEarly) this.disconnect();
@@ -113,7 +118,7 @@ class RepoAdapter extends EventEmitter<NetworkAdapterEvents> implements Document
     if (this.#repo === undefined) return;
     const leave = async (): Promise<void> => {
       const peer = this.#peer;
-      if (peer !== undefined) await this.#account.detach(peer);
+      if (peer !== undefined) await this.#account.repos.detach(peer);
     };
     this.#leaving = this.#leaving.then(leave).catch(this.#account.open.options.onError);
   }

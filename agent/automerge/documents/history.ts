@@ -95,8 +95,12 @@ export class PartHistory {
   }
 
   whole(): Part {
-    const { parts, heads } = this;
-    return { ...merged(parts), heads, base: recentHashes(parts, heads), isWhole: true };
+    return joined(this.parts);
+  }
+
+  /** What the relay has, as one part. */
+  posted(): Part {
+    return joined(this.parts.filter((part) => this.#posted.has(part)));
   }
 
   /** Whether enough changes have accumulated. An unanswered request is repeated only after as many again. */
@@ -199,6 +203,11 @@ export class PartHistory {
       for (const hash of part.base) this.#atRelay.add(hash);
     }
   }
+}
+
+function joined(parts: readonly Part[]): Part {
+  const heads = headsOf(parts);
+  return { ...merged(parts), heads, base: recentHashes(parts, heads), isWhole: true };
 }
 
 function merged(parts: readonly Part[]): Pick<Part, "changes" | "data"> {

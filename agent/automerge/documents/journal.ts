@@ -26,7 +26,7 @@ import { tryDecoding, tryOpening } from "./sealed.ts";
 /** How far the device has read the log of one data key. */
 export interface LogPosition {
   readonly cursor: string;
-  /** The size of the log up to the cursor, before compression. */
+  /** The size of the log up to the cursor. */
   readonly bytes: number;
   /** Devices whose later messages do not count. */
   readonly fenced: readonly string[];

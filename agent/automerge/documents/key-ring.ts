@@ -1,4 +1,5 @@
 /** The data keys of an open device, without waiting, and whether more are on their way. */
+import { voterIds } from "../../account/calls.ts";
 import { partsOf } from "../../account/device.ts";
 import { SECRETS_SESSION, readRecords } from "../../account/secret-records.ts";
 import type { DataKey } from "../../account/secrets/data-keys.ts";
@@ -15,6 +16,7 @@ export class KeyRing {
   readonly #open: OpenDevice;
   readonly #wake: (epoch?: number) => void;
   #missing = "";
+  #isHeldElsewhere = false;
   #missingSince = -Infinity;
 
   /** @param wake asks for the keys to be looked at, at once or in that epoch */
@@ -31,25 +33,32 @@ export class KeyRing {
     load();
   }
 
+  /** Whether the device has every key that another device can give it. */
   get isComplete(): boolean {
+    return !this.#isHeldElsewhere && !this.isAwaited;
+  }
+
+  /** Whether a key has been missing only for so long as one usually takes to arrive. */
+  get isAwaited(): boolean {
     const due = this.#missingSince + KEY_WAIT;
-    if (this.#missing === "" || this.#open.time.epoch() >= due) return true;
+    if (this.#missing === "" || this.#open.time.epoch() >= due) return false;
     this.#wake(due);
-    return false;
+    return true;
   }
 
   async #load(): Promise<void> {
     const { account, time } = this.#open;
     this.all = await partsOf(account).dataKeys.all();
     const context = partsOf(account);
-    const mentioned = [
-      ...readRecords(context, "WrappedDataKey"),
-      ...readRecords(context, "EscrowedDataKey"),
-    ];
     const held = new Set(this.all.map(({ id }) => id));
-    const missing = [...new Set(mentioned.map(({ id }) => id))]
-      .filter((id) => !held.has(id))
-      .join();
+    const voters = voterIds(context);
+    const elsewhere = [
+      ...readRecords(context, "NewDataKey").filter(({ isByVoter }) => isByVoter),
+      ...readRecords(context, "WrappedDataKey").filter(({ to }) => voters.includes(to)),
+    ].filter(({ id }) => !held.has(id));
+    const escrowed = readRecords(context, "EscrowedDataKey").filter(({ id }) => !held.has(id));
+    const missing = [...new Set([...elsewhere, ...escrowed].map(({ id }) => id))].join();
+    this.#isHeldElsewhere = elsewhere.length > 0;
     if (missing !== this.#missing) [this.#missing, this.#missingSince] = [missing, time.epoch()];
     this.#wake();
   }

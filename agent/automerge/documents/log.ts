@@ -50,8 +50,8 @@ interface OwnUpload {
   isRead?: boolean;
 }
 
-/** What a message takes at the relay beyond its content. */
-const MESSAGE_OVERHEAD = 400;
+/** What the relay charges for a message beyond its length. */
+const ROW_BYTES = 200;
 
 /** Epochs for the votes of a removal to arrive after its fence. Without them, the fence is of a fork. */
 const VOTES_WAIT = 15;
@@ -65,7 +65,7 @@ export class DocumentLog {
   readonly key: DataKey;
   readonly logs: LogClient;
   cursor: string;
-  /** The size of the log up to the cursor, before compression. */
+  /** The size of the log up to the cursor. */
   bytes: number;
   /** The number of pieces that other devices have been seen to post. */
   foreignPieces = 0;
@@ -123,6 +123,11 @@ export class DocumentLog {
   /** Whether a change of members may have admitted an author whose messages were passed over. */
   get needsRereading(): boolean {
     return this.#strangerAt !== undefined && this.#strangerAt !== this.#constitution.hash;
+  }
+
+  /** Whether another device has said that this one was removed. */
+  get shutsOutDevice(): boolean {
+    return this.#fenced.has(this.#options.device.id) && !this.#isPaused;
   }
 
   get position(): LogPosition {
@@ -214,8 +219,7 @@ export class DocumentLog {
   #receive(message: Uint8Array): Batch | undefined {
     if (equalBytes(message.subarray(0, TAG_BYTES), this.#fenceMark)) return this.#fence(message);
     const opened = this.#open(message);
-    this.bytes +=
-      MESSAGE_OVERHEAD + (opened.kind === "piece" ? opened.piece.length : message.length);
+    this.bytes += ROW_BYTES + message.length;
     // Behind a fence, the writer may be a removed device.
     if (opened.kind === "newer" && this.#fenced.size === 0)
       this.outdated ??= newerFormat("a document at the relay", opened.version);

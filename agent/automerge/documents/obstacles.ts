@@ -1,6 +1,11 @@
 /** Why a device cannot sync documents at all. */
 import type { ProtocolError } from "../../../dsl/errors.ts";
+import { getOrMake } from "../../../runtime/get-or-make.ts";
+import type { Constitution } from "../../../runtime/index.ts";
+import { lossesIn } from "../../../runtime/membership/loss.ts";
+import { partsOf } from "../../account/device.ts";
 import type { OpenDevice } from "../../home/lifecycle.ts";
+import type { DocumentLogs } from "./logs.ts";
 
 const OBSTACLES = {
   removed: [
@@ -15,23 +20,57 @@ const OBSTACLES = {
   ],
 } as const;
 
-export interface Obstacle {
-  readonly kind: keyof typeof OBSTACLES;
-  readonly error: ProtocolError;
+type Kind = keyof typeof OBSTACLES;
+
+export class Obstacles {
+  readonly #open: OpenDevice;
+  readonly #logs: DocumentLogs;
+  /** One error for each kind, so that it is reported once. */
+  readonly #errors = new Map<Kind, ProtocolError>();
+  #isRemoved: boolean;
+
+  constructor(open: OpenDevice, logs: DocumentLogs) {
+    [this.#open, this.#logs, this.#isRemoved] = [open, logs, isRemoved(open)];
+    open.watch(() => void (this.#isRemoved = isRemoved(open)));
+  }
+
+  get mayRead(): boolean {
+    return this.#kind() === undefined;
+  }
+
+  get error(): ProtocolError | undefined {
+    // After a manual override, the fence is all that the device learns.
+    const kind =
+      this.#kind() ?? (this.#logs.current?.shutsOutDevice === true ? "removed" : undefined);
+    if (kind === undefined) return undefined;
+    const [why, todo] = OBSTACLES[kind];
+    return getOrMake(this.#errors, kind, () =>
+      this.#open.error("InvalidState", `documents are not syncing: ${why}`, todo),
+    );
+  }
+
+  #kind(): Kind | undefined {
+    const { ledger, device, relay } = this.#open;
+    if (this.#isRemoved) return "removed";
+    if (ledger.state.member(device.id)?.kind === "guardian") return "guardian";
+    if (relay === undefined) return "noRelay";
+    return relay.client.logs?.() === undefined ? "noLogs" : undefined;
+  }
 }
 
-/** Returns `before` while it still holds, so that its error is reported once. */
-export function obstacleOf(open: OpenDevice, before: Obstacle | undefined): Obstacle | undefined {
-  const kind = kindOf(open);
-  if (kind === undefined) return undefined;
-  if (kind === before?.kind) return before;
-  const [why, todo] = OBSTACLES[kind];
-  return { kind, error: open.error("InvalidState", `documents are not syncing: ${why}`, todo) };
-}
-
-function kindOf({ ledger: { state }, device, relay }: OpenDevice): Obstacle["kind"] | undefined {
-  if (state.constitution.former.some(({ id }) => id === device.id)) return "removed";
-  if (state.member(device.id)?.kind === "guardian") return "guardian";
-  if (relay === undefined) return "noRelay";
-  return relay.client.logs?.() === undefined ? "noLogs" : undefined;
+/** A device does not adopt a loss or a recovery that removes it. */
+function isRemoved({ ledger, device, account }: OpenDevice): boolean {
+  const { recoveries } = partsOf(account);
+  const isFormer = ({ former }: Constitution): boolean => former.some(({ id }) => id === device.id);
+  return (
+    isFormer(ledger.state.constitution) ||
+    lossesIn(ledger).some(
+      ({ outcome }) => outcome !== undefined && isFormer(outcome.constitution),
+    ) ||
+    recoveries.sessions
+      .all()
+      .some(
+        (one) => recoveries.request(one).remove.includes(device.id) && recoveries.isCommitted(one),
+      )
+  );
 }

@@ -12,13 +12,12 @@ import type { DocumentPart } from "./part.ts";
 import { PIECE_BYTES } from "./pieces.ts";
 
 /** A log may be this much more than twice the size of the documents. */
-const SLACK_BYTES = 64 * 1024;
+const SLACK_BYTES = 32 * 1024;
 /** The following are in epochs. */
 const MAX_RETRY = 30;
 /** After a survey, each online device waits this much longer than the one before it, which may post the same. */
 const NEXT_AFTER = 2;
 const MAX_HOLD = 60;
-const EVICTION_INTERVAL = 60;
 
 export interface UploaderOptions {
   readonly open: OpenDevice;
@@ -39,8 +38,10 @@ export class Uploader {
   #notBefore = -Infinity;
   #failures = 0;
   #hold: { readonly end: number; pieces: number } | undefined;
-  /** One that has not helped is repeated only with more room to gain. */
-  #eviction = { at: -Infinity, room: -Infinity };
+  /** Whether the relay still holds a document that the application has removed. */
+  #hasRemoved = false;
+  /** Until the relay has everything, a second eviction would gain nothing. */
+  #hasEvicted = false;
   #isOwnGap = false;
   /** The size of the log after a rewrite that failed. The next one waits until the log has grown. */
   #failedRewriteAt = -Infinity;
@@ -52,6 +53,11 @@ export class Uploader {
   /** Ends the pause after a failure. */
   retry(): void {
     if (this.#failures > 0) this.#notBefore = -Infinity;
+  }
+
+  noteRemoval(): void {
+    [this.#hasRemoved, this.#hasEvicted, this.#failedRewriteAt] = [true, false, -Infinity];
+    this.retry();
   }
 
   update(): void {
@@ -73,7 +79,7 @@ export class Uploader {
   #mayPost(log: DocumentLog): boolean {
     const { open, logs } = this.#options;
     const isReady = logs.current === log && logs.isCurrent && logs.knowsMembers;
-    return isReady && open.catchUp === undefined;
+    return isReady && !log.shutsOutDevice && open.catchUp === undefined;
   }
 
   /** After a survey, leaves time for the `Repo` to show what the relay has after all, and for others to post it. */
@@ -137,7 +143,7 @@ export class Uploader {
     const [first = []] = batches(unsent, Infinity, PIECE_BYTES, ([, one]) => one.unsentSize);
     const parts = first.map(([id, history]) => ({ id, part: history.unsent() }));
     if (!(await log.post({ parts }))) return false;
-    if (first.length === unsent.length) this.#eviction.room = -Infinity;
+    if (first.length === unsent.length) this.#hasEvicted = false;
     return true;
   }
 
@@ -156,7 +162,7 @@ export class Uploader {
       .map(([id, history]) => ({ id, part: history.whole() }));
     const posting = this.#postAll(log, [...wholes, ...this.#detached()]);
     if (!(await posting.finally(() => (this.#failedRewriteAt = log.bytes)))) return false;
-    this.#failedRewriteAt = -Infinity;
+    [this.#failedRewriteAt, this.#hasRemoved] = [-Infinity, false];
     await log.truncate(cursor);
     return log.post({ parts: [], remaining: Math.max(0, log.bytes - bytes) });
   }
@@ -170,27 +176,26 @@ export class Uploader {
   }
 
   /**
-   * Over the quota, there is no room to post a replacement first. If superseded messages are the cause, they are deleted
-   * all the same, and the device posts its own copy at once.
+   * Over the quota, there is no room to post a replacement first. The log is deleted all the same if all documents are
+   * sure to fit in its place, and either one message restores what it held or the application has asked for room.
    */
   async #evict(): Promise<boolean> {
     const { open, library, logs } = this.#options;
-    const [log, now] = [logs.current, open.time.epoch()];
+    const log = logs.current;
     const isSafe = !library.hasUnsaved && logs.all.every(({ isUnderstood }) => isUnderstood);
     if (log === undefined || !this.#mayPost(log) || !isSafe || open.isClosed) return false;
-    const total = logs.all.reduce((sum, { bytes }) => sum + bytes, 0);
-    // The relay had room for `total`, and for less than another piece.
-    const room = total + PIECE_BYTES - library.size;
-    const { at, room: before } = this.#eviction;
-    const isRepeat = room < before + SLACK_BYTES || now < at + EVICTION_INTERVAL;
-    if (room < 0 || isRepeat || library.unsent().length === 0) return false;
-    const old = logs.old.filter(({ bytes }) => bytes > 0);
-    const hasWaste = log.bytes >= library.postedSize + SLACK_BYTES;
-    const doomed = old.length === 0 && hasWaste ? [log] : old;
-    if (doomed.length === 0) return false;
-    [this.#eviction, this.#isOwnGap] = [{ at: now, room }, doomed.includes(log)];
+    const doomed = logs.all.filter(({ bytes }) => bytes > 0);
+    const isBrief = doomed.every((one) => one === log) && library.postedSize <= PIECE_BYTES;
+    const total = doomed.reduce((sum, { bytes }) => sum + bytes, 0);
+    const fits = total >= library.size + SLACK_BYTES;
+    if (!fits || this.#hasEvicted || !(isBrief || this.#hasRemoved)) return false;
+    const acknowledged = [...library.documents].flatMap(([id, history]) =>
+      history.postedHeads.length === 0 ? [] : [{ id, part: history.posted() }],
+    );
+    [this.#hasEvicted, this.#hasRemoved, this.#isOwnGap] = [true, false, true];
     await Promise.all(doomed.map((one) => one.truncate(one.cursor)));
     for (const one of doomed) one.bytes = 0;
+    await this.#postAll(log, [...acknowledged, ...this.#detached()]);
     return true;
   }
 

@@ -3,6 +3,7 @@ import { describe, expect, it } from "vitest";
 import { PieceCodec } from "../../../../agent/automerge/documents/pieces.ts";
 import { fenceTag } from "../../../../agent/home/document-fences.ts";
 import { joinBytes } from "../../../../runtime/crypto/hash.ts";
+import { changedByHand } from "../../../../runtime/index.ts";
 import { DAY, World } from "../../world/world.ts";
 import { appOn, documentOf, logOf, noise, pair, readByNewDevice, reopen } from "./apps.ts";
 
@@ -105,6 +106,33 @@ describe("a removed device", () => {
     await world.pass(15);
     expect(phone.network.status().urls).toEqual([url]);
   });
+
+  it.each(["lost", "recovered", "overridden"])(
+    "is told, and never that it is in sync, after it was %s",
+    async (way) => {
+      const world = new World();
+      const home = await world.account(["laptop", "phone", "tablet"], ["bob"]);
+      await world.run(
+        home.makeKey("dkd", { members: ["laptop", "phone", "tablet"], threshold: 2 }),
+      );
+      await world.run(home.entrust("dkd", { members: ["bob"], threshold: 1 }));
+      const url = await appOn(world, "tablet").create({ a: 1 });
+      await world.close("tablet");
+      if (way === "lost") await lose(world, "tablet");
+      else if (way === "recovered")
+        await world.run((await world.recover("bob", "new", ["tablet"])).recovered);
+      else {
+        const roster = changedByHand(home.account.agent.ledger, { remove: ["tablet"] });
+        for (const name of ["laptop", "phone"]) await world.run(world.home(name).adopt(roster));
+      }
+      await world.settle();
+      world.online("tablet");
+      const tablet = await reopen(world, "tablet");
+      await tablet.edit(url, { late: true });
+      await expect(tablet.flush()).rejects.toThrow("this device was removed");
+      expect(await appOn(world, "phone").read(url)).toEqual({ a: 1 });
+    },
+  );
 
   it("leaves one copy of the documents at the relay, under the new key", async () => {
     const world = await trio();

@@ -107,9 +107,26 @@ describe("over the quota", () => {
     expect(await phone.read(url)).toHaveProperty("blob.length", noise(1e6).length);
   });
 
+  it("the documents that the relay has acknowledged stay there", async () => {
+    const { world, laptop } = await pair();
+    await world.close("phone");
+    world.relay.quota = 3e6;
+    const urls = [];
+    for (const seed of [1, 2, 3, 4, 5])
+      urls.push(await laptop.create({ blob: noise(500_000, seed) }));
+    const before = world.relay.stored();
+    laptop.repo.create({ blob: noise(500_000, 6) });
+    await expect(laptop.flush()).rejects.toThrow("over its quota");
+    await world.pass(600);
+    expect(before.filter((message) => !world.relay.stored().includes(message))).toEqual([]);
+    const phone = await reopen(world, "phone");
+    await phone.flush();
+    expect(phone.network.status().urls).toEqual(urls.toSorted());
+  });
+
   it("removing the document that does not fit makes room for the others", async () => {
     const { world, laptop, phone } = await pair();
-    const url = await laptop.create({ a: 1 });
+    const url = await laptop.create({ a: 1, old: noise(600_000, 2) });
     world.relay.quota = world.relay.storedBytes() + 2 * 263_000;
     const large = laptop.repo.create({ blob: noise(1e6) }).url;
     await expect(laptop.flush()).rejects.toThrow("over its quota");

@@ -46,6 +46,31 @@ describe("a document", () => {
     expect(tablet.network.status().urls).toEqual([url]);
   });
 
+  it("is not taken to be absent by a device whose inviter left before it gave the keys", async () => {
+    const world = new World();
+    const home = await world.account(["laptop"]);
+    const url = await appOn(world, "laptop").create({ a: 1 });
+    await world.run(world.join("phone", (await world.run(home.invite())).code));
+    await world.close("laptop");
+    const phone = await reopen(world, "phone");
+    await world.pass(600);
+    expect(phone.network.status()).toMatchObject({ urls: [], isCurrent: false });
+    await world.open("laptop");
+    await world.pass(30);
+    expect(phone.network.status()).toMatchObject({ urls: [url], isCurrent: true });
+  });
+
+  it("is found in its latest state on a first sync that takes a while", async () => {
+    const { world, laptop } = await pair();
+    await world.close("phone");
+    const url = await laptop.create({ n: 0 });
+    for (let n = 1; n <= 10; n += 1) await laptop.edit(url, { n });
+    await world.open("phone");
+    await world.settle();
+    world.relay.paging = { messages: 1, epochs: 1 };
+    expect(await appOn(world, "phone").read(url)).toEqual({ n: 10 });
+  });
+
   it("that nobody has is unavailable, online and offline, until it arrives", async () => {
     const { world, laptop, phone } = await pair();
     await expect(phone.find(generateAutomergeUrl())).rejects.toThrow("unavailable");
@@ -130,6 +155,15 @@ describe("the last edit", () => {
     await world.pass(2);
     expect(await phone.read(url)).toEqual({ a: 1 });
     expect(repo.peers).toEqual([]);
+  });
+
+  it("is flushed from a Repo whose storage delays its connection", async () => {
+    const { world, phone } = await pair();
+    const storage = new MemoryStorage();
+    storage.load = () => world.sleep(1).then(() => undefined);
+    const url = await appOn(world, "laptop", { storage }).create({ a: 1 });
+    world.crash("laptop");
+    expect(await phone.read(url)).toEqual({ a: 1 });
   });
 
   it("outlasts a crash offline, and is sent although no Repo opens its document", async () => {
