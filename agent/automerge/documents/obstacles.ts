@@ -4,6 +4,7 @@ import { getOrMake } from "../../../runtime/get-or-make.ts";
 import type { Constitution } from "../../../runtime/index.ts";
 import { lossesIn } from "../../../runtime/membership/loss.ts";
 import { partsOf } from "../../account/device.ts";
+import { devicesAhead } from "../../home/left-behind.ts";
 import type { OpenDevice } from "../../home/lifecycle.ts";
 import type { DocumentLogs } from "./logs.ts";
 
@@ -11,6 +12,10 @@ const OBSTACLES = {
   removed: [
     "this device was removed from the account",
     "Its copies stay readable. To sync again, join the account as a new device",
+  ],
+  leftBehind: [
+    "the account has continued from a change of members that this device cannot verify, such as a manual override",
+    "If this device is still a member and the owner confirms the change, adopt the roster of a current member",
   ],
   guardian: ["a guardian has no keys for them", "Use documents on the account's devices"],
   noRelay: ["this account has no relay", "Pass `relay` to Home.open to give it one"],
@@ -39,14 +44,18 @@ export class Obstacles {
   }
 
   get error(): ProtocolError | undefined {
-    // After a manual override, the fence is all that the device learns.
-    const kind =
-      this.#kind() ?? (this.#logs.current?.shutsOutDevice === true ? "removed" : undefined);
+    const kind = this.#kind() ?? this.#suspected();
     if (kind === undefined) return undefined;
     const [why, todo] = OBSTACLES[kind];
     return getOrMake(this.#errors, kind, () =>
       this.#open.error("InvalidState", `documents are not syncing: ${why}`, todo),
     );
+  }
+
+  /** The device reads on, because the proof may yet arrive. */
+  #suspected(): Kind | undefined {
+    if (devicesAhead(this.#open).length > 0) return "leftBehind";
+    return this.#logs.current?.shutsOutDevice === true ? "removed" : undefined;
   }
 
   #kind(): Kind | undefined {

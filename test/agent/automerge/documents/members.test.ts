@@ -129,7 +129,8 @@ describe("a removed device", () => {
       world.online("tablet");
       const tablet = await reopen(world, "tablet");
       await tablet.edit(url, { late: true });
-      await expect(tablet.flush()).rejects.toThrow("this device was removed");
+      const cause = way === "overridden" ? "such as a manual override" : "this device was removed";
+      await expect(tablet.flush()).rejects.toThrow(cause);
       expect(await appOn(world, "phone").read(url)).toEqual({ a: 1 });
     },
   );
