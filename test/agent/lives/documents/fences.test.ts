@@ -17,7 +17,7 @@ it.each([
   else await world.run(laptop.moveRelay(url));
   await world.pass(60);
   const logs = world.relay.connect(() => true, url).logs?.() ?? assert.fail("no logs");
-  for (const message of codec.seal(codec.newUpload(), encode(documentOf({ forged: 1 }).batch)))
+  for (const { message } of codec.seal(codec.newUpload(), encode(documentOf({ forged: 1 }).batch)))
     await world.run(logs.append(codec.channel, message, "until-truncated"));
   const app = appOn(world, "laptop");
   await app.flush();
