@@ -96,7 +96,7 @@ export class Home {
    *   is open in another tab or process; `Aborted` if `signal` ends the wait, or another tab takes the device over first
    */
   static async open(options: OpenHomeOptions): Promise<Home> {
-    const signal = options.ifOpen && options.signal;
+    const signal = signalOf(options);
     const turn = await takeTurn(options, { signal });
     let home: Home | undefined;
     let refusal: ProtocolError | undefined;
@@ -158,8 +158,9 @@ export class Home {
   snapshot = (): HomeStatus => this.#status.snapshot();
 
   /**
-   * Calls the listener after each change of members, keys, connections, losses, forks or restore state. Once `status` or
-   * `snapshot` has been called, it also reports each new status. Returns a function that unsubscribes.
+   * Calls the listener after each change of members, keys, connections, losses, forks or restore state. It also reports
+   * each new status once `snapshot` has been called, or `status` if the listener has no parameter. Returns a function
+   * that unsubscribes.
    */
   subscribe = (listener: (change: HomeChange) => void): (() => void) =>
     this.#status.subscribe(listener);
@@ -420,14 +421,20 @@ export class Home {
   }
 }
 
+/** Checks the options before another tab is asked to close. */
+function signalOf({ ifOpen, signal }: OpenHomeOptions): AbortSignal | undefined {
+  if (ifOpen === undefined) return undefined;
+  const isSignal = signal === undefined || "aborted" in Object(signal);
+  if (["wait", "take-over"].includes(ifOpen) && isSignal) return signal;
+  throw new ProtocolError({
+    code: "InvalidInput",
+    what: `${isSignal ? "ifOpen" : "signal"} is invalid`,
+    todo: isSignal ? 'Pass "wait" or "take-over", or leave it out' : "Pass an AbortSignal",
+  });
+}
+
 async function openWhenFree(options: OpenHomeOptions, onAsked: () => void): Promise<OpenDevice> {
   const { ifOpen } = options;
-  if (![undefined, "wait", "take-over"].includes(ifOpen))
-    throw new ProtocolError({
-      code: "InvalidInput",
-      what: "ifOpen is invalid",
-      todo: 'Pass "wait" or "take-over", or leave it out',
-    });
   for (;;) {
     try {
       return await OpenDevice.open({ ...options, time: options.time ?? defaultTime() }, onAsked);

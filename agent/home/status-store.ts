@@ -20,6 +20,11 @@ export class StatusStore {
   readonly #losses: Losses;
   readonly #subscribers = new Set<Subscriber>();
   #current: StatusPromise;
+  /** The current status as it was published. A caller may have changed the object since. */
+  #text = "";
+  /** Whether the status may have changed since the current promise was handed out. */
+  #isStale = false;
+  #wantsSnapshots = false;
   /** A status costs more than a change does, so it is kept current only for an application that reads it. */
   #isRead = false;
   #running: Promise<unknown> = Promise.resolve();
@@ -39,12 +44,13 @@ export class StatusStore {
 
   snapshot(): HomeStatus {
     if (!this.#isFollowed()) void this.refresh();
-    this.#isRead = true;
+    this.#isRead = this.#wantsSnapshots = true;
     return this.#current.value;
   }
 
   promise(): Promise<HomeStatus> {
-    this.#isRead = true;
+    if (this.#isStale) this.#current = new StatusPromise(this.#current.value);
+    [this.#isRead, this.#isStale] = [true, false];
     this.#current.latest = this.refresh();
     return this.#current;
   }
@@ -54,7 +60,7 @@ export class StatusStore {
     this.#enqueue(subscriber);
     subscriber.queue.length = 0;
     this.#subscribers.add(subscriber);
-    this.#follow();
+    if (this.#isRead) void this.refresh();
     return () => {
       subscriber.queue.length = 0;
       this.#subscribers.delete(subscriber);
@@ -76,9 +82,10 @@ export class StatusStore {
     this.#next = undefined;
     try {
       const status = statusOf(open, this.#losses, await open.account.status());
-      if (JSON.stringify(status) === JSON.stringify(this.#current.value))
-        return this.#current.value;
-      if (!open.isClosed) this.#publish(status);
+      const text = JSON.stringify(status);
+      if (this.#isFollowed() && this.#next === undefined) this.#isStale = false;
+      if (text === this.#text && isIntact(this.#current.value, text)) return this.#current.value;
+      if (!open.isClosed) this.#publish(status, text);
       return status;
     } finally {
       this.#setTimer();
@@ -86,19 +93,22 @@ export class StatusStore {
     }
   }
 
-  #publish(status: HomeStatus): void {
-    this.#current = new StatusPromise(status);
-    for (const subscriber of this.#subscribers) {
+  #publish(status: HomeStatus, text: string): void {
+    const isNew = text !== this.#text;
+    [this.#current, this.#text] = [new StatusPromise(status), text];
+    for (const subscriber of isNew ? this.#subscribers : []) {
       this.#enqueue(subscriber);
-      subscriber.queue.push({ kind: "status", status });
+      // A listener from an earlier release may refuse a kind that it does not know. React's takes no argument.
+      if (this.#wantsSnapshots || subscriber.listener.length === 0)
+        subscriber.queue.push({ kind: "status", status });
     }
   }
 
   #noteChanges(): void {
     if (this.#open.isClosed) return this.#setTimer();
     for (const subscriber of this.#subscribers) this.#enqueue(subscriber);
-    if (this.#isRead) this.#follow();
-    else this.#deliver();
+    this.#follow();
+    if (!this.#isRead) this.#deliver();
   }
 
   #enqueue({ seen, queue }: Subscriber): void {
@@ -125,6 +135,7 @@ export class StatusStore {
   }
 
   #follow(): void {
+    this.#isStale = true;
     if (this.#isFollowed()) void this.refresh();
   }
 
@@ -138,5 +149,13 @@ export class StatusStore {
       if (this.#isWaiting() || relay?.isConnected() !== wasConnected) this.#follow();
       else this.#setTimer();
     });
+  }
+}
+
+function isIntact(status: HomeStatus, text: string): boolean {
+  try {
+    return JSON.stringify(status) === text;
+  } catch {
+    return false;
   }
 }

@@ -118,3 +118,52 @@ it("keeps its last snapshot after closing, and calls no listener that has left",
   expect(laptop.snapshot()).toBe(staying.latest);
   expect(world.errors).toEqual([]);
 });
+
+it.each([false, true])("leaves a promise with its value (subscribed: %s)", async (isSubscribed) => {
+  const world = new World();
+  const laptop = await world.account(["laptop"]);
+  if (isSubscribed) laptop.subscribe(() => undefined);
+  const before = laptop.status();
+  await before;
+  const made = laptop.makeKey("dkd", { members: ["laptop"], threshold: 1 });
+  const after = await world.run(made.then(() => laptop.status()));
+  expect([(await before).keys.length, after.keys.length]).toEqual([0, 1]);
+});
+
+it("is not disturbed by a caller that changes the object", async () => {
+  const world = new World();
+  const laptop = await world.account(["laptop"]);
+  let draws = 0;
+  async function draw() {
+    const status = await laptop.status();
+    if ((draws += 1) < 100) Object.assign(status, { members: [], count: 1n });
+  }
+  laptop.subscribe(() => void draw());
+  await draw();
+  await world.add("laptop", "phone");
+  await world.settle();
+  expect(draws).toBeLessThan(30);
+  expect((await laptop.status()).members).toHaveLength(2);
+});
+
+it("gives no new kind to a listener that looks at the change, unless snapshots are in use", async () => {
+  const world = new World();
+  const laptop = await world.account(["laptop"]);
+  const kinds: string[] = [];
+  laptop.subscribe(({ kind }) => void kinds.push(kind));
+  await laptop.status();
+  await world.add("laptop", "phone");
+  await world.settle();
+  expect(kinds).toEqual(["members", "connections"]);
+});
+
+it("refuses a controller in place of its signal", async () => {
+  const world = new World();
+  await world.account(["laptop"]);
+  await world.close("laptop");
+  const options = Object.assign(
+    { ifOpen: "wait" } as const,
+    Object.fromEntries([["signal", new AbortController()]]),
+  );
+  await expect(world.open("laptop", options)).rejects.toThrow("Pass an AbortSignal");
+});
