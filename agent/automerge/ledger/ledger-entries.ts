@@ -1,6 +1,7 @@
 /** A ledger as a set of entries: its events, and the list of each closed session's events. */
 
-import { CLOSED, type Entry } from "../../../runtime/automerge/entries.ts";
+import { ProtocolError } from "../../../dsl/errors.ts";
+import { CLOSED, type Entry, valueAt } from "../../../runtime/automerge/entries.ts";
 import { sha256Hex } from "../../../runtime/crypto/hash.ts";
 import type { SignedEvent } from "../../../runtime/event/envelope.ts";
 import { FORMAT_SESSION } from "../../../runtime/format.ts";
@@ -14,6 +15,17 @@ import {
   readFrame,
   unpackLeaves,
 } from "../../../runtime/sync/sync-frames.ts";
+
+export function checkLedger(ledger: Ledger): void {
+  const has = (method: string): boolean => typeof valueAt(ledger, method) === "function";
+  if (["append", "get", "events", "subscribe"].every(has)) return;
+  let todo = "Pass a Ledger, such as openLedger(folder, options).ledger";
+  if (valueAt(ledger, "ledger") !== undefined) todo = "Pass this object's `ledger` property";
+  if (has("isReadOnly")) todo = "Swap the arguments: replicateWith(ledger, handle)";
+  if (has("then")) todo = "Await the promise, and pass the ledger first and the handle second";
+  const what = "replicateWith takes a Ledger as its first argument";
+  throw new ProtocolError({ code: "InvalidInput", what, todo });
+}
 
 export class LedgerEntries {
   readonly #ledger: Ledger;

@@ -16,7 +16,7 @@ import { type TimeSource, nowOf } from "../../../runtime/time/time-source.ts";
 import { wallClock } from "../../../runtime/time/wall-clock.ts";
 import { type HandleChange, type LedgerHandle, checkHandle } from "./handle.ts";
 import { DocumentHistory } from "./history.ts";
-import { LedgerEntries } from "./ledger-entries.ts";
+import { LedgerEntries, checkLedger } from "./ledger-entries.ts";
 
 export interface ReplicateWithOptions {
   /** Paces repairs and retries: at most one round in each epoch. Defaults to the wall clock, with epochs of a second. */
@@ -28,7 +28,7 @@ export interface ReplicateWithOptions {
  * ledger, until `close()` or until the document is deleted. Entries that somebody deletes or overwrites are written
  * again. Other keys are left alone. A handle that is not ready is waited for, and a read-only one is only read.
  *
- * @throws ProtocolError `InvalidInput` if `handle` is no `DocHandle`, or its document is deleted
+ * @throws ProtocolError `InvalidInput` if `ledger` is no `Ledger`, `handle` is no `DocHandle`, or its document is deleted
  * @example
  * ```ts
  * import type { DocHandle } from "@automerge/automerge-repo";
@@ -45,6 +45,7 @@ export function replicateWith(
   handle: LedgerHandle,
   { time = wallClock({ epochMs: 1000 }) }: ReplicateWithOptions = {},
 ): Replicator {
+  checkLedger(ledger);
   checkHandle(handle);
   const replicator = new DocumentReplicator(ledger, handle, time);
   replicator.reconcile();

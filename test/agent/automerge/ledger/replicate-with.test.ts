@@ -316,3 +316,20 @@ describe("a handle", () => {
     expect(failure(call).message).toContain("await repo.find(url)");
   });
 });
+
+test.each<[string, (ledger: Ledger, handle: Handle) => unknown[], string]>([
+  ["the result of openLedger", (ledger, handle) => [{ ledger }, handle], "`ledger` property"],
+  ["swapped arguments", (ledger, handle) => [handle, ledger], "Swap the arguments"],
+  ["a promise of a ledger", (ledger, handle) => [Promise.resolve(ledger), handle], "Await"],
+  ["a promise of a handle", (ledger, handle) => [ledger, Promise.resolve(handle)], "await repo"],
+  ["no ledger", (_, handle) => [undefined, handle], "Pass a Ledger"],
+])("replicateWith refuses %s before it attaches anything", (_, argumentsOf, advice) => {
+  const [ledger, handle] = [emptyLedger(), newHandle()];
+  const on = vi.spyOn(handle, "on");
+  expect((): unknown =>
+    Reflect.apply(replicateWith, undefined, argumentsOf(ledger, handle)),
+  ).toThrow(
+    expect.objectContaining({ code: "InvalidInput", todo: expect.stringContaining(advice) }),
+  );
+  expect(on).not.toHaveBeenCalled();
+});
