@@ -177,7 +177,7 @@ test("the example declares the versions that are tested, and compiles in its own
   const tested = {
     ...manifest.dependencies,
     ...manifest.devDependencies,
-    [manifest.name]: `^${manifest.version}`,
+    [manifest.name]: `file:${manifest.name}-${manifest.version}.tgz`,
   };
   expect(tested).toMatchObject(dependencies);
   expect(tsc("typescript", project)).toBe("");
@@ -208,6 +208,29 @@ it.each(["dev", "build"] as const)(
   },
   180_000,
 );
+
+it("a first run in two tabs makes one account, which moves between them while a note loads", async () => {
+  const { tab, errors } = await start("build");
+  const [first, second] = [await tab("laptop"), await tab("laptop")];
+  await second.page.getByLabel("Name of this device").fill("laptop");
+  await first.createAccount();
+  await first.write(JAM);
+  await second.click("Create an account");
+  await second.sees("Notes is open in another tab");
+  await second.page.evaluate(stallNotes);
+  await second.click("Use here");
+  await second.sees("No notes yet.");
+  await first.click("Use here");
+  await first.reads("Quince marmalade", JAM);
+  expect(errors).toEqual([]);
+});
+
+/** The database of the notes never opens. */
+function stallNotes(): void {
+  const open = indexedDB.open.bind(indexedDB);
+  indexedDB.open = (name, version) =>
+    name === "notes-laptop" ? new Proxy(open("other"), { set: () => true }) : open(name, version);
+}
 
 it("the search finds a note that was stored without encryptedStorage", async () => {
   const file = join(project, "src/notes/notebook.ts");

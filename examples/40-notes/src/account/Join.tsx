@@ -1,4 +1,4 @@
-import { joinAccount } from "aura-choreography";
+import { hasAccount, joinAccount } from "aura-choreography";
 import { useEffect, useRef, useState } from "react";
 import type { ReactNode, SyntheticEvent } from "react";
 import { FOLDER } from "../settings.ts";
@@ -24,7 +24,11 @@ export function Join({ name, onJoined, children }: Props): ReactNode {
     event.preventDefault();
     const { signal } = (cancel.current = new AbortController());
     const options = { folder: FOLDER, onFingerprint: setFingerprint, signal };
-    joining.run(() => joinAccount(options, name, code).then(onJoined));
+    joining.run(async () => {
+      // Another tab may have set up this device since the form appeared.
+      if (!(await hasAccount({ folder: FOLDER }))) await joinAccount(options, name, code);
+      onJoined();
+    });
   }
 
   if (joining.isRunning && fingerprint !== undefined)

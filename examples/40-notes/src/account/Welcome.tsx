@@ -1,4 +1,4 @@
-import { createAccount } from "aura-choreography";
+import { createAccount, hasAccount } from "aura-choreography";
 import { useState } from "react";
 import type { ReactNode, SyntheticEvent } from "react";
 import { FOLDER, RELAY } from "../settings.ts";
@@ -22,7 +22,10 @@ export function Welcome({ onDone }: { onDone: () => void }): ReactNode {
     event.preventDefault();
     creating.run(async () => {
       if (RELAY === undefined) throw new Error("Set VITE_RELAY to the URL of your relay.");
-      await createAccount({ folder: FOLDER }, name, RELAY);
+      await createAccount({ folder: FOLDER }, name, RELAY).catch(async (error: unknown) => {
+        // Another tab may have been quicker. This one then continues with that account.
+        if (!(await hasAccount({ folder: FOLDER }))) throw error;
+      });
       finish();
     });
   }

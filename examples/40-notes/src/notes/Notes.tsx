@@ -38,7 +38,7 @@ export function Notes({ notebook }: { notebook: Notebook }): ReactNode {
         <p className="empty">{notes.length === 0 ? "No notes yet." : "Choose a note."}</p>
       ) : (
         <article key={note.url}>
-          <Editor text={note.text} onChange={(text) => notebook.edit(note.url, text)} />
+          <Editor handle={note.handle} onChange={(text) => notebook.edit(note.url, text)} />
           <button className="link" onClick={() => void remove(note.url)}>
             Delete note
           </button>

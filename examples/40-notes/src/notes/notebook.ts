@@ -18,6 +18,7 @@ interface NoteDocument {
 
 export interface Note extends NoteDocument {
   url: AutomergeUrl;
+  handle: DocHandle<NoteDocument>;
 }
 
 const clock = wallClock({ epochMs: 1 });
@@ -59,17 +60,31 @@ export class Notebook {
   }
 
   close(): Promise<void> {
-    return (this.#closing ??= this.#repo.shutdown());
+    return (this.#closing ??= this.#shutDown());
+  }
+
+  /** `repo.shutdown()` fails while a note is still loading, and then does not wait for the others to be saved. */
+  async #shutDown(): Promise<void> {
+    this.network.disconnect();
+    const loaded = Object.values(this.#repo.handles).filter((handle) => handle.isReady());
+    await this.#repo.flush(loaded.map(({ documentId }) => documentId));
   }
 
   /** The account's documents are the list of notes. */
   #follow(): void {
     const [before, { urls }] = [this.#urls, this.network.status()];
-    if (urls === before) return;
+    if (urls === before || this.#closing !== undefined) return;
     this.#urls = urls;
-    for (const url of urls.filter((one) => !before.includes(one)))
-      this.#repo.find<NoteDocument>(url).then((handle) => this.#show(handle), report);
+    for (const url of urls.filter((one) => !before.includes(one))) void this.#load(url);
     for (const url of before.filter((one) => !urls.includes(one))) this.#forget(url);
+  }
+
+  async #load(url: AutomergeUrl): Promise<void> {
+    try {
+      this.#show(await this.#repo.find<NoteDocument>(url));
+    } catch (error) {
+      if (this.#closing === undefined) report(error);
+    }
   }
 
   #forget(url: AutomergeUrl): void {
@@ -85,7 +100,7 @@ export class Notebook {
   }
 
   #list(): void {
-    const all = [...this.#handles].map(([url, handle]) => ({ ...handle.doc(), url }));
+    const all = [...this.#handles].map(([url, handle]) => ({ ...handle.doc(), url, handle }));
     this.notes.set(all.sort((a, b) => b.editedAt - a.editedAt));
   }
 }
