@@ -83,7 +83,7 @@ export class StatusStore {
     try {
       const status = statusOf(open, this.#losses, await open.account.status());
       const text = JSON.stringify(status);
-      if (this.#isFollowed() && this.#next === undefined) this.#isStale = false;
+      this.#isStale &&= !this.#isUpToDate();
       if (text === this.#text && isIntact(this.#current.value, text)) return this.#current.value;
       if (!open.isClosed) this.#publish(status, text);
       return status;
@@ -128,6 +128,10 @@ export class StatusStore {
 
   #isFollowed(): boolean {
     return this.#isRead && this.#subscribers.size > 0 && !this.#open.isClosed;
+  }
+
+  #isUpToDate(): boolean {
+    return this.#isFollowed() && this.#next === undefined;
   }
 
   #isWaiting(): boolean {
