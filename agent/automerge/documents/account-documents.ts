@@ -23,6 +23,8 @@ import { Uploader } from "./uploader.ts";
 
 /** Epochs between two attempts on a full disk, and between two writes that would only move a cursor. */
 const SAVE_INTERVAL = 5;
+/** Epochs after the start in which the first connection to the relay is expected. */
+const CONNECT_WAIT = 3;
 /** On the platform's clock. */
 const CLOSE_WAIT_MS = 3000;
 
@@ -39,6 +41,7 @@ export class AccountDocuments {
   readonly #alarm: Alarm;
   readonly #obstacles: Obstacles;
   readonly #steps = new Notifier();
+  readonly #startedAt: number;
   #presence: Presence | undefined;
   #diskError: ProtocolError | undefined;
   #nextSave = -Infinity;
@@ -54,6 +57,7 @@ export class AccountDocuments {
     const reconcile = (id: string): void => this.repos.update(id, true);
     this.repos = new Repos(open, library);
     [this.open, this.#library, this.#alarm, this.#logs] = [open, library, alarm, logs];
+    this.#startedAt = open.time.epoch();
     this.#keys = new KeyRing(open, wake);
     this.#obstacles = new Obstacles(open, logs);
     this.#uploader = new Uploader({ open, library, logs, wake, reconcile });
@@ -86,33 +90,49 @@ export class AccountDocuments {
   remove(id: string): void {
     this.open.requireOpen();
     this.#library.add({ id, part: TOMBSTONE }, "repo");
-    this.#uploader.noteRemoval();
+    this.#uploader.retry();
     this.#step();
   }
 
   async flush(signal: AbortSignal | undefined): Promise<void> {
-    const { open } = this;
+    const [{ open }, uploader] = [this, this.#uploader];
     open.requireOpen();
-    await this.repos.collect();
-    const { refusals } = this.#uploader;
+    const ended = AbortSignal.any(signal === undefined ? [open.closing] : [open.closing, signal]);
+    await this.repos.collect(ended);
+    const isCollected = this.repos.areConnected;
+    const { refusals } = uploader;
     this.#nextSave = -Infinity;
-    this.#uploader.retry();
+    uploader.retry();
     this.#step();
     const failure = (): ProtocolError | undefined =>
-      this.#lastingError() ??
-      (this.#uploader.refusals === refusals ? undefined : this.#uploader.error);
-    const isDone = (): boolean => this.#logs.isCurrent && this.#isIdle();
-    const isOver = (): boolean => isDone() || failure() !== undefined || this.#isClosed;
+      this.#lastingError() ?? (uploader.refusals === refusals ? undefined : uploader.error);
+    const isSent = this.#sentCheck();
+    const isOver = (): boolean => isSent() || failure() !== undefined || this.#isClosed;
     await waitUntil(isOver, { watch: this.#steps.watch, signal });
     const error = failure();
     if (error !== undefined) throw error;
-    if (isDone()) return open.storage.disk.settle();
+    if (isCollected && isSent()) return open.storage.disk.settle();
     open.requireOpen();
     throw open.aborted(
       "Cancelled",
       "flush was cancelled",
       "The changes are kept, and are still sent",
     );
+  }
+
+  /**
+   * Checks whether the relay has the changes that the library has now. A rewrite that follows them counts too, or a
+   * program that flushes and closes would never finish one.
+   */
+  #sentCheck(): () => boolean {
+    const uploader = this.#uploader;
+    const due = [...this.#library.documents.values()].map((one) => [one, one.heads] as const);
+    let sentIn: number | undefined;
+    return () => {
+      const isPosted = this.#logs.isCurrent && due.every(([one, heads]) => one.hasPosted(heads));
+      sentIn = isPosted ? (sentIn ?? uploader.finished) : undefined;
+      return sentIn !== undefined && (!uploader.isBusy || uploader.finished > sentIn);
+    };
   }
 
   #step(): void {
@@ -157,11 +177,6 @@ export class AccountDocuments {
     this.#presence = log && new Presence(log, this.open.device.random, deliver);
   }
 
-  /** A rewrite counts, or a program that flushes and closes would never finish one. */
-  #isIdle(): boolean {
-    return !this.#uploader.isBusy && this.#library.unsent().length === 0;
-  }
-
   #lastingError(): ProtocolError | undefined {
     return this.#obstacles.error ?? this.#diskError ?? this.#logs.outdated;
   }
@@ -174,13 +189,16 @@ export class AccountDocuments {
   }
 
   async #close(): Promise<void> {
-    const { clock, relay } = this.open;
+    const { clock, relay, time } = this.open;
+    const mayConnect = time.epoch() < this.#startedAt + CONNECT_WAIT;
     try {
       await this.repos.collect();
       this.#uploader.retry();
       this.#step();
       const isOver = (): boolean =>
-        this.#isIdle() || this.status.error !== undefined || relay?.isConnected() !== true;
+        (this.status.unsent === 0 && !this.#uploader.isBusy) ||
+        (this.#obstacles.error ?? this.#uploader.error) !== undefined ||
+        (relay?.isConnected() !== true && !mayConnect);
       const deadline = { time: clock, epoch: clock.epoch() + CLOSE_WAIT_MS };
       await waitUntil(isOver, { watch: this.#steps.watch, deadline });
       this.#nextSave = -Infinity;

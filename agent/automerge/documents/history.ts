@@ -49,6 +49,11 @@ export class PartHistory {
     return sizeOf(this.parts.filter((part) => !this.#posted.has(part)));
   }
 
+  /** Whether the relay has these changes, which the history has. */
+  hasPosted(changes: readonly string[]): boolean {
+    return !this.hasUnsent || includesAll(this.#atRelay, changes);
+  }
+
   knows(changes: readonly string[]): boolean {
     return includesAll(this.#known, changes);
   }
@@ -95,12 +100,8 @@ export class PartHistory {
   }
 
   whole(): Part {
-    return joined(this.parts);
-  }
-
-  /** What the relay has, as one part. */
-  posted(): Part {
-    return joined(this.parts.filter((part) => this.#posted.has(part)));
+    const { parts, heads } = this;
+    return { ...merged(parts), heads, base: recentHashes(parts, heads), isWhole: true };
   }
 
   /** Whether enough changes have accumulated. An unanswered request is repeated only after as many again. */
@@ -160,8 +161,15 @@ export class PartHistory {
   #replace(covered: readonly Part[], whole: Part): void {
     const gone = new Set(covered);
     const rest = this.parts.filter((part) => !gone.has(part));
-    const base = recentHashes([...covered, whole], whole.heads);
     const atRelay = this.#atRelay;
+    // Others go on from what the relay has, however far this device has gone offline.
+    const anchors = covered
+      .filter((part) => !this.#posted.has(part))
+      .flatMap((part) =>
+        part.base.filter((hash) => atRelay.has(hash) && !whole.heads.includes(hash)),
+      );
+    const recent = recentHashes([...covered, whole], whole.heads);
+    const base = [...new Set([...anchors.slice(0, RECENT_HASHES), ...recent])];
     [this.parts, this.size, this.#changes, this.#changesAtRequest] = [[], 0, 0, 0];
     [this.#heads, this.#known, this.#atRelay] = [new Set(), new Set(), new Set()];
     for (const part of [{ ...whole, base }, ...rest]) this.#append(part);
@@ -174,6 +182,9 @@ export class PartHistory {
 
   #attach(): void {
     for (;;) {
+      // Newest first: whoever has a part's heads has its base too.
+      for (const { heads, base } of this.detached.toReversed())
+        if (this.knows(heads)) for (const hash of base) this.#known.add(hash);
       this.detached = this.detached.filter(({ heads }) => !this.knows(heads));
       const next = this.detached.find(({ base }) => this.knows(base));
       if (next === undefined) return;
@@ -203,11 +214,6 @@ export class PartHistory {
       for (const hash of part.base) this.#atRelay.add(hash);
     }
   }
-}
-
-function joined(parts: readonly Part[]): Part {
-  const heads = headsOf(parts);
-  return { ...merged(parts), heads, base: recentHashes(parts, heads), isWhole: true };
 }
 
 function merged(parts: readonly Part[]): Pick<Part, "changes" | "data"> {

@@ -53,6 +53,7 @@ export interface AddedPart {
 }
 
 const FILE = "documents";
+const SEALED = utf8ToBytes("AURV\x01");
 const AAD = utf8ToBytes("aura/documents/journal/v1");
 
 const logPosition = record<LogPosition>({
@@ -96,8 +97,13 @@ export class DocumentJournal {
     const view = new DataView(file.buffer, file.byteOffset, file.length);
     const read: (JournalRecord | undefined)[] = [];
     let at = 0;
-    while (at + 4 <= file.length)
-      read.push(this.#open(file.subarray(at + 4, (at += 4 + view.getUint32(at)))));
+    while (at + 4 <= file.length) {
+      const end = at + 4 + view.getUint32(at);
+      const one = this.#open(file.subarray(at + 4, end));
+      read.push(one);
+      // The length itself may be damaged.
+      at = one === undefined ? nextRecord(file, at + 1) : end;
+    }
     if (at === file.length && !read.includes(undefined)) this.size = at;
     return {
       records: read.flatMap((one) => one ?? []),
@@ -139,6 +145,13 @@ export class DocumentJournal {
     refuseNewer(this.path, value);
     return fits(schema, value) ? value : undefined;
   }
+}
+
+/** Where the next length is followed by the header of sealed bytes. */
+function nextRecord(file: Uint8Array, from: number): number {
+  for (let at = from; at < file.length; at += 1)
+    if (SEALED.every((byte, offset) => file[at + 4 + offset] === byte)) return at;
+  return file.length;
 }
 
 function hasHole(records: readonly (JournalRecord | undefined)[]): boolean {

@@ -2,10 +2,11 @@
 import { getOrMake } from "../../../runtime/get-or-make.ts";
 import { PartHistory } from "./history.ts";
 import type { AddedPart, DocumentJournal, JournalRecord, Positions } from "./journal.ts";
+import { sizeOf } from "./part.ts";
 import type { DocumentPart, Part } from "./part.ts";
 
 /** Replaced parts that the journal may hold beyond the size of the documents. */
-const SLACK_BYTES = 256 * 1024;
+const JOURNAL_SLACK_BYTES = 256 * 1024;
 
 export class DocumentLibrary {
   readonly documents: Map<string, PartHistory> = new Map();
@@ -33,7 +34,10 @@ export class DocumentLibrary {
 
   /** The size of all documents. */
   get size(): number {
-    return [...this.documents.values()].reduce((sum, { size }) => sum + size, 0);
+    return [...this.documents.values()].reduce(
+      (sum, { size, detached }) => sum + size + sizeOf(detached),
+      0,
+    );
   }
 
   get postedSize(): number {
@@ -93,7 +97,7 @@ export class DocumentLibrary {
    */
   save(positions: Positions | undefined): void {
     const { size } = this.#journal;
-    if (size === undefined || size > 2 * this.size + SLACK_BYTES) this.#rewrite(positions);
+    if (size === undefined || size > 2 * this.size + JOURNAL_SLACK_BYTES) this.#rewrite(positions);
     else {
       const posted = this.#posted(positions === undefined ? [] : this.#moved);
       this.#journal.append({ added: this.#added, posted, positions });
@@ -128,7 +132,7 @@ export class DocumentLibrary {
 }
 
 /** The start of each log. */
-function rewound({ logs, current }: Positions): Positions {
+export function rewound({ logs, current }: Positions): Positions {
   const starts = Object.entries(logs).map(
     ([id, { fenced }]) => [id, { cursor: "", bytes: 0, fenced }] as const,
   );

@@ -120,9 +120,11 @@ export class DocumentLog {
     return this.#assembly.isIdle && !this.#isPaused;
   }
 
-  /** Whether a change of members may have admitted an author whose messages were passed over. */
+  /** Whether it was closed, or a change of members may have admitted an author whose messages were passed over. */
   get needsRereading(): boolean {
-    return this.#strangerAt !== undefined && this.#strangerAt !== this.#constitution.hash;
+    return (
+      this.#isClosed || (this.#strangerAt ?? this.#constitution.hash) !== this.#constitution.hash
+    );
   }
 
   /** Whether another device has said that this one was removed. */

@@ -4,6 +4,7 @@ import { partsOf } from "../../account/device.ts";
 import type { DataKey } from "../../account/secrets/data-keys.ts";
 import type { OpenDevice } from "../../home/lifecycle.ts";
 import type { Positions } from "./journal.ts";
+import { rewound } from "./library.ts";
 import type { DocumentLibrary } from "./library.ts";
 import { DocumentLog } from "./log.ts";
 
@@ -17,6 +18,7 @@ export class DocumentLogs {
   readonly #wake: (epoch?: number) => void;
   readonly #logs = new Map<string, DocumentLog>();
   #currentId: string;
+  #isErasing = false;
 
   constructor(open: OpenDevice, library: DocumentLibrary, wake: (epoch?: number) => void) {
     [this.#open, this.#library, this.#wake] = [open, library, wake];
@@ -56,13 +58,15 @@ export class DocumentLogs {
 
   /** Nothing while reading could not resume at the cursors. */
   get positions(): Positions | undefined {
-    if (!this.all.every((log) => log.isBetweenUploads && log.isUnderstood)) return undefined;
-    const open = Object.fromEntries(this.all.map(({ key, position }) => [key.id, position]));
-    return { logs: { ...this.#library.positions.logs, ...open }, current: this.#currentId };
+    const canResume = this.all.every((log) => log.isBetweenUploads && log.isUnderstood);
+    return canResume && !this.#isErasing && !this.all.some((log) => log.needsRereading)
+      ? this.#positions()
+      : undefined;
   }
 
   /** Follows new keys and a move of the relay, and applies what has arrived. */
   update(keys: readonly DataKey[], currentIds: readonly string[]): void {
+    if (this.#isErasing) return;
     const [id] = keys
       .map((key) => key.id)
       .filter((one) => currentIds.includes(one))
@@ -78,6 +82,27 @@ export class DocumentLogs {
   close(): void {
     for (const log of this.all) log.close();
     this.current = undefined;
+  }
+
+  /**
+   * Deletes all that the device has read, and reads each log from its start. That is saved first: a cursor behind the
+   * deleted messages would show no gap after a crash.
+   */
+  async erase(): Promise<void> {
+    this.#isErasing = true;
+    try {
+      this.#library.forgetPosted();
+      this.#library.save(rewound(this.#positions()));
+      await Promise.all(this.all.map((log) => log.truncate(log.cursor)));
+    } finally {
+      this.#isErasing = false;
+      this.close();
+    }
+  }
+
+  #positions(): Positions {
+    const open = Object.fromEntries(this.all.map(({ key, position }) => [key.id, position]));
+    return { logs: { ...this.#library.positions.logs, ...open }, current: this.#currentId };
   }
 
   #follow(key: DataKey, isFromStart: boolean): void {

@@ -34,6 +34,10 @@ export class Repos {
     this.#copies = new Set([...library.documents.keys()].filter((id) => this.#isHeld(id)));
   }
 
+  get areConnected(): boolean {
+    return ![...this.connecting].some((isPending) => isPending());
+  }
+
   has(peer: RepoPeer): boolean {
     return this.#peers.has(peer);
   }
@@ -51,11 +55,15 @@ export class Repos {
     if (this.#peers.delete(peer)) peer.port.close();
   }
 
-  /** Resolves when the changes that the `Repo`s have made so far are in the library. */
-  async collect(): Promise<void> {
-    const deadline = { time: this.#open.clock, epoch: this.#after(CONNECT_WAIT_MS) };
-    const areConnected = (): boolean => ![...this.connecting].some((isPending) => isPending());
-    await waitUntil(areConnected, { watch: this.#arrivals.watch, deadline });
+  /**
+   * Resolves when the changes that the `Repo`s have made so far are in the library.
+   *
+   * @param signal ends the wait for a `Repo` that has not connected. Without one, the wait is brief.
+   */
+  async collect(signal?: AbortSignal): Promise<void> {
+    const epoch = signal === undefined ? this.#after(CONNECT_WAIT_MS) : Infinity;
+    const deadline = { time: this.#open.clock, epoch };
+    await waitUntil(() => this.areConnected, { watch: this.#arrivals.watch, deadline, signal });
     await this.#collectFrom([...this.#peers]);
   }
 

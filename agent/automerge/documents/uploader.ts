@@ -34,14 +34,14 @@ export class Uploader {
   error: ProtocolError | undefined;
   refusals = 0;
   isBusy = false;
+  /** Counts tasks. */
+  finished = 0;
   readonly #options: UploaderOptions;
   #notBefore = -Infinity;
   #failures = 0;
   #hold: { readonly end: number; pieces: number } | undefined;
-  /** Whether the relay still holds a document that the application has removed. */
-  #hasRemoved = false;
-  /** Until the relay has everything, a second eviction would gain nothing. */
-  #hasEvicted = false;
+  /** Until the relay has everything, another eviction gains nothing unless the documents have shrunk. */
+  #sizeAtEviction = Infinity;
   #isOwnGap = false;
   /** The size of the log after a rewrite that failed. The next one waits until the log has grown. */
   #failedRewriteAt = -Infinity;
@@ -55,11 +55,6 @@ export class Uploader {
     if (this.#failures > 0) this.#notBefore = -Infinity;
   }
 
-  noteRemoval(): void {
-    [this.#hasRemoved, this.#hasEvicted, this.#failedRewriteAt] = [true, false, -Infinity];
-    this.retry();
-  }
-
   update(): void {
     const { open, library, logs, wake } = this.#options;
     const log = logs.current;
@@ -71,7 +66,7 @@ export class Uploader {
     if (task === undefined || !logs.confirmMembers()) return;
     this.isBusy = true;
     void this.#run(task).finally(() => {
-      this.isBusy = false;
+      [this.isBusy, this.finished] = [false, this.finished + 1];
       wake();
     });
   }
@@ -113,9 +108,7 @@ export class Uploader {
       return async () => (await this.#postUnsent(log)) && this.#rewriteIfBloated(log);
     if (open.isClosed) return undefined;
     const old = logs.old.find(({ bytes, isUnderstood }) => bytes > 0 && isUnderstood);
-    // A recovery must find the new key before the old log goes.
-    const isEscrowed = old !== undefined && open.relay?.room.storedSets.isComplete === true;
-    return isEscrowed ? () => this.#retire(old, log) : undefined;
+    return old !== undefined && this.#isKeyEscrowed() ? () => this.#retire(old, log) : undefined;
   }
 
   async #run(task: () => Promise<boolean>): Promise<void> {
@@ -143,7 +136,7 @@ export class Uploader {
     const [first = []] = batches(unsent, Infinity, PIECE_BYTES, ([, one]) => one.unsentSize);
     const parts = first.map(([id, history]) => ({ id, part: history.unsent() }));
     if (!(await log.post({ parts }))) return false;
-    if (first.length === unsent.length) this.#hasEvicted = false;
+    if (first.length === unsent.length) this.#sizeAtEviction = Infinity;
     return true;
   }
 
@@ -162,7 +155,7 @@ export class Uploader {
       .map(([id, history]) => ({ id, part: history.whole() }));
     const posting = this.#postAll(log, [...wholes, ...this.#detached()]);
     if (!(await posting.finally(() => (this.#failedRewriteAt = log.bytes)))) return false;
-    [this.#failedRewriteAt, this.#hasRemoved] = [-Infinity, false];
+    this.#failedRewriteAt = -Infinity;
     await log.truncate(cursor);
     return log.post({ parts: [], remaining: Math.max(0, log.bytes - bytes) });
   }
@@ -176,27 +169,29 @@ export class Uploader {
   }
 
   /**
-   * Over the quota, there is no room to post a replacement first. The log is deleted all the same if all documents are
-   * sure to fit in its place, and either one message restores what it held or the application has asked for room.
+   * Over the quota, there is no room to post a replacement first. The logs are deleted all the same if all documents are
+   * sure to fit in their place, and either one message restores what they held or the application has removed documents.
    */
   async #evict(): Promise<boolean> {
     const { open, library, logs } = this.#options;
-    const log = logs.current;
-    const isSafe = !library.hasUnsaved && logs.all.every(({ isUnderstood }) => isUnderstood);
+    const [log, { size }] = [logs.current, library];
+    const isSafe = logs.all.every(({ isUnderstood }) => isUnderstood) && this.#isKeyEscrowed();
     if (log === undefined || !this.#mayPost(log) || !isSafe || open.isClosed) return false;
-    const doomed = logs.all.filter(({ bytes }) => bytes > 0);
-    const isBrief = doomed.every((one) => one === log) && library.postedSize <= PIECE_BYTES;
-    const total = doomed.reduce((sum, { bytes }) => sum + bytes, 0);
-    const fits = total >= library.size + SLACK_BYTES;
-    if (!fits || this.#hasEvicted || !(isBrief || this.#hasRemoved)) return false;
-    const acknowledged = [...library.documents].flatMap(([id, history]) =>
-      history.postedHeads.length === 0 ? [] : [{ id, part: history.posted() }],
-    );
-    [this.#hasEvicted, this.#hasRemoved, this.#isOwnGap] = [true, false, true];
-    await Promise.all(doomed.map((one) => one.truncate(one.cursor)));
-    for (const one of doomed) one.bytes = 0;
-    await this.#postAll(log, [...acknowledged, ...this.#detached()]);
+    const total = logs.all.reduce((sum, { bytes }) => sum + bytes, 0);
+    const isBrief = total === log.bytes && library.postedSize <= PIECE_BYTES;
+    const isAsked = [...library.documents.values()].some(({ isRemoved }) => isRemoved);
+    const gains = Math.min(total, this.#sizeAtEviction) >= size + SLACK_BYTES;
+    if (!gains || !(isBrief || isAsked)) return false;
+    [this.#sizeAtEviction, this.#isOwnGap] = [size, true];
+    await logs.erase();
     return true;
+  }
+
+  /** A recovery must find the current key before the log of an old one goes. */
+  #isKeyEscrowed(): boolean {
+    const { open, logs } = this.#options;
+    const isNeeded = logs.old.some(({ bytes }) => bytes > 0);
+    return !isNeeded || open.relay?.room.storedSets.isComplete === true;
   }
 
   #detached(): readonly DocumentPart[] {

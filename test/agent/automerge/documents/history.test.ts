@@ -43,3 +43,24 @@ it("joins its parts if no Repo makes a snapshot", () => {
   expect([history.parts.length, history.hasUnsent]).toEqual([1, false]);
   expect(history.whole().data).toHaveLength(2000);
 });
+
+it("drops a chain of detached parts once the Repo has sent their changes", () => {
+  const history = historyOf(1);
+  for (const at of [5, 6, 7]) history.add(step(at), false);
+  history.add({ ...step(7), base: ["0"] }, true);
+  expect(history.detached).toEqual([]);
+});
+
+it("attaches what others have based on the relay's state, after a snapshot made offline", () => {
+  const history = historyOf(100);
+  history.setPosted(["9"]);
+  history.add({ ...step(99), base: [], isWhole: true }, true);
+  history.add({ ...step(200), base: ["9"] }, false);
+  expect([history.detached, history.heads]).toEqual([[], ["99", "200"]]);
+});
+
+it("knows that earlier changes are posted while later ones are not", () => {
+  const history = historyOf(3);
+  history.setPosted(["1"]);
+  expect(["0", "1", "2"].map((hash) => history.hasPosted([hash]))).toEqual([true, true, false]);
+});

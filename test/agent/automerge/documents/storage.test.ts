@@ -4,7 +4,8 @@ import { documents } from "../../../../agent/automerge/index.ts";
 import { sealAtRest } from "../../../../runtime/crypto/vault.ts";
 import { hkdf } from "../../../../runtime/crypto/kdf.ts";
 import { encode } from "../../../../runtime/value/cbor.ts";
-import { logOf, noise, pair, readByNewDevice, reopen } from "./apps.ts";
+import type { World } from "../../world/world.ts";
+import { appOn, logOf, noise, pair, readByNewDevice, reopen } from "./apps.ts";
 
 const JOURNAL = "/aura/documents";
 
@@ -138,7 +139,73 @@ describe("over the quota", () => {
   });
 });
 
+describe("after remove, over the quota", () => {
+  async function full() {
+    const scene = await pair();
+    const urls = [];
+    scene.world.relay.quota = 2e6;
+    for (const seed of [1, 2, 3])
+      urls.push(await scene.laptop.create({ blob: noise(500_000, seed) }));
+    const refused = scene.laptop.repo.create({ blob: noise(500_000, 4) }).url;
+    await expect(scene.laptop.flush()).rejects.toThrow("over its quota");
+    return { ...scene, removed: urls.slice(0, 2), kept: [...urls.slice(2), refused].toSorted() };
+  }
+
+  async function urlsAtRelay(world: World) {
+    world.relay.quota = Infinity;
+    await world.add("laptop", "tablet");
+    await world.close("laptop", "phone");
+    const tablet = appOn(world, "tablet");
+    await tablet.flush();
+    return tablet.network.status().urls;
+  }
+
+  it("there is room, also if another device removed the documents", async () => {
+    const { world, laptop, phone, removed, kept } = await full();
+    for (const url of removed) phone.network.remove(url);
+    await world.until(() => laptop.network.status().unsent === 0, 120);
+    expect(await urlsAtRelay(world)).toEqual(kept);
+  });
+
+  it("a device that crashes when it has deleted the log posts everything at its next start", async () => {
+    const { world, laptop, removed, kept } = await full();
+    await world.close("phone");
+    const { logs, codec } = await logOf(world, "laptop");
+    const stop = logs.read(codec.channel, "", ({ isGap }) => {
+      if (isGap) world.crash("laptop");
+    });
+    for (const url of removed) laptop.network.remove(url);
+    await world.until(() => world.device("laptop").home === undefined, 120);
+    stop();
+    await (await reopen(world, "laptop")).flush();
+    await world.open("phone");
+    expect(await urlsAtRelay(world)).toEqual(kept);
+  });
+});
+
 describe("a device's disk", () => {
+  it("that is full does not keep close from sending the last edit", async () => {
+    const { world, laptop, phone } = await pair();
+    const url = await laptop.create({ a: 1 });
+    await world.settle();
+    world.device("laptop").failsWrite = () => true;
+    (await laptop.find(url)).change((doc) => void (doc.b = 2));
+    await expect(world.close("laptop")).rejects.toThrow("ENOSPC");
+    expect(await phone.read(url)).toEqual({ a: 1, b: 2 });
+  });
+
+  it("with a damaged length keeps the offline edits behind it", async () => {
+    const { world, laptop } = await pair();
+    await laptop.create({});
+    world.offline("laptop");
+    const { url } = laptop.repo.create({ a: 1 });
+    await world.close("laptop");
+    const backup = world.backup("laptop");
+    backup.folders.get("/aura")?.get(JOURNAL)?.fill(9, 0, 2);
+    world.restore("laptop", backup, { isImage: true });
+    expect(await (await reopen(world, "laptop")).read(url)).toEqual({ a: 1 });
+  });
+
   it("that is full is reported, while changes still reach the relay and are saved later", async () => {
     const { world, laptop, phone } = await pair();
     const url = await laptop.create({ a: 1 });

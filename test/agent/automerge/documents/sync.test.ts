@@ -160,7 +160,7 @@ describe("the last edit", () => {
   it("is flushed from a Repo whose storage delays its connection", async () => {
     const { world, phone } = await pair();
     const storage = new MemoryStorage();
-    storage.load = () => world.sleep(1).then(() => undefined);
+    storage.load = () => world.sleep(10).then(() => undefined);
     const url = await appOn(world, "laptop", { storage }).create({ a: 1 });
     world.crash("laptop");
     expect(await phone.read(url)).toEqual({ a: 1 });
