@@ -18,6 +18,9 @@ const SIGNATURE_BYTES = 64;
 /** A piece is compressed if this much of it shrinks by a tenth. */
 const SAMPLE_BYTES = 4096;
 
+/** The field names of a batch as CBOR, which would be a tenth of a small edit's message. It is part of the format. */
+const dictionary = utf8ToBytes("epartsbidxdpartdbasex@ddataXeheadsx@gchangesgisWhole");
+
 export interface Piece {
   readonly version: typeof FORMAT;
   readonly author: string;
@@ -68,7 +71,7 @@ export class PieceCodec {
   }
 
   newUpload(): string {
-    return toHex(this.#device.random(8));
+    return toHex(this.#device.random(4));
   }
 
   /** Each message comes with its piece, uncompressed. */
@@ -105,7 +108,9 @@ export class PieceCodec {
 /** Returns nothing for data that does not inflate. */
 export function contentOf({ length, data }: Piece): Uint8Array | undefined {
   try {
-    return data.length < length ? inflateSync(data, { out: new Uint8Array(length) }) : data;
+    return data.length < length
+      ? inflateSync(data, { out: new Uint8Array(length), dictionary })
+      : data;
   } catch {
     return undefined;
   }
@@ -115,6 +120,6 @@ function compressed(plain: Uint8Array): Uint8Array {
   const sample = plain.subarray(-SAMPLE_BYTES);
   if (plain.length > 4 * SAMPLE_BYTES && deflateSync(sample).length > 0.9 * sample.length)
     return plain;
-  const deflated = deflateSync(plain);
+  const deflated = deflateSync(plain, { dictionary });
   return deflated.length < plain.length ? deflated : plain;
 }
