@@ -48,7 +48,7 @@ export function postFences(open: OpenDevice): void {
       logs.append(documentChannel(key), fence, "permanent").catch(() => undefined);
     }
   };
-  // So does the account a damaged key file.
+  // The account reports a damaged key file.
   const run = (): void => void post().catch(() => undefined);
   open.watch(run);
 }
