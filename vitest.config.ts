@@ -8,7 +8,7 @@ const long = [
   "agent/home/{ageing,audit,backup,lost}",
   "agent/lives/{follow-ups,stories,documents/stories}",
   "agent/network/{relay,room/account-room,room/mailbox}",
-  "examples/{24-derive,39-account,notes/notes}",
+  "examples/{13-derive,14-account,notes/notes}",
   "package/{declarations,examples,explorer-page,explorer-server,first-day,parties,programs,relay,relay-faults}",
 ].map((name) => `test/${name}.test.ts`);
 const timeout = process.env["SOAK"] === undefined ? 180_000 : 0;

@@ -2,7 +2,7 @@
 import { describe, expect, it } from "vitest";
 import { contact, createAccount } from "../../agent/index.ts";
 import { ProtocolError, rejected } from "../../dsl/index.ts";
-import { checkout } from "../../examples/42-checkout/generated/checkout.protocol.ts";
+import { checkout } from "../fixtures/protocols/checkout/generated/checkout.protocol.ts";
 import { World } from "./world/world.ts";
 
 function shapeOf(error: unknown): string {

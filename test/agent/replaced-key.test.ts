@@ -1,7 +1,7 @@
 /** After a theft: another key in the place of the one that the account has. */
 import { expect, it } from "vitest";
 import { accepted } from "../../dsl/index.ts";
-import { payment } from "../../examples/38-payment/generated/payment.protocol.ts";
+import { payment } from "../fixtures/protocols/payment/generated/payment.protocol.ts";
 import { aboutKey, resharingProtocol } from "../../protocols/index.ts";
 import { accountSays } from "../../runtime/index.ts";
 import type { Proposal } from "../../runtime/index.ts";

@@ -1,6 +1,6 @@
 /** What a derivation costs above its cryptography: the bare threshold PRF, and a session on three replicas. */
-import { openFleet } from "../../examples/24-derive/fleet.ts";
-import type { Fleet } from "../../examples/24-derive/fleet.ts";
+import { openFleet } from "../../examples/13-derive/fleet.ts";
+import type { Fleet } from "../../examples/13-derive/fleet.ts";
 import { accepted } from "../../dsl/index.ts";
 import { inputElement } from "../../protocols/dkd/prf.ts";
 import { combine, evaluate, verifyEvaluation } from "../../protocols/evaluation.ts";

@@ -3,8 +3,8 @@
  * to and fro of signed JSON.
  */
 import { generateKeyPairSync, sign, verify } from "node:crypto";
-import { pinger } from "../../examples/01-ping-pong/generated/ping-pong.pinger.ts";
-import { ponger } from "../../examples/01-ping-pong/generated/ping-pong.ponger.ts";
+import { pinger } from "../fixtures/protocols/ping-pong/generated/ping-pong.pinger.ts";
+import { ponger } from "../fixtures/protocols/ping-pong/generated/ping-pong.ponger.ts";
 import {
   DeviceAgent,
   MemoryLedger,

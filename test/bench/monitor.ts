@@ -1,7 +1,7 @@
 /** The monitor: time for each event, in sessions that grow; it should not grow with them. */
-import { server } from "../../examples/14-lottery/generated/lottery.server.ts";
-import { pinger } from "../../examples/01-ping-pong/generated/ping-pong.pinger.ts";
-import { ponger } from "../../examples/01-ping-pong/generated/ping-pong.ponger.ts";
+import { server } from "../../examples/09-lottery/generated/lottery.server.ts";
+import { pinger } from "../fixtures/protocols/ping-pong/generated/ping-pong.pinger.ts";
+import { ponger } from "../fixtures/protocols/ping-pong/generated/ping-pong.ponger.ts";
 import { systemEntropy } from "../../runtime/crypto/system-entropy.ts";
 import {
   MemoryLedger,

@@ -1,7 +1,7 @@
 /** One device in a process of its own, which does what it is told, and says how long that took. */
 import { Home } from "../../agent/index.ts";
 import { accepted } from "../../dsl/index.ts";
-import { pingPong } from "../../examples/01-ping-pong/generated/ping-pong.protocol.ts";
+import { pingPong } from "../fixtures/protocols/ping-pong/generated/ping-pong.protocol.ts";
 import { wallClock } from "../../runtime/index.ts";
 import { median } from "./timing.ts";
 

@@ -7,8 +7,8 @@ import { runInNewContext } from "node:vm";
 import { WebSocket, WebSocketServer } from "ws";
 import { connect } from "../../agent/parties/web/client.ts";
 import { serve } from "../../agent/parties/web/server.ts";
-import { pingPong } from "../../examples/01-ping-pong/generated/ping-pong.protocol.ts";
-import { checkout } from "../../examples/42-checkout/generated/checkout.protocol.ts";
+import { pingPong } from "../fixtures/protocols/ping-pong/generated/ping-pong.protocol.ts";
+import { checkout } from "../fixtures/protocols/checkout/generated/checkout.protocol.ts";
 import { localServer } from "../agent/parties/http.ts";
 
 const [CLIENTS, AT_ONCE] = [1000, 100];

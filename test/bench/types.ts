@@ -17,6 +17,8 @@ const programs: readonly TypeProgram[] = [
   ...[4, 8].map(recursions),
 ];
 
+const corpus = ["protocols", "examples", "test/fixtures/protocols"];
+
 /** Prints a row for each compiler and program. */
 export function benchTypes(print: (line: string) => void): void {
   print("compiler  program        instantiations  per step  check s  total s  memory MB");
@@ -33,9 +35,13 @@ export function benchTypes(print: (line: string) => void): void {
       const ratio = (linears.get(400) ?? Number.NaN) / (linears.get(100) ?? Number.NaN);
       print(`${version.padEnd(9)} linear 400:100 is ${ratio.toFixed(2)}`);
       const none = costOf(folder, version, "export {};");
-      const sources = costOfProject(folder, version, ["../protocols", "../examples"]);
+      const sources = costOfProject(
+        folder,
+        version,
+        corpus.map((each) => `../${each}`),
+      );
       print(row(version, "all, sources", above(none, sources), ""));
-      const used = costAsUsed(folder, version, ["protocols", "examples"]);
+      const used = costAsUsed(folder, version, corpus);
       print(row(version, "all, as used", above(none, used), ""));
     }
   });

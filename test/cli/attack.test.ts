@@ -5,7 +5,7 @@ import { aura as run, workbench } from "../codegen/workbench.ts";
 import { root } from "../tidy/source.ts";
 
 const aura = (...args: readonly string[]) => run(root, ["attack", ...args]);
-const lottery = "examples/14-lottery";
+const lottery = "examples/09-lottery";
 
 describe("aura attack", () => {
   it("prints what became of each attack, what went through first", async () => {
@@ -50,7 +50,7 @@ describe("aura attack", () => {
     [[lottery, "--devices", "many"], /Give a whole number/],
     [[lottery, "--threshold", "4"], /from 1 to 3/],
     [[lottery, "--only", "nothing"], /Name one such as server:omit:Commit/],
-    [["examples/03-bookseller"], /Write a trial/],
+    [["test/fixtures/protocols/bookseller"], /Write a trial/],
   ])("exits with 2 for %j", async (args, message) => {
     const { code, errors } = await aura(...args);
     expect(code).toBe(2);

@@ -189,7 +189,12 @@ describe("aura check", () => {
 
   it("accepts the choreographies of the house", async () => {
     expect(
-      await bench.aura("check", `${process.cwd()}/protocols`, `${process.cwd()}/examples`),
+      await bench.aura(
+        "check",
+        ...["protocols", "examples", "test/fixtures/protocols"].map(
+          (each) => `${process.cwd()}/${each}`,
+        ),
+      ),
     ).toMatchObject({
       code: 0,
       errors: [],

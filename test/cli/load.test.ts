@@ -10,7 +10,7 @@ import { root } from "../tidy/source.ts";
 
 const project = openProject();
 /** Every choreography that has its folder for itself, by folder. */
-const choreographies = ["protocols", "examples"]
+const choreographies = ["protocols", "examples", "test/fixtures/protocols"]
   .flatMap((folder) => findChoreographies(join(root, folder)))
   .map((path) =>
     compile(project.addSourceFileAtPath(path)).choreographies.map((c) => ({ ...c.global, path })),

@@ -9,12 +9,14 @@ beforeEach(() => {
 });
 afterEach(() => bench.close());
 
-const verify = (example: string, ...args: readonly string[]) =>
-  aura(process.cwd(), ["verify", `examples/${example}/choreography.ts`, ...args]);
+const verify = (folder: string, ...args: readonly string[]) =>
+  aura(process.cwd(), ["verify", `${folder}/choreography.ts`, ...args]);
 
 describe("aura verify", () => {
   it("prints a row for each world", async () => {
-    expect(await verify("23-protected-update", "--devices", "1,2", "--faults", "1")).toEqual({
+    expect(
+      await verify("test/fixtures/protocols/protected-update", "--devices", "1,2", "--faults", "1"),
+    ).toEqual({
       code: 0,
       out: [
         "protocol          devices   crashes  timeouts  states  verdict",
@@ -26,7 +28,9 @@ describe("aura verify", () => {
   });
 
   it("shows the shortest run that goes wrong, and a diagram of it", async () => {
-    expect(await verify("02-diffie-hellman", "--faults", "1", "--timeouts", "none")).toEqual({
+    expect(
+      await verify("examples/06-diffie-hellman", "--faults", "1", "--timeouts", "none"),
+    ).toEqual({
       code: 1,
       out: [
         "protocol        devices   crashes  timeouts  states  verdict",
@@ -35,7 +39,7 @@ describe("aura verify", () => {
         'diffie-hellman: counterexample to "every device ends":',
         "  1. alice crashes",
         expect.stringMatching(
-          /^Explore: aura explore examples\/02-diffie-hellman\/choreography.ts --replay told\./,
+          /^Explore: aura explore examples\/06-diffie-hellman\/choreography.ts --replay told\./,
         ),
         "",
         "sequenceDiagram\n  participant d0 as alice\n  participant d1 as bob\n  participant Ledger\n  Note over d0: crashes",
@@ -45,10 +49,10 @@ describe("aura verify", () => {
   });
 
   it("says what it did not look at, and what never happens", async () => {
-    const partly = await verify("04-adder", "--faults", "0", "--limit", "10");
+    const partly = await verify("test/fixtures/protocols/adder", "--faults", "0", "--limit", "10");
     expect(partly.out[1]).toMatch(/not exhaustive: stopped after 1\d states$/);
     const { out, code } = await verify(
-      "16-two-phase-commit",
+      "examples/07-two-phase-commit",
       "--devices",
       "9",
       "--faults",
@@ -62,7 +66,7 @@ describe("aura verify", () => {
 
   it("writes the world for SPIN", async () => {
     const target = `${bench.folder}/world.pml`;
-    expect((await verify("02-diffie-hellman", "--promela", target)).out).toEqual([
+    expect((await verify("examples/06-diffie-hellman", "--promela", target)).out).toEqual([
       `written ${target}`,
     ]);
     expect(bench.read("world.pml")).toContain("active proctype world()");
@@ -78,6 +82,10 @@ describe("aura verify", () => {
       "'Grant' waits for 4 of 3 devices. Raise --devices, or lower the quorum with --param.",
     ],
   ])("refuses %j", async (args, message) => {
-    expect(await verify("22-lock", ...args)).toEqual({ code: 2, out: [], errors: [message] });
+    expect(await verify("test/fixtures/protocols/lock", ...args)).toEqual({
+      code: 2,
+      out: [],
+      errors: [message],
+    });
   });
 });

@@ -1,7 +1,7 @@
 import { expect, it } from "vitest";
 import type { Duration } from "../../dsl/duration.ts";
 import { choreography, one, type } from "../../dsl/index.ts";
-import { AbortCheckout as abort, Quote as event } from "../../examples/42-checkout/events.ts";
+import { AbortCheckout as abort, Quote as event } from "../fixtures/protocols/checkout/events.ts";
 
 const slow = (epochs: Duration, within: Duration | number) =>
   choreography("slow", {

@@ -27,7 +27,10 @@ const everyNth = <T>(n: number, items: readonly T[]) =>
   items.filter((_, index) => index % n === seed % n);
 const everySpecimen = specimens(
   [
-    ...everyNth(sized(8, 1), ["protocols", "examples"].flatMap(findChoreographies)),
+    ...everyNth(
+      sized(8, 1),
+      ["protocols", "examples", "test/fixtures/protocols"].flatMap(findChoreographies),
+    ),
     ...readdirSync(programs).map((name) => `${programs}/${name}`),
   ],
   cases,

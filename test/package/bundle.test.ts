@@ -119,9 +119,9 @@ describe("a bundle", () => {
   });
 
   it("of a role whose events stand beside the choreography has the events alone", async () => {
-    const { files } = await bundle("examples/33-escrow/generated/escrow.seller.ts");
-    expect(files).toContain("examples/33-escrow/generated/escrow.events.ts");
-    expect(files).not.toContain("examples/33-escrow/choreography.ts");
+    const { files } = await bundle("test/fixtures/protocols/escrow/generated/escrow.seller.ts");
+    expect(files).toContain("test/fixtures/protocols/escrow/generated/escrow.events.ts");
+    expect(files).not.toContain("test/fixtures/protocols/escrow/choreography.ts");
   });
 
   it("of DKD's choreography has the code of both", async () => {

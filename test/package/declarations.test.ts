@@ -4,24 +4,23 @@
  */
 import { cpSync, mkdtempSync, readFileSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { basename, join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { sampledVersions, versions } from "../messages/compilers.ts";
 import { root } from "../tidy/source.ts";
 import { generate, install, tsc } from "./project.ts";
 
+const fixtures = join(root, "test/fixtures/protocols");
+
 /** It calls choreographies of the package. */
-const caller = "23-protected-update";
+const caller = "protected-update";
 
 /** Together they have every verb but those that `unfinished` has. */
-const examples = [
-  caller,
-  "13-double-buffering",
-  "22-lock",
-  "20-take-over",
-  "21-three-buyer",
-  "06-two-buyer",
-  "16-two-phase-commit",
+const folders = [
+  ...[caller, "double-buffering", "lock", "take-over", "three-buyer", "two-buyer"].map((name) =>
+    join(fixtures, name),
+  ),
+  join(root, "examples/07-two-phase-commit"),
 ];
 
 const unfinished = `
@@ -88,7 +87,7 @@ describe("a project that uses the package", () => {
 
   beforeAll(() => {
     install(folder);
-    for (const example of examples) copyExample(example, sources);
+    for (const each of folders) copyExample(each, sources);
     writeFileSync(join(sources, "unfinished.ts"), unfinished);
     generation = generate(folder, join("sources", caller, "choreography.ts"));
   });
@@ -99,7 +98,7 @@ describe("a project that uses the package", () => {
     expect(generation).toMatchObject({ status: 0, stderr: "" });
     for (const role of ["reader", "writer"]) {
       const script = join(caller, "generated", `protected-update.${role}.ts`);
-      const [own, theirs] = [join(root, "examples"), sources].map((from) =>
+      const [own, theirs] = [fixtures, sources].map((from) =>
         readFileSync(join(from, script), "utf8")
           .split("\n")
           .filter((line) => !/^import |^ +script: /.test(line)),
@@ -118,8 +117,8 @@ describe("a project that uses the package", () => {
       expect(compile(compiler, sources, emitted)).toBe("");
 
       // The generated scripts are sources again, and are checked against the declarations.
-      for (const example of examples) {
-        const generated = join(example, "generated");
+      for (const each of folders) {
+        const generated = join(basename(each), "generated");
         cpSync(join(sources, generated), join(declarations, generated), { recursive: true });
       }
       expect(compile(compiler, declarations, { noEmit: true })).toBe("");
@@ -128,8 +127,9 @@ describe("a project that uses the package", () => {
 });
 
 /** Copies an example with its imports of the language as somebody else writes them. */
-function copyExample(example: string, to: string): void {
-  cpSync(join(root, "examples", example), join(to, example), { recursive: true });
+function copyExample(from: string, to: string): void {
+  const example = basename(from);
+  cpSync(from, join(to, example), { recursive: true });
   for (const name of readdirSync(join(to, example), { recursive: true, encoding: "utf8" })) {
     if (!name.endsWith(".ts")) continue;
     const path = join(to, example, name);

@@ -16,7 +16,7 @@ const entryPoints = new Map(
 const sources = readdirSync(join(root, "examples"), { recursive: true, encoding: "utf8" })
   .filter((file) => file.endsWith(".ts") && !file.includes("/generated/"))
   // A project of its own, which test/examples/notes copies and compiles.
-  .filter((file) => !file.startsWith("40-notes/"))
+  .filter((file) => !file.startsWith("15-notes/"))
   .map((file) => ({ file, text: readFileSync(join(root, "examples", file), "utf8") }));
 
 const project = mkdtempSync(join(tmpdir(), "aura-examples-"));

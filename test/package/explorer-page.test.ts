@@ -17,13 +17,13 @@ const folder = mkdtempSync(join(tmpdir(), "aura-explorer-"));
 const errors: string[] = [];
 let browser: Browser;
 
-const stuck = "verify examples/25-approvals/choreography.ts --devices 3 --faults 1 --timeouts none";
+const stuck = "verify examples/08-approvals/choreography.ts --devices 3 --faults 1 --timeouts none";
 const { out } = await aura(root, stuck.split(" "));
 const [, link = ""] = /Explore: aura explore (.*)/.exec(out.join("\n")) ?? [];
 const pages: Readonly<Record<string, readonly string[]>> = {
   dkd: ["protocols/dkd"],
   recovery: ["protocols/recovery"],
-  "two-buyer": ["examples/06-two-buyer"],
+  "two-buyer": ["test/fixtures/protocols/two-buyer"],
   counterexample: link.split(" "),
 };
 const fileOf = (name: string): string => join(folder, `${name}.html`);

@@ -73,7 +73,7 @@ it("aura run plays a protocol between two terminals", PATIENT, async () => {
   const command = [
     "aura.js",
     "run",
-    "dist/examples/42-checkout/generated/checkout.protocol.js",
+    "dist/test/fixtures/protocols/checkout/generated/checkout.protocol.js",
     "--port",
     await freePort(),
   ];
@@ -89,7 +89,7 @@ it("aura run plays a protocol between two terminals", PATIENT, async () => {
 function checkoutProject(port: string): string {
   const project = temporaryFolder();
   install(project);
-  cpSync("dist/examples/42-checkout", project, { recursive: true });
+  cpSync("dist/examples/02-checkout", project, { recursive: true });
   const file = join(project, "events.js");
   writeFileSync(
     file,
@@ -106,7 +106,7 @@ function checkoutProject(port: string): string {
       join(project, `${side}.js`),
       code
         .replace("8080", side === "server" ? port : "8080")
-        .replace(/\.\.\/examples\/42-checkout(.*)\.ts/, ".$1.js"),
+        .replace(/\.\.\/examples\/02-checkout(.*)\.ts/, ".$1.js"),
     );
   }
   return project;

@@ -14,7 +14,7 @@ afterAll(() => rmSync(folder, { recursive: true }));
 const built = (path: string): string => join(root, "dist", path);
 
 it("npm start -- --processes: a device that lost its power derives the key that there was before", async () => {
-  const program = [built("examples/39-account/main.js"), "--processes"];
+  const program = [built("examples/14-account/main.js"), "--processes"];
   const { stdout } = await promisify(execFile)(process.execPath, program);
   expect(stdout).toMatch(/^laptop +tablet has joined the account\.$/m);
   expect(stdout.match(/ada@example\.org: [0-9a-f]{64}$/gm)).toHaveLength(2);

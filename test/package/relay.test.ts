@@ -8,7 +8,7 @@ import { promisify } from "node:util";
 import { expect, onTestFinished, test } from "vitest";
 import { WebSocket } from "ws";
 import { Home, createAccount, joinAccount } from "../../agent/index.ts";
-import { bookseller } from "../../examples/03-bookseller/generated/bookseller.protocol.ts";
+import { bookseller } from "../fixtures/protocols/bookseller/generated/bookseller.protocol.ts";
 import { wallClock } from "../../runtime/index.ts";
 import {
   bytesOf,

@@ -7,7 +7,7 @@ import { root } from "../tidy/source.ts";
 it("runs a protocol of this repository", () => {
   const args = [
     "simulate",
-    "examples/14-lottery",
+    "examples/09-lottery",
     "--runs",
     "2",
     "--devices",
@@ -18,6 +18,6 @@ it("runs a protocol of this repository", () => {
   const command = [join(root, "dist/cli/main.js"), ...args];
   const printed = execFileSync(process.execPath, command, { cwd: root, encoding: "utf8" });
   expect(printed).toMatch(
-    /^examples\/14-lottery: 2 runs\. The roles ended with\n +4 {2}a result\n/,
+    /^examples\/09-lottery: 2 runs\. The roles ended with\n +4 {2}a result\n/,
   );
 });

@@ -7,7 +7,7 @@ import {
   expectType,
 } from "tsd";
 import { startRelay } from "../../agent/relay/index.ts";
-import { checkout } from "../../examples/42-checkout/generated/checkout.protocol.ts";
+import { checkout } from "../fixtures/protocols/checkout/generated/checkout.protocol.ts";
 import { Home, accepted, rejected } from "../../index.ts";
 import type { Policy } from "../../index.ts";
 

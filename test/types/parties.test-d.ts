@@ -3,7 +3,7 @@ import type { Server } from "node:http";
 import { expectError, expectType } from "tsd";
 import { connect } from "../../agent/parties/web/client.ts";
 import { serve } from "../../agent/parties/web/server.ts";
-import { checkout } from "../../examples/42-checkout/generated/checkout.protocol.ts";
+import { checkout } from "../fixtures/protocols/checkout/generated/checkout.protocol.ts";
 
 declare const server: Server;
 const client = { url: "", role: "customer", params: { item: "tea" }, inputs: {} } as const;

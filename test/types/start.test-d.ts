@@ -1,7 +1,7 @@
 /** To start a session, or to join one, takes what the choreography says, to the last field. */
 import { expectError, expectType } from "tsd";
-import { approvals } from "../../examples/25-approvals/generated/approvals.protocol.ts";
-import { auction } from "../../examples/28-auction/generated/auction.protocol.ts";
+import { approvals } from "../../examples/08-approvals/generated/approvals.protocol.ts";
+import { auction } from "../fixtures/protocols/auction/generated/auction.protocol.ts";
 import { dkd } from "../../protocols/dkd/generated/dkd.protocol.ts";
 import type { DeviceAgent } from "../../runtime/index.ts";
 import { fleet } from "../../runtime/simulator/testing.ts";

@@ -1,6 +1,6 @@
 /** An account's own channels, when its relay's database goes back to an older copy. */
 import { expect, it } from "vitest";
-import { checkout } from "../../../examples/42-checkout/generated/checkout.protocol.ts";
+import { checkout } from "../../fixtures/protocols/checkout/generated/checkout.protocol.ts";
 import { DAY } from "../world/world.ts";
 import { Scene } from "./scene.ts";
 

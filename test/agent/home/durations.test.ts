@@ -2,7 +2,7 @@
 import { expect, it } from "vitest";
 import { Home } from "../../../agent/index.ts";
 import { contact } from "../../../agent/parties/contacts/card.ts";
-import { checkout } from "../../../examples/42-checkout/generated/checkout.protocol.ts";
+import { checkout } from "../../fixtures/protocols/checkout/generated/checkout.protocol.ts";
 import { readOffer } from "../../../protocols/index.ts";
 import { toHex, utf8ToBytes } from "../../../runtime/crypto/hash.ts";
 import { LOGIN, Scene, of } from "../account/scene.ts";

@@ -1,6 +1,6 @@
 import { expect, it } from "vitest";
 import type { HomeChange } from "../../../agent/index.ts";
-import { bookseller } from "../../../examples/03-bookseller/generated/bookseller.protocol.ts";
+import { bookseller } from "../../fixtures/protocols/bookseller/generated/bookseller.protocol.ts";
 import { changedByHand } from "../../../runtime/index.ts";
 import { World } from "../world/world.ts";
 

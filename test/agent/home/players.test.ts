@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
 import { readCard } from "../../../agent/index.ts";
-import { auction } from "../../../examples/28-auction/generated/auction.protocol.ts";
+import { auction } from "../../fixtures/protocols/auction/generated/auction.protocol.ts";
 import type { Notice } from "../../../runtime/index.ts";
 import { World } from "../world/world.ts";
 import { KINDS, Shop } from "./shop.ts";

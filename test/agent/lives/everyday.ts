@@ -2,8 +2,8 @@
 import assert from "node:assert/strict";
 import { contact, createAccount } from "../../../agent/index.ts";
 import type { Home, KeyStatus } from "../../../agent/index.ts";
-import { pingPong } from "../../../examples/01-ping-pong/generated/ping-pong.protocol.ts";
-import { checkout } from "../../../examples/42-checkout/generated/checkout.protocol.ts";
+import { pingPong } from "../../fixtures/protocols/ping-pong/generated/ping-pong.protocol.ts";
+import { checkout } from "../../fixtures/protocols/checkout/generated/checkout.protocol.ts";
 import { verifyStatement } from "../../../protocols/index.ts";
 import { DAY, HOUR } from "../world/world.ts";
 import { call } from "./calls.ts";

@@ -8,7 +8,7 @@ import { MessageChannelNetworkAdapter } from "@automerge/automerge-repo-network-
 import { afterAll, expect, it, onTestFinished, vi } from "vitest";
 import { Home, createAccount, joinAccount } from "../../../agent/index.ts";
 import { accepted } from "../../../dsl/index.ts";
-import { pingPong } from "../../../examples/01-ping-pong/generated/ping-pong.protocol.ts";
+import { pingPong } from "../../fixtures/protocols/ping-pong/generated/ping-pong.protocol.ts";
 import { wallClock } from "../../../runtime/index.ts";
 
 const root = mkdtempSync(join(tmpdir(), "aura-adapters-"));

@@ -6,7 +6,7 @@ import { connect } from "../../../agent/parties/web/client.ts";
 import type { ClientRun } from "../../../agent/parties/web/client.ts";
 import { FINISHED, readFrame, writeFrame } from "../../../agent/parties/web/web-frames.ts";
 import type { Frame } from "../../../agent/parties/web/web-frames.ts";
-import { checkout } from "../../../examples/42-checkout/generated/checkout.protocol.ts";
+import { checkout } from "../../fixtures/protocols/checkout/generated/checkout.protocol.ts";
 import { callAuthor } from "../../../runtime/interpreter/instruction.ts";
 import { TAKE_LOCK } from "../../../runtime/session/calls/session-locks.ts";
 import { encode } from "../../../runtime/value/cbor.ts";

@@ -11,7 +11,7 @@ import { readMessage, signCharter } from "../../../agent/parties/contacts/messag
 import { openWithContacts } from "../../../agent/parties/contacts/opening.ts";
 import { lastDue } from "../../../agent/parties/contacts/routing.ts";
 import { StoredPartyLedger } from "../../../agent/parties/contacts/stored-party-ledger.ts";
-import { payment } from "../../../examples/38-payment/generated/payment.protocol.ts";
+import { payment } from "../../fixtures/protocols/payment/generated/payment.protocol.ts";
 import { seal } from "../../../runtime/crypto/hpke.ts";
 import type { SignedEvent } from "../../../runtime/event/envelope.ts";
 import { virtualClock } from "../../../runtime/index.ts";

@@ -1,7 +1,7 @@
 /** One party of the escrow, as a process. It reports to its parent, and starts the sale when it is sent the cards. */
 import { Home, createAccount, hasAccount } from "../../../agent/index.ts";
 import { accepted } from "../../../dsl/index.ts";
-import { escrow } from "../../../examples/33-escrow/generated/escrow.protocol.ts";
+import { escrow } from "../../fixtures/protocols/escrow/generated/escrow.protocol.ts";
 
 const [folder = "", relay = ""] = process.argv.slice(2);
 const report = (news: object): void => void process.send?.(news);

@@ -7,7 +7,7 @@ import { serve } from "../../../agent/parties/web/server.ts";
 import { FINISHED, MAX_FRAME_BYTES } from "../../../agent/parties/web/web-frames.ts";
 import { readFrame, writeFrame } from "../../../agent/parties/web/web-frames.ts";
 import type { Frame } from "../../../agent/parties/web/web-frames.ts";
-import { checkout } from "../../../examples/42-checkout/generated/checkout.protocol.ts";
+import { checkout } from "../../fixtures/protocols/checkout/generated/checkout.protocol.ts";
 import { fromHex } from "../../../runtime/crypto/hash.ts";
 import { SessionOpened, openedStep } from "../../../runtime/event/record.ts";
 import { openSession, withVersions } from "../../../runtime/index.ts";

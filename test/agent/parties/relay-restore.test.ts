@@ -1,7 +1,7 @@
 /** Sessions with contacts, when a relay's database goes back to an older copy. */
 import { describe, expect, it } from "vitest";
 import { contact, createAccount } from "../../../agent/index.ts";
-import { checkout } from "../../../examples/42-checkout/generated/checkout.protocol.ts";
+import { checkout } from "../../fixtures/protocols/checkout/generated/checkout.protocol.ts";
 import type { SessionRun } from "../../../runtime/index.ts";
 import { hear, protocolOf, say, scriptOf } from "../../runtime/scripts.ts";
 import { DAY, World } from "../world/world.ts";

@@ -1,5 +1,5 @@
 /** A loop that one role decides to leave. */
-import { adder } from "../../../examples/04-adder/generated/adder.protocol.ts";
+import { adder } from "../../fixtures/protocols/adder/generated/adder.protocol.ts";
 import { localAgents } from "../../../runtime/index.ts";
 import { cpuMs } from "./devices.ts";
 

@@ -41,7 +41,7 @@ it("says what happens, what for, who knows it then, and when it is done at the l
 });
 
 it("has the steps of each branch, and what each role does there", () => {
-  const choice = shown("examples/06-two-buyer").steps[3];
+  const choice = shown("test/fixtures/protocols/two-buyer").steps[3];
   expect(choice?.parts.map(({ label, steps }) => [label, steps.map((step) => step.label)])).toEqual(
     [
       ["Accept", ["Accept", "Address", "Date"]],
@@ -52,7 +52,7 @@ it("has the steps of each branch, and what each role does there", () => {
 });
 
 it("has what is wrong where it belongs, at both branches that a role cannot tell apart", () => {
-  const { steps, findings } = shown("examples/06-two-buyer", (text) =>
+  const { steps, findings } = shown("test/fixtures/protocols/two-buyer", (text) =>
     text
       .replace("Reject{buyer2 → seller}(RejectShare)", "Reject{buyer2 → buyer1}(RejectShare)")
       .replace(/to: "seller",(\s+event: RejectShare)/, 'to: "buyer1",$1'),

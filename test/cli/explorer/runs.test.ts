@@ -8,7 +8,7 @@ import { runOfReceipt } from "../../../cli/explorer/signed-run.ts";
 import { runOfTold, toldOfWord, wordOfTold } from "../../../cli/explorer/told-run.ts";
 import type { TraceStep } from "../../../runtime/verify/trace.ts";
 import type { ShownRun, ShownStep } from "../../../cli/explorer/model.ts";
-import { trial } from "../../../examples/06-two-buyer/trial.ts";
+import { trial } from "../../fixtures/protocols/two-buyer/trial.ts";
 import { trial as dkd } from "../../../protocols/dkd/trial.ts";
 import { makeReceipt } from "../../../runtime/index.ts";
 import { found } from "../../runtime/stage.ts";

@@ -17,7 +17,7 @@ const relay = await startRelay({ host: "127.0.0.1", port: 4711, folder: ".aura/r
 process.env["VITE_RELAY"] = relay.url;
 process.env["VITE_COOLDOWN_SECONDS"] = "10";
 const server = await createServer({
-  root: "examples/40-notes",
+  root: "examples/15-notes",
   cacheDir: resolve("node_modules/.vite-notes"),
   plugins: [thisPackage],
   server: { host: "127.0.0.1", port: 4712, strictPort: true },

@@ -2,7 +2,7 @@
 import { save, splice, updateText } from "@automerge/automerge";
 import { Repo } from "@automerge/automerge-repo";
 import { expect, test } from "vitest";
-import { type TextArea, followText } from "../../../examples/40-notes/src/notes/follow-text.ts";
+import { type TextArea, followText } from "../../../examples/15-notes/src/notes/follow-text.ts";
 
 type Note = { text: string };
 

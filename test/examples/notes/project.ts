@@ -4,7 +4,7 @@ import { once } from "node:events";
 import { cpSync, existsSync, mkdirSync, symlinkSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { onTestFinished } from "vitest";
-import manifest from "../../../examples/40-notes/package.json" with { type: "json" };
+import manifest from "../../../examples/15-notes/package.json" with { type: "json" };
 import { install } from "../../package/project.ts";
 import { root } from "../../tidy/source.ts";
 
@@ -13,7 +13,7 @@ export const dependencies = { ...manifest.dependencies, ...manifest.devDependenc
 export function copyExample(project: string): void {
   mkdirSync(project);
   install(project);
-  cpSync(join(root, "examples/40-notes"), project, { recursive: true });
+  cpSync(join(root, "examples/15-notes"), project, { recursive: true });
   for (const name of Object.keys(dependencies)) {
     const link = join(project, "node_modules", name);
     mkdirSync(dirname(link), { recursive: true });

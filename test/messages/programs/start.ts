@@ -1,5 +1,5 @@
 /** Sessions that are started and joined with what is not theirs. */
-import { auction } from "../../../examples/28-auction/generated/auction.protocol.ts";
+import { auction } from "../../fixtures/protocols/auction/generated/auction.protocol.ts";
 import type { DeviceAgent } from "../../../runtime/index.ts";
 
 declare const agent: DeviceAgent;

@@ -1,7 +1,7 @@
 /** Events that the account's group signs: a device that writes one asks the others, and none can do without them. */
 import { describe, expect, it } from "vitest";
-import { AskToPay, OrderPayment } from "../../../examples/38-payment/choreography.ts";
-import { payment } from "../../../examples/38-payment/generated/payment.protocol.ts";
+import { AskToPay, OrderPayment } from "../../fixtures/protocols/payment/choreography.ts";
+import { payment } from "../../fixtures/protocols/payment/generated/payment.protocol.ts";
 import { accepted } from "../../../dsl/index.ts";
 import { isEventWait } from "../../../dsl/projection/script.ts";
 import { NonceVault, aboutKey, countersigning, memoryMarks } from "../../../protocols/index.ts";

@@ -1,6 +1,6 @@
 /** Devices that cheat on the order of steps, which types would have refused, among honest ones. */
 import { describe, expect, it } from "vitest";
-import { server } from "../../../examples/14-lottery/generated/lottery.server.ts";
+import { server } from "../../../examples/09-lottery/generated/lottery.server.ts";
 import type { Script, ScriptBody } from "../../../dsl/projection/script.ts";
 import { dkdScripts } from "../../../protocols/index.ts";
 import { openSession } from "../../../runtime/index.ts";

@@ -1,6 +1,6 @@
 import { setImmediate as settled } from "node:timers/promises";
 import { expect, it, onTestFinished } from "vitest";
-import { auction } from "../../../examples/28-auction/generated/auction.protocol.ts";
+import { auction } from "../../fixtures/protocols/auction/generated/auction.protocol.ts";
 import { DeviceAgent } from "../../../runtime/index.ts";
 import { answerInvitations } from "../../../runtime/session/open/answer-invitations.ts";
 import { stageOf } from "../stage.ts";

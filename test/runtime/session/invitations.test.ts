@@ -1,6 +1,6 @@
 /** Invitations: each once, none to what a device takes part in, and a "no" that the others hear at once. */
 import { beforeEach, describe, expect, it, vi } from "vitest";
-import { auction } from "../../../examples/28-auction/generated/auction.protocol.ts";
+import { auction } from "../../fixtures/protocols/auction/generated/auction.protocol.ts";
 import { DeviceAgent } from "../../../runtime/index.ts";
 import { integer, record, text } from "../../../runtime/schema.ts";
 import { found, stageOf } from "../stage.ts";

@@ -1,6 +1,6 @@
 /** Who can take part in a session: whoever belongs to the account when it starts. */
 import { expect, it } from "vitest";
-import { auction } from "../../../examples/28-auction/generated/auction.protocol.ts";
+import { auction } from "../../fixtures/protocols/auction/generated/auction.protocol.ts";
 import { amended, plainConstitution } from "../../../runtime/account/constitution.ts";
 import { DeviceAgent } from "../../../runtime/index.ts";
 import { voteEvent } from "../../../runtime/membership/propose.ts";

@@ -1,7 +1,7 @@
 /** From a protocol to its result: sessions that devices start, and are invited to. */
 import { beforeEach, expect, it } from "vitest";
-import { auction as choreography } from "../../../examples/28-auction/choreography.ts";
-import { auction } from "../../../examples/28-auction/generated/auction.protocol.ts";
+import { auction as choreography } from "../../fixtures/protocols/auction/choreography.ts";
+import { auction } from "../../fixtures/protocols/auction/generated/auction.protocol.ts";
 import { DeviceAgent } from "../../../runtime/index.ts";
 import type { Notice } from "../../../runtime/index.ts";
 import { pass, stageOf } from "../stage.ts";

@@ -1,9 +1,9 @@
 import { expect, it } from "vitest";
-import { trial as twoBuyer } from "../../../examples/06-two-buyer/trial.ts";
-import { trial as auction } from "../../../examples/28-auction/trial.ts";
-import { trial as payment } from "../../../examples/38-payment/trial.ts";
-import { checkout } from "../../../examples/42-checkout/generated/checkout.protocol.ts";
-import { trial as order } from "../../../examples/42-checkout/trial.ts";
+import { trial as twoBuyer } from "../../fixtures/protocols/two-buyer/trial.ts";
+import { trial as auction } from "../../fixtures/protocols/auction/trial.ts";
+import { trial as payment } from "../../fixtures/protocols/payment/trial.ts";
+import { checkout } from "../../fixtures/protocols/checkout/generated/checkout.protocol.ts";
+import { trial as order } from "../../fixtures/protocols/checkout/trial.ts";
 import { Simulation, runScenario, swarm, trialOf } from "../../../runtime/simulator/index.ts";
 import { fleet } from "../../../runtime/simulator/testing.ts";
 import { sized } from "../../seed.ts";

@@ -1,9 +1,9 @@
 /** The trials of the house, each run by real devices on a perfect ledger. */
 import { describe, expect, it } from "vitest";
-import { trial as adder } from "../../../examples/04-adder/trial.ts";
-import { trial as lottery } from "../../../examples/14-lottery/trial.ts";
-import { trial as twoPhaseCommit } from "../../../examples/16-two-phase-commit/trial.ts";
-import { trial as secretSharing } from "../../../examples/19-secret-sharing/trial.ts";
+import { trial as adder } from "../../fixtures/protocols/adder/trial.ts";
+import { trial as lottery } from "../../../examples/09-lottery/trial.ts";
+import { trial as twoPhaseCommit } from "../../../examples/07-two-phase-commit/trial.ts";
+import { trial as secretSharing } from "../../fixtures/protocols/secret-sharing/trial.ts";
 import { trial as dkd } from "../../../protocols/dkd/trial.ts";
 import { trial as genesis } from "../../../protocols/genesis/trial.ts";
 import { trial as link } from "../../../protocols/link/trial.ts";

@@ -6,8 +6,8 @@ import { compile, openProject } from "../../../codegen/compile.ts";
 import { findChoreographies } from "../../../codegen/generate.ts";
 import { verify } from "../../../runtime/verify/verify.ts";
 
-const paths = ["examples", "protocols", "test/codegen/fixtures"].flatMap((folder) =>
-  findChoreographies(resolve(folder)),
+const paths = ["examples", "protocols", "test/fixtures/protocols", "test/codegen/fixtures"].flatMap(
+  (folder) => findChoreographies(resolve(folder)),
 );
 const project = openProject();
 for (const path of paths) project.addSourceFileAtPath(path);

@@ -9,7 +9,7 @@ import { WebSocketClientAdapter } from "@automerge/automerge-repo-network-websoc
 import { expect, onTestFinished, test } from "vitest";
 
 import { replicateWith } from "../../../../agent/automerge/index.ts";
-import { escrow } from "../../../../examples/33-escrow/generated/escrow.protocol.ts";
+import { escrow } from "../../../fixtures/protocols/escrow/generated/escrow.protocol.ts";
 import { DeviceAgent, MemoryLedger, accountRoster } from "../../../../runtime/index.ts";
 import { publicSide, virtualClock } from "../../../../runtime/index.ts";
 import { makeDevice } from "../../../runtime/stage.ts";
