@@ -5,7 +5,7 @@ import { AccountDevice } from "../../agent/index.ts";
 import { Mailbox } from "../../agent/network/room/mailbox.ts";
 import { Room } from "../../agent/network/room/room.ts";
 import { accepted } from "../../dsl/index.ts";
-import { approvals } from "../../examples/08-approvals/generated/approvals.protocol.ts";
+import { approvals } from "../fixtures/protocols/approvals/generated/approvals.protocol.ts";
 import { memoryMarks } from "../../protocols/index.ts";
 import { isOver } from "../../runtime/account/sessions.ts";
 import { seededEntropy } from "../../runtime/crypto/entropy.ts";

@@ -29,7 +29,7 @@ describe("aura verify", () => {
 
   it("shows the shortest run that goes wrong, and a diagram of it", async () => {
     expect(
-      await verify("examples/06-diffie-hellman", "--faults", "1", "--timeouts", "none"),
+      await verify("examples/11-diffie-hellman", "--faults", "1", "--timeouts", "none"),
     ).toEqual({
       code: 1,
       out: [
@@ -39,7 +39,7 @@ describe("aura verify", () => {
         'diffie-hellman: counterexample to "every device ends":',
         "  1. alice crashes",
         expect.stringMatching(
-          /^Explore: aura explore examples\/06-diffie-hellman\/choreography.ts --replay told\./,
+          /^Explore: aura explore examples\/11-diffie-hellman\/choreography.ts --replay told\./,
         ),
         "",
         "sequenceDiagram\n  participant d0 as alice\n  participant d1 as bob\n  participant Ledger\n  Note over d0: crashes",
@@ -52,7 +52,7 @@ describe("aura verify", () => {
     const partly = await verify("test/fixtures/protocols/adder", "--faults", "0", "--limit", "10");
     expect(partly.out[1]).toMatch(/not exhaustive: stopped after 1\d states$/);
     const { out, code } = await verify(
-      "examples/07-two-phase-commit",
+      "test/fixtures/protocols/two-phase-commit",
       "--devices",
       "9",
       "--faults",
@@ -66,7 +66,7 @@ describe("aura verify", () => {
 
   it("writes the world for SPIN", async () => {
     const target = `${bench.folder}/world.pml`;
-    expect((await verify("examples/06-diffie-hellman", "--promela", target)).out).toEqual([
+    expect((await verify("examples/11-diffie-hellman", "--promela", target)).out).toEqual([
       `written ${target}`,
     ]);
     expect(bench.read("world.pml")).toContain("active proctype world()");

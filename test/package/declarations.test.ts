@@ -17,11 +17,14 @@ const caller = "protected-update";
 
 /** Together they have every verb but those that `unfinished` has. */
 const folders = [
-  ...[caller, "double-buffering", "lock", "take-over", "three-buyer", "two-buyer"].map((name) =>
-    join(fixtures, name),
-  ),
-  join(root, "examples/07-two-phase-commit"),
-];
+  caller,
+  "double-buffering",
+  "lock",
+  "take-over",
+  "three-buyer",
+  "two-buyer",
+  "two-phase-commit",
+].map((name) => join(fixtures, name));
 
 const unfinished = `
 import { choreography, event, many, one, type } from "aura-choreography/dsl";
@@ -100,8 +103,9 @@ describe("a project that uses the package", () => {
       const script = join(caller, "generated", `protected-update.${role}.ts`);
       const [own, theirs] = [fixtures, sources].map((from) =>
         readFileSync(join(from, script), "utf8")
+          .replaceAll(/^import [^;]*;\n/gm, "")
           .split("\n")
-          .filter((line) => !/^import |^ +script: /.test(line)),
+          .filter((line) => !/^ +script: /.test(line)),
       );
       expect(theirs).toEqual(own);
       expect(theirs?.join()).toMatch(/digest: "[0-9a-f]{64}"/);

@@ -17,7 +17,8 @@ const folder = mkdtempSync(join(tmpdir(), "aura-explorer-"));
 const errors: string[] = [];
 let browser: Browser;
 
-const stuck = "verify examples/08-approvals/choreography.ts --devices 3 --faults 1 --timeouts none";
+const stuck =
+  "verify test/fixtures/protocols/approvals/choreography.ts --devices 3 --faults 1 --timeouts none";
 const { out } = await aura(root, stuck.split(" "));
 const [, link = ""] = /Explore: aura explore (.*)/.exec(out.join("\n")) ?? [];
 const pages: Readonly<Record<string, readonly string[]>> = {

@@ -59,7 +59,7 @@ it("follows a ledger that a device has open", async () => {
   onTestFinished(device.close);
   const explorer = start(
     "explore",
-    join(root, "examples/08-approvals"),
+    join(root, "test/fixtures/protocols/approvals"),
     "--run",
     "laptop",
     "--no-open",

@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import type { Browser, Page } from "playwright-core";
 import { afterAll, beforeAll, expect } from "vitest";
-import { AnswerRequest } from "../../examples/08-approvals/events.ts";
+import { AnswerRequest } from "../fixtures/protocols/approvals/events.ts";
 import { makeReceipt } from "../../runtime/index.ts";
 import { browserTest as it, openBrowser } from "../browser.ts";
 import { write } from "../runtime/forge.ts";

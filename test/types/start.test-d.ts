@@ -1,6 +1,6 @@
 /** To start a session, or to join one, takes what the choreography says, to the last field. */
 import { expectError, expectType } from "tsd";
-import { approvals } from "../../examples/08-approvals/generated/approvals.protocol.ts";
+import { approvals } from "../fixtures/protocols/approvals/generated/approvals.protocol.ts";
 import { auction } from "../fixtures/protocols/auction/generated/auction.protocol.ts";
 import { dkd } from "../../protocols/dkd/generated/dkd.protocol.ts";
 import type { DeviceAgent } from "../../runtime/index.ts";

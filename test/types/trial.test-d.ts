@@ -1,7 +1,7 @@
 /** A trial is checked against its scripts. */
 import { expectError, expectType } from "tsd";
-import { coordinator } from "../../examples/07-two-phase-commit/generated/two-phase-commit.coordinator.ts";
-import { participant } from "../../examples/07-two-phase-commit/generated/two-phase-commit.participant.ts";
+import { coordinator } from "../fixtures/protocols/two-phase-commit/generated/two-phase-commit.coordinator.ts";
+import { participant } from "../fixtures/protocols/two-phase-commit/generated/two-phase-commit.participant.ts";
 import { trialOf } from "../../runtime/simulator/trial.ts";
 
 const scripts = { coordinator, participant };

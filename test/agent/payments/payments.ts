@@ -2,9 +2,9 @@
 import type { Home } from "../../../agent/index.ts";
 import { ProtocolError } from "../../../dsl/index.ts";
 import type { SessionRun } from "../../../runtime/index.ts";
-import type { Person } from "../../../examples/08-approvals/approver.ts";
-import type { Payment, ReleasePayment } from "../../../examples/08-approvals/events.ts";
-import { approvals } from "../../../examples/08-approvals/generated/approvals.protocol.ts";
+import type { Person } from "../../fixtures/protocols/approvals/approver.ts";
+import type { Payment, ReleasePayment } from "../../fixtures/protocols/approvals/events.ts";
+import { approvals } from "../../fixtures/protocols/approvals/generated/approvals.protocol.ts";
 import { find } from "./find.ts";
 
 /** Lets this tab's holder ask for payments, and answer what other tabs ask. */

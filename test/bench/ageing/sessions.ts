@@ -8,7 +8,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { type Home, createAccount, joinAccount } from "../../../agent/index.ts";
-import { approvals } from "../../../examples/08-approvals/generated/approvals.protocol.ts";
+import { approvals } from "../../fixtures/protocols/approvals/generated/approvals.protocol.ts";
 import { cpuMs, openHome } from "./devices.ts";
 
 type Figures = Readonly<Record<string, number>>;

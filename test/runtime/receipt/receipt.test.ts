@@ -1,7 +1,7 @@
 /** Receipts of sessions, honest and not, and of those that somebody has changed. */
 import fc from "fast-check";
 import { beforeAll, describe, expect, it } from "vitest";
-import { AnswerRequest } from "../../../examples/08-approvals/events.ts";
+import { AnswerRequest } from "../../fixtures/protocols/approvals/events.ts";
 import { constitutionOf, plainConstitution } from "../../../runtime/account/constitution.ts";
 import { receiptOf } from "../../../runtime/receipt/receipt.ts";
 import { MemoryLedger, checkReceipt, makeReceipt } from "../../../runtime/index.ts";

@@ -1,5 +1,5 @@
 /** A payment that two of three devices approve of; the third belongs to the account since a vote, and is off. */
-import { approvals } from "../../../examples/08-approvals/generated/approvals.protocol.ts";
+import { approvals } from "../../fixtures/protocols/approvals/generated/approvals.protocol.ts";
 import { seededEntropy } from "../../../runtime/crypto/entropy.ts";
 import { deviceOf, drawDeviceSecrets, makeMember } from "../../../runtime/index.ts";
 import type { Device, Ledger, Session } from "../../../runtime/index.ts";

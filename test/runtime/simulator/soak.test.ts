@@ -1,7 +1,7 @@
 /** Protocols in bad worlds: two in one of them here, and all in 500 with `npm run soak`. */
 import { expect, it } from "vitest";
 import { trial as lottery } from "../../../examples/09-lottery/trial.ts";
-import { trial as twoPhaseCommit } from "../../../examples/07-two-phase-commit/trial.ts";
+import { trial as twoPhaseCommit } from "../../fixtures/protocols/two-phase-commit/trial.ts";
 import { trial as dkd } from "../../../protocols/dkd/trial.ts";
 import { trial as genesis } from "../../../protocols/genesis/trial.ts";
 import { trial as link } from "../../../protocols/link/trial.ts";

@@ -1,6 +1,6 @@
 /** What a user's own test of a protocol is made of. */
 import { expect, it } from "vitest";
-import { approvals } from "../../../examples/08-approvals/generated/approvals.protocol.ts";
+import { approvals } from "../../fixtures/protocols/approvals/generated/approvals.protocol.ts";
 import { fleet } from "../../../runtime/simulator/testing.ts";
 import { compute, scriptOf } from "../scripts.ts";
 

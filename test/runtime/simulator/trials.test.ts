@@ -2,7 +2,7 @@
 import { describe, expect, it } from "vitest";
 import { trial as adder } from "../../fixtures/protocols/adder/trial.ts";
 import { trial as lottery } from "../../../examples/09-lottery/trial.ts";
-import { trial as twoPhaseCommit } from "../../../examples/07-two-phase-commit/trial.ts";
+import { trial as twoPhaseCommit } from "../../fixtures/protocols/two-phase-commit/trial.ts";
 import { trial as secretSharing } from "../../fixtures/protocols/secret-sharing/trial.ts";
 import { trial as dkd } from "../../../protocols/dkd/trial.ts";
 import { trial as genesis } from "../../../protocols/genesis/trial.ts";

@@ -5,7 +5,7 @@ import type { AnyAccept } from "../../../../dsl/action.ts";
 import type { Script, ScriptBody } from "../../../../dsl/projection/script.ts";
 import { trial as adder } from "../../../fixtures/protocols/adder/trial.ts";
 import { trial as lottery } from "../../../../examples/09-lottery/trial.ts";
-import { trial as twoPhaseCommit } from "../../../../examples/07-two-phase-commit/trial.ts";
+import { trial as twoPhaseCommit } from "../../../fixtures/protocols/two-phase-commit/trial.ts";
 import { trial as sharing } from "../../../fixtures/protocols/secret-sharing/trial.ts";
 import { trial as dkd } from "../../../../protocols/dkd/trial.ts";
 import { trial as genesis } from "../../../../protocols/genesis/trial.ts";

@@ -2,8 +2,8 @@
 import { x25519 } from "@noble/curves/ed25519.js";
 import { expect, it } from "vitest";
 import type { Script } from "../../dsl/projection/script.ts";
-import { alice } from "../../examples/06-diffie-hellman/generated/diffie-hellman.alice.ts";
-import { bob } from "../../examples/06-diffie-hellman/generated/diffie-hellman.bob.ts";
+import { alice } from "../../examples/11-diffie-hellman/generated/diffie-hellman.alice.ts";
+import { bob } from "../../examples/11-diffie-hellman/generated/diffie-hellman.bob.ts";
 import { openSession } from "../../runtime/index.ts";
 import { lying } from "../protocols/lying.ts";
 import { errorOf, outcomeOf, stageOf, untilOver } from "../runtime/stage.ts";
