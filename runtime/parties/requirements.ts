@@ -4,7 +4,7 @@ import type { Protocol } from "../../dsl/protocol.ts";
 import type { Participants } from "../../dsl/role.ts";
 import { nodesWithin } from "../monitor/local-types.ts";
 import { requireProtocol } from "../session/open/arguments.ts";
-import { GIVE_LOCK, TAKE_LOCK } from "../session/calls/session-locks.ts";
+import { GIVE_LOCK, TAKE_LOCK } from "../session/calls/lock-protocols.ts";
 
 export type AnyProtocol = Protocol<unknown, Participants, unknown, unknown>;
 

@@ -7,23 +7,33 @@ import type { Task } from "../../task.ts";
 import type { SessionWait } from "../../wait/aborts.ts";
 import { sessionDuration } from "../role/duration.ts";
 import type { CallSite, RoleEnv } from "../role/role-env.ts";
-import { lockGate } from "./lock-gate.ts";
-import type { LockGate } from "./lock-gate.ts";
+import type { LockGate, lockGate } from "./lock-gate.ts";
 import { SealedParams } from "./sealed-params.ts";
-import { SessionLocks } from "./session-locks.ts";
+import type { SessionLocks } from "./session-locks.ts";
+
+interface LockSteps {
+  readonly lockGate: typeof lockGate;
+  readonly SessionLocks: typeof SessionLocks;
+}
 
 export class Calls {
-  readonly locks: SessionLocks;
+  /** Absent without an account. */
+  readonly locks: SessionLocks | undefined;
   readonly sealedParams: SealedParams;
   /** Absent unless the role acts under a lock that other roles take. */
   readonly gate: LockGate | undefined;
   readonly #env: RoleEnv;
   readonly #waitAt: (label: string) => SessionWait;
 
-  constructor(env: RoleEnv, waitAt: (label: string) => SessionWait, caller: Calls | undefined) {
-    this.locks = caller?.locks ?? new SessionLocks();
+  constructor(
+    env: RoleEnv,
+    waitAt: (label: string) => SessionWait,
+    caller: Calls | undefined,
+    account: LockSteps | undefined,
+  ) {
+    this.locks = caller?.locks ?? (account && new account.SessionLocks());
     this.sealedParams = new SealedParams(env.script, env.call?.hasSealedParams ?? false);
-    this.gate = lockGate(env, waitAt);
+    this.gate = account?.lockGate(env, waitAt);
     this.#env = env;
     this.#waitAt = waitAt;
   }
@@ -37,7 +47,7 @@ export class Calls {
   *callee(calling: Calling, published: Session): Task<{ session: Session; call: CallSite }> {
     const env = this.#env;
     const { label, roles } = calling;
-    this.locks.requireMatch(published, label, env);
+    this.locks?.requireMatch(published, label, env);
     const call = { roles, hasSealedParams: this.sealedParams.has(label) };
     if (!call.hasSealedParams) return { session: published, call };
     const script = { protocol: published.protocol, digest: published.digest };

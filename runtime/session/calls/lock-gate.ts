@@ -20,7 +20,7 @@ import type { SessionWait } from "../../wait/aborts.ts";
 import { waitFor } from "../../wait/watch.ts";
 import { sessionDuration } from "../role/duration.ts";
 import type { RoleEnv } from "../role/role-env.ts";
-import { GIVE_LOCK, TAKE_LOCK } from "./session-locks.ts";
+import { GIVE_LOCK, TAKE_LOCK } from "./lock-protocols.ts";
 
 type CallNode = Extract<ScriptNode, { readonly instruction: "RunSubProtocol" }>;
 

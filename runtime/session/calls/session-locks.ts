@@ -3,10 +3,7 @@ import { ProtocolError } from "../../../dsl/errors.ts";
 import { openedStep } from "../../event/record.ts";
 import type { Session } from "../../event/session.ts";
 import type { RoleEnv } from "../role/role-env.ts";
-
-/** Names of the protocols that take and release the account's operation locks. */
-export const TAKE_LOCK = "take-lock";
-export const GIVE_LOCK = "give-lock";
+import { GIVE_LOCK, TAKE_LOCK } from "./lock-protocols.ts";
 
 interface Lock {
   readonly operation: unknown;

@@ -19,7 +19,9 @@ import { eraseAborted } from "../journal/erase.ts";
 import { storedInputsOf } from "../journal/secret.ts";
 import { Cancellation } from "../run/cancel.ts";
 import { offeredBy } from "../sealing/offers.ts";
+import { accountSteps } from "../run/account-steps.ts";
 import { offerKey } from "../sealing/one-time-keys.ts";
+import { Drafts } from "../send/draft-approval.ts";
 import type { DraftVerdict } from "../send/draft-approval.ts";
 import type { Group } from "../send/group.ts";
 import { requireParams } from "./arguments.ts";
@@ -45,12 +47,13 @@ export interface AgentOptions extends RunnerOptions {
 export class DeviceAgent {
   readonly #options: AgentOptions;
   readonly #runner: SessionRunner;
+  readonly #drafts = new Drafts();
   readonly #versions = new ServedVersions();
   #followsAborts = false;
 
   constructor(options: AgentOptions) {
     this.#options = options;
-    this.#runner = new SessionRunner(options);
+    this.#runner = new SessionRunner(options, accountSteps, this.#drafts);
     advertiseFormat(options.device, options.ledger, options.off);
     this.#runner.group = options.group?.(this);
     if ((options.onOrphan ?? options.onError) !== undefined) this.#followAborts();
@@ -95,7 +98,7 @@ export class DeviceAgent {
    * @returns `undefined` if no role has reached the step when the signal fires
    */
   foresee(event: GroupEvent, signal: AbortSignal): Promise<DraftVerdict | undefined> {
-    return this.#runner.drafts.judge(event, signal);
+    return this.#drafts.judge(event, signal);
   }
 
   /**

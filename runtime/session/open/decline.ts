@@ -13,6 +13,7 @@ import { hasEnded } from "../journal/secret.ts";
 import { eraseRoleSecrets } from "../run/driver.ts";
 import { writeRecordAlone } from "../send/write.ts";
 import type { Participant } from "../send/write.ts";
+import { accountSteps } from "../run/account-steps.ts";
 
 /**
  * Aborts each role of this device, and erases its secrets if it had joined under a version it no longer has.
@@ -35,7 +36,12 @@ export function declineUnknownVersion(
       payload: abortRecord(refusal, []),
       place: { protocol: session.protocol, role, device: device.id },
     });
-    const ended = { ...participant, script: { ...script, role }, inputs: undefined };
+    const ended = {
+      ...participant,
+      script: { ...script, role },
+      inputs: undefined,
+      account: accountSteps,
+    };
     // If erasing fails, eraseLeftOver tries again at the next start.
     drive(eraseRoleSecrets(ended)).catch(() => undefined);
   }

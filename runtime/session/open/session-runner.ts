@@ -19,14 +19,14 @@ import { Effects } from "../journal/effects.ts";
 import type { EffectsOptions } from "../journal/effects.ts";
 import type { Orphan, OrphanHandlers } from "../journal/orphan.ts";
 import type { Notice, Observer } from "../observe/notices.ts";
+import type { AccountSteps } from "../run/account-steps.ts";
 import { Cancellation } from "../run/cancel.ts";
 import { eraseRoleSecrets, roleTask } from "../run/driver.ts";
 import { epochLengthFor } from "../run/epoch-length.ts";
 import type { Outcome } from "../run/outcome-type.ts";
 import { requireRunnable } from "../run/preconditions.ts";
 import { sealingKeysFor } from "../sealing/offers.ts";
-import { Drafts } from "../send/draft-approval.ts";
-import { groupKeyFault, groupKeyFor } from "../send/group.ts";
+import type { Drafts } from "../send/draft-approval.ts";
 import type { Group } from "../send/group.ts";
 import { announce } from "../send/write.ts";
 import { openingParams, requirePace, requireProtocol, requireRoles } from "./arguments.ts";
@@ -112,13 +112,16 @@ export interface SessionRun<Result> {
 export class SessionRunner {
   /** Signs threshold events. It is set after construction, because it needs the agent. */
   group: Group | undefined;
-  readonly drafts = new Drafts();
   /** The running sessions, by id. */
   readonly playing = new Map<string, SessionRun<unknown>>();
   readonly effects: Effects;
   readonly #options: RunnerOptions;
+  readonly #account: AccountSteps | undefined;
+  readonly #drafts: Drafts | undefined;
 
-  constructor(options: RunnerOptions) {
+  /** A web client has no account, and so signs no drafts. */
+  constructor(options: RunnerOptions, account?: AccountSteps, drafts?: Drafts) {
+    [this.#account, this.#drafts] = [account, drafts];
     this.effects = new Effects(options);
     this.#options = options;
   }
@@ -143,7 +146,10 @@ export class SessionRunner {
       ...present({ expires, pace }),
       epochMs: epochLengthFor(Object.values(protocol.scripts), this.#options.time),
       sealingKeys: sealingKeysFor(Object.values(protocol.scripts), participants, ledger),
-      groupKey: groupKeyFor(Object.values(protocol.scripts), ledger.state.constitution),
+      groupKey: this.#account?.groupKeyFor(
+        Object.values(protocol.scripts),
+        ledger.state.constitution,
+      ),
     });
     return this.play(protocol, session, starting);
   }
@@ -166,7 +172,7 @@ export class SessionRunner {
     const roles = rolesPlayedBy(session.participants, this.#options.device.id);
     const own = Object.entries(scripts).filter(([role]) => roles.includes(role));
     if (own.length > 0) announce({ ...this.#options, session });
-    const refusal = await groupKeyFault(session, this.#options);
+    const refusal = await this.#account?.groupKeyFault(session, this.#options);
     const refused =
       refusal === undefined
         ? {}
@@ -178,7 +184,8 @@ export class SessionRunner {
       onOrphan: more.onOrphan,
       effects: this.effects,
       group: this.group,
-      drafts: this.drafts,
+      account: this.#account,
+      drafts: this.#drafts,
       // A derived signal: Node warns of a leak when one signal has many listeners.
       ...(off === undefined ? {} : { off: AbortSignal.any([off]) }),
     };

@@ -16,13 +16,16 @@ import { perform, performReturn } from "./perform.ts";
 import type { Performable } from "./perform.ts";
 import { closeStages, openStages } from "./stages.ts";
 import type { Stages } from "./stages.ts";
+import { accountSteps } from "./account-steps.ts";
+import { SessionLocks } from "../calls/session-locks.ts";
 
 export interface ContextOptions extends RoleOptions {
   /** The context of the calling session. Its abort also ends this one. */
   readonly around?: ProtocolContext;
 }
 
-interface Guards extends Pick<Calls, "locks" | "callee"> {
+interface Guards extends Pick<Calls, "callee"> {
+  readonly locks: SessionLocks;
   /** Performs the instruction with `performer`, unless a run-time check answers it. */
   run(
     state: InterpreterState,
@@ -53,7 +56,7 @@ export class ProtocolContext {
 
   constructor(options: ProtocolContext["options"]) {
     const stages = openStages(
-      options,
+      { ...options, account: accountSteps },
       options.secret,
       options.around && stagesOf.get(options.around),
     );
@@ -61,7 +64,7 @@ export class ProtocolContext {
     this.#stages = stages;
     this.options = { ...options, time: stages.env.time };
     this.guards = {
-      locks: stages.calls.locks,
+      locks: stages.calls.locks ?? new SessionLocks(),
       callee: (calling, published) => stages.calls.callee(calling, published),
       *run(state, instruction, performer) {
         const guarded = yield* guard(stages, state, instruction);

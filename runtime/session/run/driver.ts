@@ -21,25 +21,26 @@ import { Effects } from "../journal/effects.ts";
 import { eraseRole } from "../journal/erase.ts";
 import { beginSecret, hasEnded, nestedSecret } from "../journal/secret.ts";
 import { isSealed } from "../sealing/offers.ts";
-import { eraseKeys, missingSealingKey, renewKey } from "../sealing/one-time-keys.ts";
+import { missingSealingKey } from "../sealing/one-time-keys.ts";
 import { announce } from "../send/write.ts";
 import { clockMismatch } from "./epoch-length.ts";
 import { abortAtExpiry } from "./expiry.ts";
 import { guard } from "./guards.ts";
 import type { Request } from "./guards.ts";
-import type { RoleOptions } from "./options.ts";
+import type { DriverOptions, RoleOptions } from "./options.ts";
 import type { Outcome } from "./outcome-type.ts";
 import { perform, performReturn } from "./perform.ts";
 import { requireRunnable } from "./preconditions.ts";
 import { closeStages, openStages } from "./stages.ts";
 import type { Stages } from "./stages.ts";
+import { accountSteps } from "./account-steps.ts";
 
 /** Runs a script of any format to its end, and then erases the role's secrets. */
 export function* scriptTask<const S extends Script>(
   given: RoleOptions & { readonly script: S },
   caller?: Stages,
 ): Task<Outcome<S>> {
-  const options = { effects: new Effects({}), ...given };
+  const options = { effects: new Effects({}), ...given, account: accountSteps };
   const { digest } = options.session;
   const script = scriptUnder<S>(options.script, digest);
   const all = options.scripts && { scripts: scriptsUnder(options.scripts, digest) };
@@ -56,16 +57,16 @@ export function* scriptTask<const S extends Script>(
 }
 
 /** Erases the secret, the journal and the sealing keys of a role that has ended. */
-export function* eraseRoleSecrets(options: RoleOptions): Task<void> {
+export function* eraseRoleSecrets(options: DriverOptions): Task<void> {
   const { ledger, device, session, script } = options;
   if (hasEnded({ ledger, device: device.id }, session.id, script.role))
     yield* eraseRole(options, session.id, script.role);
-  yield* eraseKeys(options, options.session);
+  if (options.account !== undefined) yield* options.account.eraseKeys(options, options.session);
 }
 
 /** Runs a role to its end, or resumes it from the ledger and its journal. Its secrets stay, for the caller to erase. */
 export function* roleTask<const S extends Script>(
-  options: RoleOptions & { readonly script: S },
+  options: DriverOptions & { readonly script: S },
   caller?: Stages,
 ): Task<Outcome<S>> {
   const { script, scripts = {} } = options;
@@ -96,7 +97,7 @@ function* prepare({ options, env, abort, caller, stops }: Stages): Task<void> {
   // A role without sealed steps takes part even if the opener has not seen its latest key.
   const refusal = isSealed([script]) ? yield* missingSealingKey(session, device) : undefined;
   if (refusal !== undefined) throw abort.abort(refusal);
-  yield* renewKey(options, session);
+  if (options.account !== undefined) yield* options.account.renewKey(options, session);
 }
 
 function* runToEnd(stages: Stages): Task<unknown> {
@@ -168,7 +169,7 @@ function* runCall(
     const scripts = calledScripts(env.scripts, call.label);
     const options = { ...stages.options, ...callee, script, scripts, time: env.time };
     const { result } = yield* roleTask(options, stages);
-    calls.locks.record(session, result);
+    calls.locks?.record(session, result);
     return { kind: "SubProtocol", result };
   } catch (thrown) {
     if (!(thrown instanceof ProtocolError)) throw thrown;

@@ -13,6 +13,7 @@ import type { Observer } from "../observe/notices.ts";
 import type { CallSite } from "../role/role-env.ts";
 import type { Drafts } from "../send/draft-approval.ts";
 import type { Group } from "../send/group.ts";
+import type { AccountSteps } from "./account-steps.ts";
 
 export interface RoleOptions {
   readonly session: Session;
@@ -31,7 +32,7 @@ export interface RoleOptions {
   /** Signs events whose authorization is `"threshold"`. */
   readonly group?: Group | undefined;
   /** Lets this role approve such events of other devices before they are signed. */
-  readonly drafts?: Drafts;
+  readonly drafts?: Drafts | undefined;
   /** Cancels the role. A string reason is written to the ledger, where every participant can read it. */
   readonly signal?: AbortSignal;
   /** Pauses the role for a shutdown. Nothing is written, so it can resume later. */
@@ -50,4 +51,9 @@ export interface RoleOptions {
   readonly maxVetoStay?: number;
   /** For a nested session, how its caller called it. */
   readonly call?: CallSite;
+}
+
+export interface DriverOptions extends RoleOptions {
+  /** Absent in a web client, which refuses protocols that need an account. */
+  readonly account: AccountSteps | undefined;
 }

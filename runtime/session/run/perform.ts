@@ -51,7 +51,12 @@ function* dispatch(stages: Stages, instruction: Performable): Task<InstructionRe
       return yield* actions.run(instruction);
     case "WriteToLedger": {
       const { label, event } = instruction;
-      const outlet = { writer, group: options.group, wait: abort.waitAt(label) };
+      const outlet = {
+        writer,
+        group: options.group,
+        sign: options.account?.signedByGroup,
+        wait: abort.waitAt(label),
+      };
       const payload = yield* send(instruction, env, outlet);
       notices.tell(label, { kind: "wrote", event: event.name });
       return { kind: "Written", payload };

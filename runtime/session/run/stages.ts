@@ -26,11 +26,11 @@ import { ComputedValues } from "../role/computed.ts";
 import { clockFrom, lastEpoch } from "../role/written.ts";
 import { EventWriter } from "../send/write.ts";
 import { obeySignals } from "./cancel.ts";
-import type { RoleOptions } from "./options.ts";
+import type { DriverOptions } from "./options.ts";
 import { mayAct } from "./session-end.ts";
 
 export interface Stages extends Finishing {
-  readonly options: RoleOptions;
+  readonly options: DriverOptions;
   readonly actions: Actions;
   readonly views: Views;
   readonly waits: StepWaits;
@@ -45,7 +45,7 @@ export interface Stages extends Finishing {
 }
 
 /** @param caller the stages of the calling role, for a nested session */
-export function openStages(options: RoleOptions, secret: RoleSecret, caller?: Stages): Stages {
+export function openStages(options: DriverOptions, secret: RoleSecret, caller?: Stages): Stages {
   const { observe, drafts } = options;
   const env = roleEnv(options, secret, caller?.env);
   const stopped = new AbortController();
@@ -83,7 +83,7 @@ export function openStages(options: RoleOptions, secret: RoleSecret, caller?: St
     collectors,
     waits,
     receiver: new Receiver(env, { collectors, waits, notices }),
-    calls: new Calls(env, (label) => abort.waitAt(label), caller?.calls),
+    calls: new Calls(env, (label) => abort.waitAt(label), caller?.calls, options.account),
     records,
     confirmation,
     results,
@@ -116,7 +116,7 @@ function endEffects({ env, records, abort }: Stages): void {
   effects.end(records.isCompleted() ? "completed" : failed, isRecorded);
 }
 
-function roleEnv(options: RoleOptions, secret: RoleSecret, caller: RoleEnv | undefined): RoleEnv {
+function roleEnv(options: DriverOptions, secret: RoleSecret, caller: RoleEnv | undefined): RoleEnv {
   const { session, script, scripts = { [script.role]: script }, device, inputs, ledger } = options;
   const { effects = new Effects({}), onOrphan, off } = options;
   // Only another device could have ended the session.

@@ -17,8 +17,7 @@ import { pinnedContributions } from "../role/pin-value.ts";
 import type { RoleEnv } from "../role/role-env.ts";
 import { requireSameCiphertext, seal } from "../sealing/seal.ts";
 import { commitBeforeStep } from "./computed-record.ts";
-import { signedByGroup } from "./group.ts";
-import type { Group } from "./group.ts";
+import type { Group, signedByGroup } from "./group.ts";
 import { encodePayload } from "./payload.ts";
 import type { EventWriter, StepContent } from "./write.ts";
 
@@ -27,6 +26,8 @@ type Write = Extract<Instruction, { readonly kind: "WriteToLedger" }>;
 interface Outlet {
   readonly writer: EventWriter;
   readonly group: Group | undefined;
+  /** Absent without an account. */
+  readonly sign: typeof signedByGroup | undefined;
   /** For the waits on the way: for the receiver's sealing key, and for the group's signature. */
   readonly wait: SessionWait;
 }
@@ -79,6 +80,7 @@ export function* send(instruction: Write, env: RoleEnv, outlet: Outlet): Task<un
 function* signAndWrite(content: StepContent, env: RoleEnv, outlet: Outlet): Task<unknown> {
   const { event, step, iteration, wire } = content;
   if (event.authorization === "device") return outlet.writer.writeStep(content).payload;
+  if (outlet.sign === undefined) throw new TypeError("a group signs only within an account");
   const { session, device, ledger } = env;
   const slot = { session: session.id, step, iteration };
   const [earlier] = ledger.events({ ...slot, authors: [device.id] });
@@ -91,7 +93,7 @@ function* signAndWrite(content: StepContent, env: RoleEnv, outlet: Outlet): Task
   };
   // The payload is already validated, and the check of the signature cannot wait for an asynchronous schema.
   const type = { ...event, schema: anything() };
-  const signed = earlier?.payload ?? (yield* signedByGroup(type, draft, env, outlet));
+  const signed = earlier?.payload ?? (yield* outlet.sign(type, draft, env, outlet));
   return saidIn(outlet.writer.writeStep({ ...content, wire: signed }).payload);
 }
 

@@ -44,6 +44,7 @@ import type { Waiter } from "./role.ts";
 import { SimulatedTimeSource, SimulationScheduler } from "./scheduler.ts";
 import type { Strategy } from "./scheduler.ts";
 import { strategies } from "./strategies.ts";
+import { accountSteps } from "../../session/run/account-steps.ts";
 
 export interface SimulationOptions {
   /** Decides what happens first: `in-order` where not given. */
@@ -399,7 +400,10 @@ export class Simulation {
     const played = new SimulatedRole({ device: device.id, role: script.role }, play, {
       isSlow: slowFunctions === true,
       // If erasing fails, the next start tries again.
-      cleanUp: () => void drive(eraseRoleSecrets(optionsOf())).catch(() => undefined),
+      cleanUp: () =>
+        void drive(eraseRoleSecrets({ ...optionsOf(), account: accountSteps })).catch(
+          () => undefined,
+        ),
       hasPower: () => device.disk?.hasPower ?? true,
       resume: (run) => {
         scheduler.plan({ kind: "resume", actor: device.id }, () => device.act(run));

@@ -8,7 +8,7 @@ import { FINISHED, readFrame, writeFrame } from "../../../agent/parties/web/web-
 import type { Frame } from "../../../agent/parties/web/web-frames.ts";
 import { checkout } from "../../fixtures/protocols/checkout/generated/checkout.protocol.ts";
 import { callAuthor } from "../../../runtime/interpreter/instruction.ts";
-import { TAKE_LOCK } from "../../../runtime/session/calls/session-locks.ts";
+import { TAKE_LOCK } from "../../../runtime/session/calls/lock-protocols.ts";
 import { encode } from "../../../runtime/value/cbor.ts";
 import { compute, say } from "../../runtime/scripts.ts";
 import { makeDevice } from "../../runtime/stage.ts";

@@ -13,7 +13,7 @@ import { SessionOpened, openedStep } from "../../../runtime/event/record.ts";
 import { openSession, withVersions } from "../../../runtime/index.ts";
 import type { SessionSpec } from "../../../runtime/index.ts";
 import { rosterOf } from "../../../runtime/parties/roster.ts";
-import { TAKE_LOCK } from "../../../runtime/session/calls/session-locks.ts";
+import { TAKE_LOCK } from "../../../runtime/session/calls/lock-protocols.ts";
 import { encode } from "../../../runtime/value/cbor.ts";
 import { forge } from "../../runtime/forge.ts";
 import { makeDevice } from "../../runtime/stage.ts";
