@@ -1,7 +1,7 @@
 /** A device of an account. It assembles the operations in `operations/` and delegates to them. */
 import type { Verdict } from "../../dsl/action.ts";
 import type { ProtocolError } from "../../dsl/errors.ts";
-import { KeptShares, NonceVault, countersigning } from "../../protocols/index.ts";
+import { KeptShares, NonceVault, countersigning } from "../../protocols/common.ts";
 import type {
   Asking,
   CountedValues,
@@ -27,7 +27,7 @@ import { Derivations } from "./operations/derive.ts";
 import type { DeriveOptions } from "./operations/derive.ts";
 import { Encryption } from "./operations/encrypt.ts";
 import type { EncryptionOptions } from "./operations/encrypt.ts";
-import { respondToLinks } from "./operations/link-member.ts";
+import { watchForLinks } from "./operations/link-watch.ts";
 import type { LinkOfferOptions, LinkOffers, Links, OfferedLink } from "./operations/link.ts";
 import { keyContext } from "./key-change/context.ts";
 import type { KeyContext } from "./key-change/context.ts";
@@ -131,7 +131,7 @@ export class AccountDevice {
     this.#signing.respond();
     this.#derivations = new Derivations(context);
     this.#linkEncryption = new Encryption(context, rewrap, "link");
-    respondToLinks(this.#context);
+    watchForLinks(this.#context);
     respondToCounts(context);
     supportRevocations(context);
 

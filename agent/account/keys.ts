@@ -1,6 +1,6 @@
 /** Which keys an account has, and which share of them one of its devices has. */
 import { ProtocolError } from "../../dsl/index.ts";
-import { groupKeyOf, packageHash } from "../../protocols/index.ts";
+import { groupKeyOf, packageHash } from "../../protocols/common.ts";
 import type { AboutKey, KeptShares, KeyShare, PublicPackage } from "../../protocols/index.ts";
 import { equalBytes } from "../../runtime/crypto/hash.ts";
 import { show } from "../../runtime/event/show.ts";

@@ -24,28 +24,14 @@ export const thresholdNotes: NoteType<IntendedThreshold> = noteType(
 
 /** The threshold that the key had before it was forced down, while it is still lower. */
 export function loweredFrom(context: AccountContext, keyset: string): number | undefined {
-  const intended = latestOf(context, keyset)?.threshold ?? 0;
+  const intended = latestIntended(context, keyset)?.threshold ?? 0;
   return intended > context.keys.require(keyset).threshold ? intended : undefined;
 }
 
-/** Call it before the key is reshared with a threshold that the user did not choose. */
-export function beforeForcing(context: AccountContext, keyset: string, threshold: number): void {
-  const current = context.keys.require(keyset).threshold;
-  if (threshold < current && current > (latestOf(context, keyset)?.threshold ?? 0))
-    intend(context, keyset, current);
-}
-
-/** Call it when the key has a threshold that the user chose. */
-export function afterChoosing(context: AccountContext, keyset: string): void {
-  if (loweredFrom(context, keyset) !== undefined)
-    intend(context, keyset, context.keys.require(keyset).threshold);
-}
-
-function intend(context: AccountContext, keyset: string, threshold: number): void {
-  thresholdNotes.write(context, { keyset, threshold, token: context.keys.require(keyset).token });
-}
-
-function latestOf({ ledger, keys }: AccountContext, keyset: string): IntendedThreshold | undefined {
+export function latestIntended(
+  { ledger, keys }: AccountContext,
+  keyset: string,
+): IntendedThreshold | undefined {
   const { token } = keys.require(keyset);
   return keptNotes(ledger, thresholdNotes)
     .map(({ note }) => note.payload)

@@ -11,6 +11,7 @@ export {
   expirableEvents,
   lockRefusal,
   recoveryFollowedUp,
+  respondToLinks,
   voteToExpire,
   writeManifest,
 } from "../account/operations/initiator.ts";

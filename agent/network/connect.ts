@@ -10,6 +10,7 @@ import { requireAddress } from "./place.ts";
 import type { RelayAccess } from "./place.ts";
 import type { RelayClient } from "./relay-client.ts";
 import { SwitchingClient } from "./switching-client.ts";
+import { loadAutomergeClient } from "./load-automerge-client.ts";
 
 export interface ConnectOptions extends RelayAccess {
   /** Told when the relay is unreachable or refuses messages. The client keeps trying. */
@@ -27,7 +28,7 @@ export async function connectClient(
   requireAddress(url, options);
   if (connect !== undefined) return connect(url);
   const automerge = async (): Promise<RelayClient> =>
-    (await import("./automerge-client.ts")).connectAutomerge(url, options, onError);
+    (await loadAutomergeClient()).connectAutomerge(url, options, onError);
   if (relayAdapter !== undefined) return automerge();
   const clock = wallClock({ epochMs: 1 });
   const listeners = new Set<() => void>();

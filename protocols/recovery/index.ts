@@ -15,8 +15,6 @@ export type {
   RecoveryRequest,
 } from "./context.ts";
 export * from "./events.ts";
-export { planRecovery } from "./plan.ts";
-export type { RecoveryPlan } from "./plan.ts";
 export { recoveryRequest } from "./request.ts";
 
 /** The local scripts of recovery, by role. */

@@ -7,7 +7,8 @@ import { MemoryLedger } from "../../runtime/ledger/memory.ts";
 import { trialOf } from "../../runtime/simulator/trial.ts";
 import { dealTrialKey } from "../trial-dealer.ts";
 import { DistributeSubShare } from "../resharing/index.ts";
-import { GuardianApproval, planRecovery, recoveryScripts } from "./index.ts";
+import { GuardianApproval, recoveryScripts } from "./index.ts";
+import { planRecovery } from "./plan.ts";
 
 const cooldown = 10;
 

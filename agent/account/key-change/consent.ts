@@ -2,7 +2,7 @@
 import { accepted, rejected } from "../../../dsl/index.ts";
 import type { Verdict } from "../../../dsl/index.ts";
 import { present } from "../../../dsl/present.ts";
-import { groupKeyOf } from "../../../protocols/index.ts";
+import { groupKeyOf } from "../../../protocols/common.ts";
 import type { Asking, Resharing } from "../../../protocols/index.ts";
 import type { KeyPlan, PlannedKey } from "../../../protocols/key-change/context.ts";
 import { amended } from "../../../runtime/account/constitution.ts";

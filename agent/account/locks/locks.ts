@@ -1,7 +1,7 @@
 /** Operation locks. */
 import { ProtocolError } from "../../../dsl/index.ts";
 import { byMajority, byQuorum } from "../../../protocols/ballot/shown-vote.ts";
-import { takeLockProtocol } from "../../../protocols/index.ts";
+import { takeLockProtocol } from "../../../protocols/common.ts";
 import type { LockParams } from "../../../protocols/index.ts";
 import { MOST_LEASE } from "../../../protocols/locking/context.ts";
 import { epochsOf } from "../../../runtime/time/durations.ts";

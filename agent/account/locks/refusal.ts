@@ -1,6 +1,6 @@
 /** Finds out from the ledger why a lock was not granted. */
 import type { ProtocolError } from "../../../dsl/index.ts";
-import { ShowGrant } from "../../../protocols/index.ts";
+import { ShowGrant } from "../../../protocols/common.ts";
 import type { LockParams } from "../../../protocols/index.ts";
 import { grantsBy, isVoid, latestGrant } from "../../../protocols/locking/rules.ts";
 import type { Grant } from "../../../protocols/locking/rules.ts";

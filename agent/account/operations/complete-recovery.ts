@@ -1,5 +1,5 @@
 /** The work after a recovery's constitution is adopted: fetching the other entrusted keys, and ending old tickets. */
-import { aboutKey, resharingProtocol } from "../../../protocols/index.ts";
+import { aboutKey, resharingProtocol } from "../../../protocols/common.ts";
 import { publicPackageOf } from "../../../protocols/shared-key.ts";
 import { equalBytes } from "../../../runtime/crypto/hash.ts";
 import { WEEK, isUpgraded } from "../key-change/context.ts";

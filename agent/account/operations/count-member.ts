@@ -1,5 +1,5 @@
 /** Votes on the values that other devices take from a counter. */
-import { countProtocol } from "../../../protocols/index.ts";
+import { countProtocol } from "../../../protocols/common.ts";
 import { respondTo } from "../context.ts";
 import type { AccountContext } from "../context.ts";
 

@@ -3,7 +3,7 @@ import type { Duration } from "../../../dsl/duration.ts";
 import { ProtocolError } from "../../../dsl/index.ts";
 import { present } from "../../../dsl/present.ts";
 import { floorOf } from "../../../protocols/ballot/high-marks.ts";
-import { ShowCount, countProtocol } from "../../../protocols/index.ts";
+import { ShowCount, countProtocol } from "../../../protocols/common.ts";
 import type { CountParams, CountedValues } from "../../../protocols/index.ts";
 import { labelled, toHex } from "../../../runtime/crypto/hash.ts";
 import { epochsOf } from "../../../runtime/time/durations.ts";

@@ -1,7 +1,7 @@
 /** Deterministic key derivation. */
 import { accepted } from "../../../dsl/action.ts";
 import { present } from "../../../dsl/present.ts";
-import { Deriver } from "../../../protocols/index.ts";
+import { Deriver } from "../../../protocols/common.ts";
 import type { DerivedKey, DkdRequest, KeyShare } from "../../../protocols/index.ts";
 import { memorySecrets } from "../../../runtime/event/erasable.ts";
 import { DeviceAgent, MemoryLedger } from "../../../runtime/index.ts";

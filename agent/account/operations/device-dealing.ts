@@ -1,6 +1,6 @@
 /** Proposes resharings among devices, with or without the removal of members. */
 import { present } from "../../../dsl/present.ts";
-import { aboutKey, protectedResharingProtocol } from "../../../protocols/index.ts";
+import { aboutKey, protectedResharingProtocol } from "../../../protocols/common.ts";
 import type { KeyShare } from "../../../protocols/index.ts";
 import { MOST_LEASE } from "../../../protocols/locking/context.ts";
 import { ROUND_TRIP } from "../key-change/context.ts";

@@ -1,6 +1,6 @@
 /** Carries out a plan that gives guardians their shares. */
 import { ProtocolError } from "../../../dsl/index.ts";
-import { aboutKey, resharingProtocol } from "../../../protocols/index.ts";
+import { aboutKey, resharingProtocol } from "../../../protocols/common.ts";
 import type { ResharingParams } from "../../../protocols/index.ts";
 import type { PlannedKey } from "../../../protocols/key-change/context.ts";
 import { equalBytes } from "../../../runtime/crypto/hash.ts";

@@ -3,7 +3,7 @@ import { ProtocolError } from "../../../dsl/index.ts";
 import { equalBytes } from "../../../runtime/crypto/hash.ts";
 import { membersOf } from "../../../runtime/event/session.ts";
 import { onlineMembers } from "../context.ts";
-import { standBy } from "../key-change/context.ts";
+import { standBy } from "../key-change/stand-by.ts";
 import type { KeyContext } from "../key-change/context.ts";
 import type { Draft, Proposer } from "../key-change/proposer.ts";
 import type { Sharing } from "../options.ts";

@@ -1,5 +1,5 @@
 /** This device's part in every distributed key generation. */
-import { genesisProtocol } from "../../../protocols/index.ts";
+import { genesisProtocol } from "../../../protocols/common.ts";
 import type { GenesisDevice } from "../../../protocols/index.ts";
 import { askWhileWanted } from "../asking.ts";
 import { respondTo } from "../context.ts";

@@ -1,7 +1,7 @@
 /** Leads a distributed key generation: a new key, or one that replaces another. */
 import { ProtocolError } from "../../../dsl/index.ts";
 import { present } from "../../../dsl/present.ts";
-import { genesisProtocol, groupKeyOf, packageHash } from "../../../protocols/index.ts";
+import { genesisProtocol, groupKeyOf, packageHash } from "../../../protocols/common.ts";
 import type { PublicPackage } from "../../../protocols/index.ts";
 import type { PlannedKey } from "../../../protocols/key-change/context.ts";
 import { abortedStep, completedStep, openedStep } from "../../../runtime/event/record.ts";

@@ -8,7 +8,7 @@ import {
   recoveringRoster,
   recoveryProtocol,
   recoveryRequest,
-} from "../../../protocols/index.ts";
+} from "../../../protocols/common.ts";
 import type { KeyShare, RecoveryDevice } from "../../../protocols/index.ts";
 import { membersOf } from "../../../runtime/event/session.ts";
 import { votingKeyMade } from "../../../runtime/index.ts";

@@ -1,7 +1,7 @@
 /** Coordinates a signature that takes several devices. */
 import { accepted } from "../../../dsl/index.ts";
 import { present } from "../../../dsl/present.ts";
-import { aboutKey, attemptsOf, signingProtocol } from "../../../protocols/index.ts";
+import { aboutKey, attemptsOf, signingProtocol } from "../../../protocols/common.ts";
 import type { KeyShare, NonceVault, Statement } from "../../../protocols/index.ts";
 import { maskSignature } from "../../../protocols/signing/sealed-statement.ts";
 import { encode } from "../../../runtime/value/cbor.ts";

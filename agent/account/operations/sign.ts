@@ -6,7 +6,7 @@ import {
   signingPackage,
   signingProtocol,
   statementBytes,
-} from "../../../protocols/index.ts";
+} from "../../../protocols/common.ts";
 import type { NonceVault, SigningDevice } from "../../../protocols/index.ts";
 import type { UnsealedStatement } from "../../../protocols/signing/sealed-statement.ts";
 import { EVENT_LIMITS } from "../../../runtime/event/envelope.ts";
