@@ -1,5 +1,6 @@
 import { fileURLToPath } from "node:url";
 import { defineConfig } from "vitest/config";
+import manifest from "./package.json" with { type: "json" };
 
 /** Long end-to-end scenarios. `npm test` keeps shorter ones of each area; CI and `npm run soak` run these too. */
 const long = [
@@ -14,35 +15,20 @@ const long = [
 const timeout = process.env["SOAK"] === undefined ? 180_000 : 0;
 const install = ["test/install/*.test.ts"];
 
+const sourceOf = (built: string): string =>
+  fileURLToPath(new URL(built.replace(/^\.\/dist\/(.*)\.js$/, "./$1.ts"), import.meta.url));
+
 export default defineConfig({
   resolve: {
-    // The package's own name leads to its sources, as it does for the type-checker of examples.
-    alias: [
-      {
-        find: /^aura-choreography$/,
-        replacement: fileURLToPath(new URL("./index.ts", import.meta.url)),
-      },
-      {
-        find: "aura-choreography/runtime/conformance",
-        replacement: fileURLToPath(new URL("./runtime/conformance/index.ts", import.meta.url)),
-      },
-      {
-        find: "aura-choreography/automerge",
-        replacement: fileURLToPath(new URL("./agent/automerge/index.ts", import.meta.url)),
-      },
-      {
-        find: "aura-choreography/simulator",
-        replacement: fileURLToPath(new URL("./runtime/simulator/index.ts", import.meta.url)),
-      },
-      {
-        find: "aura-choreography/testing",
-        replacement: fileURLToPath(new URL("./runtime/simulator/testing.ts", import.meta.url)),
-      },
-      {
-        find: /^aura-choreography\/(\w+)$/,
-        replacement: fileURLToPath(new URL("./$1/index.ts", import.meta.url)),
-      },
-    ],
+    // The package's own name leads to its sources, so that a test loads no second copy from dist/.
+    alias: Object.entries(manifest.exports).flatMap(([subpath, target]) =>
+      typeof target === "string"
+        ? []
+        : {
+            find: new RegExp(`^${manifest.name}${subpath.slice(1)}$`),
+            replacement: sourceOf(target.default),
+          },
+    ),
   },
   test: {
     projects: [

@@ -1,5 +1,5 @@
 /** The buyer's side: a wish, and a limit to what it may cost. */
-import type { PayloadOf } from "../../dsl/index.ts";
+import type { PayloadOf } from "aura-choreography/dsl";
 import type { AskTitle, DeclineBook, OrderBook, QuotePrice } from "./events.ts";
 
 export interface Shopping {

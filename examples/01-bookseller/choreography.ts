@@ -3,7 +3,7 @@
  * (Carbone, Honda, Yoshida: "Structured Communication-Centred Programming for Web Services", 2007;
  * as in Shen, Kashiwa, Kuper: "HasChor: Functional Choreographic Programming for All", 2023).
  */
-import { choreography, one, type } from "../../dsl/index.ts";
+import { choreography, one, type } from "aura-choreography/dsl";
 import { ask, decide, decline, order } from "./buyer.ts";
 import type { Shopping } from "./buyer.ts";
 import { AbortSale, AskTitle, ConfirmDate, DeclineBook, OrderBook, QuotePrice } from "./events.ts";

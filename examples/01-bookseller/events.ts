@@ -1,6 +1,6 @@
 /** What a buyer and a bookseller say. */
-import { event } from "../../dsl/index.ts";
-import { abortPayload, integer, optional, record, text } from "../../runtime/schema.ts";
+import { event } from "aura-choreography/dsl";
+import { abortPayload, integer, optional, record, text } from "aura-choreography/runtime/schema";
 
 const line = text({ max: 200 });
 

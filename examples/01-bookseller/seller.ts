@@ -1,5 +1,5 @@
 /** The seller's side: a price list, and a date of delivery. */
-import type { PayloadOf } from "../../dsl/index.ts";
+import type { PayloadOf } from "aura-choreography/dsl";
 import type { AskTitle, ConfirmDate, QuotePrice } from "./events.ts";
 
 export interface Shop {

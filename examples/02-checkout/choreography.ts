@@ -1,5 +1,5 @@
 /** A checkout between a customer's browser and a shop's server, with deadlines in time units. */
-import { choreography, one, type } from "../../dsl/index.ts";
+import { choreography, one, type } from "aura-choreography/dsl";
 import { AbortCheckout, Basket, Confirm, Order, Quote } from "./events.ts";
 
 export interface Terms {

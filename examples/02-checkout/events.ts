@@ -1,6 +1,6 @@
 /** Apart from the choreography, so that a client bundles only its scripts. */
-import { event } from "../../dsl/index.ts";
-import { abortPayload, integer, record, text } from "../../runtime/schema.ts";
+import { event } from "aura-choreography/dsl";
+import { abortPayload, integer, record, text } from "aura-choreography/runtime/schema";
 
 export const Quote = event("Quote", record({ cents: integer() }), "device");
 export const Order = event("Order", record({ address: text() }), "device");

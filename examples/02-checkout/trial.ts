@@ -1,5 +1,5 @@
 /** One order. */
-import { trialOf } from "../../runtime/simulator/index.ts";
+import { trialOf } from "aura-choreography/simulator";
 import { checkout } from "./generated/checkout.protocol.ts";
 
 export const trial = trialOf({

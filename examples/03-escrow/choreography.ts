@@ -1,6 +1,6 @@
 /** A sale between strangers: an arbiter decides where the buyer is not content. Events and steps in one file. */
-import { choreography, event, everyone, one, type } from "../../dsl/index.ts";
-import { abortPayload, integer, oneOf, record, text } from "../../runtime/schema.ts";
+import { choreography, event, everyone, one, type } from "aura-choreography/dsl";
+import { abortPayload, integer, oneOf, record, text } from "aura-choreography/runtime/schema";
 
 export const Deposit = event("Deposit", record({ cents: integer() }), "device");
 export const Ship = event("Ship", record({ parcel: text() }), "device");

@@ -1,5 +1,5 @@
 /** A sale that goes wrong, between three devices of this process. */
-import { localAgents } from "../../runtime/index.ts";
+import { localAgents } from "aura-choreography/runtime";
 import { escrow } from "./generated/escrow.protocol.ts";
 
 const [buyer, ...others] = localAgents("buyer", "seller", "arbiter");

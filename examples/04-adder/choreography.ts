@@ -3,7 +3,7 @@
  * Scribble tutorial; Hu, Yoshida: "Hybrid session verification through endpoint API generation",
  * FASE 2016).
  */
-import { choreography, one, type } from "../../dsl/index.ts";
+import { choreography, one, type } from "aura-choreography/dsl";
 import { addOrBye, addsUp, numbers } from "./client.ts";
 import type { Client } from "./client.ts";
 import { AbortAdding, AddNumbers, SayBye, TellSum } from "./events.ts";

@@ -1,6 +1,6 @@
 /** The client has one pair of numbers a turn, and checks the sums. */
-import { accepted, rejected } from "../../dsl/index.ts";
-import type { PayloadOf, Verdict } from "../../dsl/index.ts";
+import { accepted, rejected } from "aura-choreography/dsl";
+import type { PayloadOf, Verdict } from "aura-choreography/dsl";
 import type { AddNumbers, TellSum } from "./events.ts";
 
 export interface Client {

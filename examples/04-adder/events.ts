@@ -1,6 +1,6 @@
 /** What a client of the adder and its server say. */
-import { event } from "../../dsl/index.ts";
-import { abortPayload, integer, nothing, record } from "../../runtime/schema.ts";
+import { event } from "aura-choreography/dsl";
+import { abortPayload, integer, nothing, record } from "aura-choreography/runtime/schema";
 
 export interface AddNumbers {
   readonly a: number;

@@ -1,5 +1,5 @@
 /** The server adds. */
-import type { PayloadOf } from "../../dsl/index.ts";
+import type { PayloadOf } from "aura-choreography/dsl";
 import type { AddNumbers, TellSum } from "./events.ts";
 
 export function sum({

@@ -1,5 +1,5 @@
 /** Two sums. */
-import { trialOf } from "../../runtime/simulator/index.ts";
+import { trialOf } from "aura-choreography/simulator";
 import { client } from "./generated/adder.client.ts";
 import { server } from "./generated/adder.server.ts";
 

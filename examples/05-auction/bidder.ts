@@ -1,6 +1,6 @@
 /** A bidder, and what all of them know once the bids are there. */
-import { accepted, rejected } from "../../dsl/index.ts";
-import type { Collected, Verdict } from "../../dsl/index.ts";
+import { accepted, rejected } from "aura-choreography/dsl";
+import type { Collected, Verdict } from "aura-choreography/dsl";
 import type { BidPrice, OfferItem, PayPrice } from "./events.ts";
 
 export interface Bidder {

@@ -2,7 +2,7 @@
  * An auction whose winner pays: once all bids are there, every device knows who that is, so nobody has to
  * be told, and nobody else can pay in its place.
  */
-import { choreography, everyone, many, one, type } from "../../dsl/index.ts";
+import { choreography, everyone, many, one, type } from "aura-choreography/dsl";
 import { award, bid, isEnough, isThePrice, pay } from "./bidder.ts";
 import type { Bidder } from "./bidder.ts";
 import { AbortAuction, BidPrice, OfferItem, PayPrice } from "./events.ts";

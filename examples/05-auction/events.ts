@@ -1,6 +1,6 @@
 /** What is said in an auction. */
-import { event } from "../../dsl/index.ts";
-import { abortPayload, integer, record, text } from "../../runtime/schema.ts";
+import { event } from "aura-choreography/dsl";
+import { abortPayload, integer, record, text } from "aura-choreography/runtime/schema";
 
 export interface OfferItem {
   readonly item: string;

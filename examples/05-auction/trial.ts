@@ -1,5 +1,5 @@
 /** An auction in which each bidder would pay another price. */
-import { trialOf } from "../../runtime/simulator/index.ts";
+import { trialOf } from "aura-choreography/simulator";
 import { bidder } from "./generated/auction.bidder.ts";
 import { seller } from "./generated/auction.seller.ts";
 

@@ -1,6 +1,6 @@
 /** An approver: a person with a device, who may take some time. */
-import { accepted, uncounted } from "../../dsl/index.ts";
-import type { PayloadOf, Verdict } from "../../dsl/index.ts";
+import { accepted, uncounted } from "aura-choreography/dsl";
+import type { PayloadOf, Verdict } from "aura-choreography/dsl";
 import type { AnswerRequest, Payment, RequestPayment } from "./events.ts";
 
 export interface Person {

@@ -2,7 +2,7 @@
  * Two of three must approve of a payment. A "no" is an answer: it does not count, and blames nobody. Whoever has
  * not answered when two have approved is not asked any more.
  */
-import { choreography, many, one, type } from "../../dsl/index.ts";
+import { choreography, many, one, type } from "aura-choreography/dsl";
 import { answer, isYes } from "./approver.ts";
 import type { Person } from "./approver.ts";
 import { isApproved, release, request } from "./clerk.ts";

@@ -1,6 +1,6 @@
 /** The clerk, who pays what enough have approved of. */
-import { accepted, rejected } from "../../dsl/index.ts";
-import type { Collected, PayloadOf, Verdict } from "../../dsl/index.ts";
+import { accepted, rejected } from "aura-choreography/dsl";
+import type { Collected, PayloadOf, Verdict } from "aura-choreography/dsl";
 import type { AnswerRequest, Payment, ReleasePayment, RequestPayment } from "./events.ts";
 
 export function request({

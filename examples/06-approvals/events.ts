@@ -1,6 +1,13 @@
 /** What is said about a payment. */
-import { event } from "../../dsl/index.ts";
-import { abortPayload, boolean, integer, list, record, text } from "../../runtime/schema.ts";
+import { event } from "aura-choreography/dsl";
+import {
+  abortPayload,
+  boolean,
+  integer,
+  list,
+  record,
+  text,
+} from "aura-choreography/runtime/schema";
 
 export interface Payment {
   readonly to: string;

@@ -1,5 +1,5 @@
 /** People who take between no time and too long to answer, and say no now and then. */
-import { trialOf } from "../../runtime/simulator/index.ts";
+import { trialOf } from "aura-choreography/simulator";
 import { approver } from "./generated/approvals.approver.ts";
 import { clerk } from "./generated/approvals.clerk.ts";
 import { AnswerRequest } from "./events.ts";

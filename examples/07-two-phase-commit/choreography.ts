@@ -2,7 +2,7 @@
  * Two-phase commit: a transaction takes effect everywhere or nowhere. A participant that is not
  * heard from in time counts as a "no" (Gray: "Notes on Data Base Operating Systems", 1978).
  */
-import { choreography, many, one, type } from "../../dsl/index.ts";
+import { choreography, many, one, type } from "aura-choreography/dsl";
 import { commit, decide, prepare, rollBack } from "./coordinator.ts";
 import { AbortTransaction, CastVote, CommitAll, Prepare, RollBackAll } from "./events.ts";
 import { vote } from "./participant.ts";

@@ -1,5 +1,5 @@
 /** The coordinator: all or nothing. */
-import type { Collected, PayloadOf } from "../../dsl/index.ts";
+import type { Collected, PayloadOf } from "aura-choreography/dsl";
 import type { CastVote, CommitAll, Prepare, RollBackAll } from "./events.ts";
 
 interface Coordinating {

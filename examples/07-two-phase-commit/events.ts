@@ -1,6 +1,13 @@
 /** What the devices say to commit a transaction. */
-import { event } from "../../dsl/index.ts";
-import { abortPayload, boolean, deviceId, list, record, text } from "../../runtime/schema.ts";
+import { event } from "aura-choreography/dsl";
+import {
+  abortPayload,
+  boolean,
+  deviceId,
+  list,
+  record,
+  text,
+} from "aura-choreography/runtime/schema";
 
 const transaction = text({ max: 64 });
 

@@ -1,5 +1,5 @@
 /** A participant: a resource that can take part in a transaction, or not. */
-import type { PayloadOf } from "../../dsl/index.ts";
+import type { PayloadOf } from "aura-choreography/dsl";
 import type { CastVote, Prepare } from "./events.ts";
 
 export interface Resource {

@@ -1,5 +1,5 @@
 /** A transaction that every participant can make: it is committed, or a device was not heard from. */
-import { trialOf } from "../../runtime/simulator/index.ts";
+import { trialOf } from "aura-choreography/simulator";
 import { coordinator } from "./generated/two-phase-commit.coordinator.ts";
 import { participant } from "./generated/two-phase-commit.participant.ts";
 

@@ -1,6 +1,6 @@
 /** A launch that money must be released for first: another protocol takes the place of a step. */
-import { choreography, event, many, one, type } from "../../dsl/index.ts";
-import { abortPayload, boolean, record } from "../../runtime/schema.ts";
+import { choreography, event, many, one, type } from "aura-choreography/dsl";
+import { abortPayload, boolean, record } from "aura-choreography/runtime/schema";
 import { release } from "./release/choreography.ts";
 
 export const Launch = event("Launch", record({ go: boolean() }), "device");

@@ -1,5 +1,5 @@
 /** The sponsors cannot agree, so their owner is asked. */
-import { localAgents } from "../../runtime/index.ts";
+import { localAgents } from "aura-choreography/runtime";
 import { launch } from "./generated/launch.protocol.ts";
 
 const [pilot, ...others] = localAgents("pilot", "ann", "ben", "owner");

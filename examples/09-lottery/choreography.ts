@@ -3,7 +3,7 @@
  * numbers draws the ticket (Blum: "Coin flipping by telephone", 1981; the lottery of Bates, Kashiwa,
  * Jafri, Shen, Kuper, Near: "Efficient, Portable, Census-Polymorphic Choreographic Programming", 2025).
  */
-import { choreography, everyone, many, type } from "../../dsl/index.ts";
+import { choreography, everyone, many, type } from "aura-choreography/dsl";
 import { AbortLottery, CommitNumber, RevealNumber } from "./events.ts";
 import { commit, draw, matches, reveal } from "./server.ts";
 import type { Lottery } from "./server.ts";

@@ -1,6 +1,6 @@
 /** What the servers of a lottery say: first a hash, then what it is the hash of. */
-import { event } from "../../dsl/index.ts";
-import { abortPayload, bytes, record } from "../../runtime/schema.ts";
+import { event } from "aura-choreography/dsl";
+import { abortPayload, bytes, record } from "aura-choreography/runtime/schema";
 
 export interface CommitNumber {
   readonly commitment: Uint8Array;

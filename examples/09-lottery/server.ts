@@ -2,8 +2,8 @@
 import { equalBytes } from "@noble/curves/utils.js";
 import { sha256 } from "@noble/hashes/sha2.js";
 import { bytesToHex, utf8ToBytes } from "@noble/hashes/utils.js";
-import { accepted, rejected } from "../../dsl/index.ts";
-import type { ActionContext, Collected, Judged, PayloadOf, Verdict } from "../../dsl/index.ts";
+import { accepted, rejected } from "aura-choreography/dsl";
+import type { ActionContext, Collected, Judged, PayloadOf, Verdict } from "aura-choreography/dsl";
 import type { CommitNumber, RevealNumber } from "./events.ts";
 
 export interface Lottery {

@@ -2,7 +2,7 @@
  * A new device is admitted after two days, in which all owners are shown it. Two of them can veto: they cancel
  * their part of the session, and that ends it for all.
  */
-import { choreography, everyone, many, one, type } from "../../dsl/index.ts";
+import { choreography, everyone, many, one, type } from "aura-choreography/dsl";
 import { AbortAdmission, AdmitDevice, AskForAdmission } from "./events.ts";
 import type { NameDevice } from "./events.ts";
 import { isSame, name } from "./helper.ts";

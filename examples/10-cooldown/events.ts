@@ -1,6 +1,6 @@
 /** What is said when an account gets a new device. */
-import { event } from "../../dsl/index.ts";
-import { abortPayload, record, text } from "../../runtime/schema.ts";
+import { event } from "aura-choreography/dsl";
+import { abortPayload, record, text } from "aura-choreography/runtime/schema";
 
 export interface NameDevice {
   /** What its holder calls the new device. */

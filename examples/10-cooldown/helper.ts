@@ -1,6 +1,6 @@
 /** Whoever helps the new device in. */
-import { accepted, rejected } from "../../dsl/index.ts";
-import type { Verdict } from "../../dsl/index.ts";
+import { accepted, rejected } from "aura-choreography/dsl";
+import type { Verdict } from "aura-choreography/dsl";
 import type { NameDevice } from "./events.ts";
 
 export function name({ params: { device } }: { readonly params: NameDevice }): NameDevice {

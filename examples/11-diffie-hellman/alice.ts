@@ -1,7 +1,7 @@
 /** Alice's side: she offers, and confirms what Bob proved. */
 import { equalBytes } from "@noble/curves/utils.js";
-import { accepted, rejected } from "../../dsl/index.ts";
-import type { PayloadOf, Verdict } from "../../dsl/index.ts";
+import { accepted, rejected } from "aura-choreography/dsl";
+import type { PayloadOf, Verdict } from "aura-choreography/dsl";
 import type { AnswerKey, ConfirmKey, OfferKey } from "./events.ts";
 import { ownPair, proofOf, sharedKey, usableKey } from "./key.ts";
 import type { Exchange } from "./key.ts";

@@ -1,7 +1,7 @@
 /** Bob's side: he answers, and takes Alice's confirmation. */
 import { equalBytes } from "@noble/curves/utils.js";
-import { accepted, rejected } from "../../dsl/index.ts";
-import type { PayloadOf, Verdict } from "../../dsl/index.ts";
+import { accepted, rejected } from "aura-choreography/dsl";
+import type { PayloadOf, Verdict } from "aura-choreography/dsl";
 import type { AnswerKey, ConfirmKey, OfferKey } from "./events.ts";
 import { ownPair, proofOf, sharedKey } from "./key.ts";
 import type { Exchange } from "./key.ts";

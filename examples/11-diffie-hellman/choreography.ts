@@ -2,7 +2,7 @@
  * The Diffie–Hellman exchange with key confirmation (Diffie, Hellman: "New Directions in
  * Cryptography", 1976): two devices arrive at one key, and each knows that the other did.
  */
-import { choreography, one, type } from "../../dsl/index.ts";
+import { choreography, one, type } from "aura-choreography/dsl";
 import { aliceKey, confirm, offer, provesBob } from "./alice.ts";
 import { answer, bobKey, provesAlice } from "./bob.ts";
 import { AbortExchange, AnswerKey, ConfirmKey, OfferKey } from "./events.ts";

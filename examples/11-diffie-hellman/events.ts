@@ -1,6 +1,6 @@
 /** What the two say: a public key each, and proofs that they arrived at the same secret. */
-import { event } from "../../dsl/index.ts";
-import { abortPayload, bytes, record } from "../../runtime/schema.ts";
+import { event } from "aura-choreography/dsl";
+import { abortPayload, bytes, record } from "aura-choreography/runtime/schema";
 
 export interface OfferKey {
   readonly publicKey: Uint8Array;

@@ -3,8 +3,8 @@ import { x25519 } from "@noble/curves/ed25519.js";
 import { hmac } from "@noble/hashes/hmac.js";
 import { sha256 } from "@noble/hashes/sha2.js";
 import { concatBytes, utf8ToBytes } from "@noble/hashes/utils.js";
-import { accepted, rejected } from "../../dsl/index.ts";
-import type { ActionContext, Verdict } from "../../dsl/index.ts";
+import { accepted, rejected } from "aura-choreography/dsl";
+import type { ActionContext, Verdict } from "aura-choreography/dsl";
 
 export type Exchange = ActionContext<object, unknown>;
 

@@ -1,12 +1,12 @@
 /** An account that lasts: its devices' secrets and key shares, encrypted in a folder. */
 import { join } from "node:path";
-import { ProtocolError } from "../../dsl/index.ts";
-import { genesisProtocol, keyShare } from "../../protocols/index.ts";
-import type { KeyShare, PublicPackage } from "../../protocols/index.ts";
-import { systemEntropy } from "../../runtime/index.ts";
-import type { Device } from "../../runtime/index.ts";
-import { KeyStore, keptDevice } from "../../agent/index.ts";
-import { fits } from "../../runtime/schema.ts";
+import { ProtocolError } from "aura-choreography/dsl";
+import { genesisProtocol, keyShare } from "aura-choreography/protocols";
+import type { KeyShare, PublicPackage } from "aura-choreography/protocols";
+import { systemEntropy } from "aura-choreography/runtime";
+import type { Device } from "aura-choreography/runtime";
+import { KeyStore, keptDevice } from "aura-choreography/agent";
+import { fits } from "aura-choreography/runtime/schema";
 import type { Fleet } from "./fleet.ts";
 import type { DeriveOptions } from "./options.ts";
 

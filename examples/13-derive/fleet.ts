@@ -1,5 +1,5 @@
 /** The devices of an account, each with its own replica of the ledger, joined by in-process channels. */
-import type { Protocol } from "../../dsl/types.ts";
+import type { Protocol } from "aura-choreography/dsl/types";
 import {
   DeviceAgent,
   MemoryLedger,
@@ -7,8 +7,8 @@ import {
   inProcessChannel,
   publicSide,
   replicate,
-} from "../../runtime/index.ts";
-import type { Device, Observer, Participants, TimeSource } from "../../runtime/index.ts";
+} from "aura-choreography/runtime";
+import type { Device, Observer, Participants, TimeSource } from "aura-choreography/runtime";
 
 export interface Fleet {
   /** Hex id of the account. */

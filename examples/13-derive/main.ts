@@ -4,10 +4,10 @@
  *
  *     npm run derive -- --context "mail@example.org" --devices 5 --threshold 3
  */
-import { ProtocolError, accepted } from "../../dsl/index.ts";
-import { aboutKey, dkdProtocol } from "../../protocols/index.ts";
-import type { DerivedKey, KeyShare } from "../../protocols/index.ts";
-import { toHex, wallClock } from "../../runtime/index.ts";
+import { ProtocolError, accepted } from "aura-choreography/dsl";
+import { aboutKey, dkdProtocol } from "aura-choreography/protocols";
+import type { DerivedKey, KeyShare } from "aura-choreography/protocols";
+import { toHex, wallClock } from "aura-choreography/runtime";
 import { Account } from "./account.ts";
 import { openFleet } from "./fleet.ts";
 import type { Fleet } from "./fleet.ts";

@@ -1,6 +1,6 @@
 /** The command line of the example. */
 import { Command, InvalidArgumentError } from "commander";
-import { ProtocolError } from "../../dsl/index.ts";
+import { ProtocolError } from "aura-choreography/dsl";
 
 export interface DeriveOptions {
   readonly context: string;

@@ -1,6 +1,6 @@
 /** Prints a session as it runs: who writes, who waits for whom, who is to blame. */
-import { dkdScripts, genesisScripts } from "../../protocols/index.ts";
-import type { Notice, Observer, TimeSource } from "../../runtime/index.ts";
+import { dkdScripts, genesisScripts } from "aura-choreography/protocols";
+import type { Notice, Observer, TimeSource } from "aura-choreography/runtime";
 
 /** An observer that prints a line a notice; `clock` counts milliseconds. */
 export function timeline(clock: TimeSource, print: (line: string) => void): Observer {

@@ -1,8 +1,8 @@
 /** The devices of Ada and her friends, each a `Home` with its own folder. */
-import { Home, createAccount, joinAccount } from "../../agent/index.ts";
-import type { OpenHomeOptions, Policy } from "../../agent/index.ts";
-import { accepted } from "../../dsl/index.ts";
-import type { Member } from "../../runtime/index.ts";
+import { Home, createAccount, joinAccount } from "aura-choreography/agent";
+import type { OpenHomeOptions, Policy } from "aura-choreography/agent";
+import { accepted } from "aura-choreography/dsl";
+import type { Member } from "aura-choreography/runtime";
 
 export type DeviceOptions = (id: string) => Omit<OpenHomeOptions, "policy">;
 

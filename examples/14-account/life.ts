@@ -1,8 +1,8 @@
 /** Years of an account's life, through the public methods of `Home`. */
-import type { Home } from "../../agent/index.ts";
-import { verifyStatement } from "../../protocols/index.ts";
-import { toHex } from "../../runtime/index.ts";
-import type { Observer, Receipt } from "../../runtime/index.ts";
+import type { Home } from "aura-choreography/agent";
+import { verifyStatement } from "aura-choreography/protocols";
+import { toHex } from "aura-choreography/runtime";
+import type { Observer, Receipt } from "aura-choreography/runtime";
 import { Household } from "./household.ts";
 import type { DeviceOptions } from "./household.ts";
 

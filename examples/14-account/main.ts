@@ -8,10 +8,10 @@
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { startRelay } from "../../agent/relay/index.ts";
-import { ProtocolError } from "../../dsl/index.ts";
-import { wallClock } from "../../runtime/index.ts";
-import { timeline } from "../13-derive/timeline.ts";
+import { startRelay } from "aura-choreography/relay";
+import { ProtocolError } from "aura-choreography/dsl";
+import { wallClock } from "aura-choreography/runtime";
+import type { Notice } from "aura-choreography/runtime";
 import { live } from "./life.ts";
 import { liveApart } from "./processes.ts";
 
@@ -26,6 +26,10 @@ try {
   if (!(error instanceof ProtocolError)) throw error;
   console.error(error.message);
   process.exitCode = 1;
+}
+
+function printNotice({ protocol, device, kind, step }: Notice): void {
+  if (kind === "wrote" || kind === "waiting") console.log(`${protocol}: ${device} ${kind} ${step}`);
 }
 
 async function tellApart(): Promise<void> {
@@ -48,7 +52,7 @@ async function tellLife(): Promise<void> {
         listen: { host: "127.0.0.1", port: 0 },
         onError: console.error,
       }),
-      observe: isVerbose ? timeline(clock, console.log) : () => undefined,
+      observe: isVerbose ? printNotice : () => undefined,
       print: (line) =>
         console.log(`${((clock.epoch() - start) / 1000).toFixed(1).padStart(5)} s  ${line}`),
       keep: (receipt) => {
@@ -60,5 +64,7 @@ async function tellLife(): Promise<void> {
     await relay.close();
     rmSync(root, { recursive: true, force: true, maxRetries: 3 });
   }
-  console.log(`\nSee how they derived it: npx aura explore protocols/dkd --run ${derived}`);
+  console.log(
+    `\nTo see how they derived it, in a clone: npx aura explore protocols/dkd --run ${derived}`,
+  );
 }

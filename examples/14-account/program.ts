@@ -5,7 +5,9 @@ import { once } from "node:events";
 import { createInterface } from "node:readline";
 import { fileURLToPath } from "node:url";
 
-const command = fileURLToPath(new URL("../../cli/main.js", import.meta.url));
+const command = fileURLToPath(
+  new URL("aura.js", import.meta.resolve("aura-choreography/package.json")),
+);
 /** In milliseconds: whatever keeps a program for longer, it ends. */
 const MOST = 120_000;
 const NAME_WIDTH = 8;

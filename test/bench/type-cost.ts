@@ -59,7 +59,8 @@ export function costAsUsed(
       if (name.endsWith(".ts")) importBuilt(join(copy, name));
     }
   }
-  return compile(folder, version, ["used"]).cost;
+  // Under another `outDir`, the package's own name leads to dist/ too.
+  return compile(folder, version, ["used"], { outDir: "out" }).cost;
 }
 
 /** The copies lie two folders below the root. */
@@ -69,8 +70,13 @@ function importBuilt(path: string): void {
   writeFileSync(path, text.replace(language, 'from "$1../../dist/$2.js"'));
 }
 
-function compile(folder: string, version: CompilerVersion, include: readonly string[]) {
-  const options = { extends: "../tsconfig.json", include, exclude: [] };
+function compile(
+  folder: string,
+  version: CompilerVersion,
+  include: readonly string[],
+  compilerOptions = {},
+) {
+  const options = { extends: "../tsconfig.json", compilerOptions, include, exclude: [] };
   writeFileSync(join(folder, "tsconfig.json"), JSON.stringify(options));
   const tsc = join("node_modules", compilers[version], "bin", "tsc");
   // One thread: several would share the work differently each time, and count some of it twice.

@@ -7,12 +7,6 @@ import { root } from "../tidy/source.ts";
 import { install, run, tsc } from "./project.ts";
 
 const guide = readFileSync(join(root, "examples/README.md"), "utf8");
-const entryPoints = new Map(
-  [...guide.matchAll(/^\| `\.\.\/\.\.\/(\S+)` \| `(\S+)` \|$/gm)].map(([, path, name]) => [
-    path,
-    name,
-  ]),
-);
 const sources = readdirSync(join(root, "examples"), { recursive: true, encoding: "utf8" })
   .filter((file) => file.endsWith(".ts") && !file.includes("/generated/"))
   // A project of its own, which test/examples/notes copies and compiles.
@@ -24,7 +18,7 @@ afterAll(() => rmSync(project, { recursive: true, force: true }));
 
 it("the guide names every package that an example imports", () => {
   const packages = sources.flatMap(({ text }) =>
-    [...text.matchAll(/ from "(?!\.|node:)((?:@[\w-]+\/)?[\w-]+)/g)].map(([, name]) => name),
+    [...text.matchAll(/ from "(?!\.|node:|aura-choreography)((?:@[\w-]+\/)?[\w-]+)/g)].map(([, name]) => name),
   );
   expect(packages).toContain("@noble/hashes");
   expect(packages.filter((name) => !guide.includes(`\`${name}\``))).toEqual([]);
@@ -33,11 +27,8 @@ it("the guide names every package that an example imports", () => {
 it("copied examples generate and compile", { timeout: 300_000 }, () => {
   install(project);
   for (const { file, text } of sources) {
-    const copy = text.replaceAll(/"(?:\.\.\/){2,}([^"]+)"/g, (original, path: string) =>
-      entryPoints.has(path) ? `"${entryPoints.get(path)}"` : original,
-    );
     mkdirSync(dirname(join(project, file)), { recursive: true });
-    writeFileSync(join(project, file), copy);
+    writeFileSync(join(project, file), text);
   }
   const compilerOptions = {
     module: "nodenext",

@@ -90,14 +90,6 @@ function checkoutProject(port: string): string {
   const project = temporaryFolder();
   install(project);
   cpSync("dist/examples/02-checkout", project, { recursive: true });
-  const file = join(project, "events.js");
-  writeFileSync(
-    file,
-    readFileSync(file, "utf8").replaceAll(
-      /(?:\.\.\/){2}(.*?)(?:\/index)?\.js/g,
-      "aura-choreography/$1",
-    ),
-  );
   const blocks = readFileSync("docs/parties.md", "utf8").split(/```(?:ts)?\n/);
   for (const side of ["server", "client"]) {
     const code = blocks.find((block) => block.includes(`"aura-choreography/${side}"`)) ?? "";

@@ -2,8 +2,8 @@
 // bookseller: Title . Price . { Order . Date | Decline }
 import { AbortSale, AskTitle, ConfirmDate, DeclineBook, OrderBook, QuotePrice } from "../events.ts";
 import { deliver, quote } from "../seller.ts";
-import type { ActionsOf, ChangeIn, ScriptOf, Unchanged } from "../../../dsl/index.ts";
 import type { bookseller } from "../choreography.ts";
+import type { ActionsOf, ChangeIn, ScriptOf, Unchanged } from "aura-choreography/dsl";
 
 interface ScriptOfToday extends ScriptOf<typeof bookseller, "seller"> {}
 

@@ -2,7 +2,7 @@
 import { customer } from "./checkout.customer.ts";
 import { shop } from "./checkout.shop.ts";
 import { Basket } from "../events.ts";
-import type { ProtocolOf } from "../../../dsl/index.ts";
+import type { ProtocolOf } from "aura-choreography/dsl";
 import type { checkout as CheckoutChoreography } from "../choreography.ts";
 
 /** What an application starts, and is invited to: checkout. */

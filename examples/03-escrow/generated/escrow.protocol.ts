@@ -2,7 +2,7 @@
 import { arbiter } from "./escrow.arbiter.ts";
 import { buyer } from "./escrow.buyer.ts";
 import { seller } from "./escrow.seller.ts";
-import type { ProtocolOf } from "../../../dsl/index.ts";
+import type { ProtocolOf } from "aura-choreography/dsl";
 import type { escrow as EscrowChoreography } from "../choreography.ts";
 
 /** What an application starts, and is invited to: escrow. */

@@ -2,8 +2,8 @@
 // adder: rec Adding { { Add{client → server}(AddNumbers) . Sum{server → client}(TellSum) . Adding | Bye{client → server}(SayBye) . ByeToo{server → client}(SayBye) } }
 import { addOrBye, addsUp, numbers } from "../client.ts";
 import { AbortAdding, AddNumbers, SayBye, TellSum } from "../events.ts";
-import type { ActionsOf, ChangeIn, ScriptOf, Unchanged } from "../../../dsl/index.ts";
 import type { adder } from "../choreography.ts";
+import type { ActionsOf, ChangeIn, ScriptOf, Unchanged } from "aura-choreography/dsl";
 
 interface ScriptOfToday extends ScriptOf<typeof adder, "client"> {}
 

@@ -2,8 +2,8 @@
 // auction: Offer . Bid{all p ∈ bidder} . Sold . Pay
 import { award, bid, isEnough, isThePrice, pay } from "../bidder.ts";
 import { AbortAuction, BidPrice, OfferItem, PayPrice } from "../events.ts";
-import type { ActionsOf, ChangeIn, ScriptOf, Unchanged } from "../../../dsl/index.ts";
 import type { auction } from "../choreography.ts";
+import type { ActionsOf, ChangeIn, ScriptOf, Unchanged } from "aura-choreography/dsl";
 
 interface ScriptOfToday extends ScriptOf<typeof auction, "bidder"> {}
 

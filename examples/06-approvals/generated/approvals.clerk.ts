@@ -3,8 +3,8 @@
 import { isYes } from "../approver.ts";
 import { release, request } from "../clerk.ts";
 import { AbortPayment, AnswerRequest, ReleasePayment, RequestPayment } from "../events.ts";
-import type { ActionsOf, ChangeIn, ScriptOf, Unchanged } from "../../../dsl/index.ts";
 import type { approvals } from "../choreography.ts";
+import type { ActionsOf, ChangeIn, ScriptOf, Unchanged } from "aura-choreography/dsl";
 
 interface ScriptOfToday extends ScriptOf<typeof approvals, "clerk"> {}
 

@@ -2,8 +2,8 @@
 // two-phase-commit: Prepare{coordinator}(Prepare) . Vote{all p ∈ participant}(CastVote)? . { Commit{coordinator}(CommitAll) | RollBack{coordinator}(RollBackAll) }
 import { commit, decide, prepare, rollBack } from "../coordinator.ts";
 import { AbortTransaction, CastVote, CommitAll, Prepare, RollBackAll } from "../events.ts";
-import type { ActionsOf, ChangeIn, ScriptOf, Unchanged } from "../../../dsl/index.ts";
 import type { twoPhaseCommit } from "../choreography.ts";
+import type { ActionsOf, ChangeIn, ScriptOf, Unchanged } from "aura-choreography/dsl";
 
 interface ScriptOfToday extends ScriptOf<typeof twoPhaseCommit, "coordinator"> {}
 

@@ -2,8 +2,8 @@
 // launch: Fund . Launch{pilot}
 import { clerk } from "../release/generated/release.clerk.ts";
 import { AbortLaunch, Launch } from "./launch.events.ts";
-import type { ActionsOf, ChangeIn, ScriptOf, Unchanged } from "../../../dsl/index.ts";
 import type { launch } from "../choreography.ts";
+import type { ActionsOf, ChangeIn, ScriptOf, Unchanged } from "aura-choreography/dsl";
 
 interface ScriptOfToday extends ScriptOf<typeof launch, "pilot"> {}
 

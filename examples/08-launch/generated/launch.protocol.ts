@@ -2,7 +2,7 @@
 import { owner } from "./launch.owner.ts";
 import { pilot } from "./launch.pilot.ts";
 import { sponsor } from "./launch.sponsor.ts";
-import type { ProtocolOf } from "../../../dsl/index.ts";
+import type { ProtocolOf } from "aura-choreography/dsl";
 import type { launch as LaunchChoreography } from "../choreography.ts";
 
 /** What an application starts, and is invited to: launch. */

@@ -8,8 +8,8 @@ import {
   one,
   type,
   uncounted,
-} from "../../../dsl/index.ts";
-import { abortPayload, boolean, record, text } from "../../../runtime/schema.ts";
+} from "aura-choreography/dsl";
+import { abortPayload, boolean, record, text } from "aura-choreography/runtime/schema";
 
 export const Answer = event("Answer", record({ yes: boolean() }), "device");
 export const Allow = event("Allow", record({ by: text() }), "device");

@@ -1,5 +1,5 @@
 /** Two of three keepers allow it. */
-import { localAgents } from "../../../runtime/index.ts";
+import { localAgents } from "aura-choreography/runtime";
 import { release } from "./generated/release.protocol.ts";
 
 const [clerk, ...others] = localAgents("clerk", "ann", "ben", "cleo", "owner");

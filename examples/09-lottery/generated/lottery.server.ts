@@ -2,8 +2,8 @@
 // lottery: Commit{all p ∈ server}(CommitNumber) . Reveal{all p ∈ server}(RevealNumber) . Winner{everyone}
 import { AbortLottery, CommitNumber, RevealNumber } from "../events.ts";
 import { commit, draw, matches, reveal } from "../server.ts";
-import type { ActionsOf, ChangeIn, ScriptOf, Unchanged } from "../../../dsl/index.ts";
 import type { lottery } from "../choreography.ts";
+import type { ActionsOf, ChangeIn, ScriptOf, Unchanged } from "aura-choreography/dsl";
 
 interface ScriptOfToday extends ScriptOf<typeof lottery, "server"> {}
 

@@ -2,8 +2,8 @@
 // cooldown: Ask{helper}(AskForAdmission) . Cooldown{everyone} . Admit{helper}(AdmitDevice)
 import { AbortAdmission, AdmitDevice, AskForAdmission } from "../events.ts";
 import { isSame } from "../helper.ts";
-import type { ActionsOf, ChangeIn, ScriptOf, Unchanged } from "../../../dsl/index.ts";
 import type { cooldown } from "../choreography.ts";
+import type { ActionsOf, ChangeIn, ScriptOf, Unchanged } from "aura-choreography/dsl";
 
 interface ScriptOfToday extends ScriptOf<typeof cooldown, "owner"> {}
 

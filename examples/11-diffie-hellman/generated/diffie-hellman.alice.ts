@@ -2,8 +2,8 @@
 // diffie-hellman: Offer . BobKey . Answer . AliceKey . Confirm
 import { aliceKey, confirm, offer, provesBob } from "../alice.ts";
 import { AbortExchange, AnswerKey, ConfirmKey, OfferKey } from "../events.ts";
-import type { ActionsOf, ChangeIn, ScriptOf, Unchanged } from "../../../dsl/index.ts";
 import type { diffieHellman } from "../choreography.ts";
+import type { ActionsOf, ChangeIn, ScriptOf, Unchanged } from "aura-choreography/dsl";
 
 interface ScriptOfToday extends ScriptOf<typeof diffieHellman, "alice"> {}
 

@@ -3,8 +3,8 @@
 import { answer, bobKey, provesAlice } from "../bob.ts";
 import { AbortExchange, AnswerKey, ConfirmKey, OfferKey } from "../events.ts";
 import { usableKey } from "../key.ts";
-import type { ActionsOf, ChangeIn, ScriptOf, Unchanged } from "../../../dsl/index.ts";
 import type { diffieHellman } from "../choreography.ts";
+import type { ActionsOf, ChangeIn, ScriptOf, Unchanged } from "aura-choreography/dsl";
 
 interface ScriptOfToday extends ScriptOf<typeof diffieHellman, "bob"> {}
 

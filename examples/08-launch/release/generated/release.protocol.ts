@@ -2,7 +2,7 @@
 import { clerk } from "./release.clerk.ts";
 import { keeper } from "./release.keeper.ts";
 import { owner } from "./release.owner.ts";
-import type { ProtocolOf } from "../../../../dsl/index.ts";
+import type { ProtocolOf } from "aura-choreography/dsl";
 import type { release as ReleaseChoreography } from "../choreography.ts";
 
 /** What an application starts, and is invited to: release. */

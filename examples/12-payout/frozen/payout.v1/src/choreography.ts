@@ -1,6 +1,6 @@
 /** A server plans a payment, a person approves it, and the server pays exactly that, once, across crashes and upgrades. */
-import { choreography, event, everyone, one, type } from "../../../../../dsl/index.ts";
-import { abortPayload, integer, record, text } from "../../../../../runtime/schema.ts";
+import { choreography, event, everyone, one, type } from "aura-choreography/dsl";
+import { abortPayload, integer, record, text } from "aura-choreography/runtime/schema";
 import { withFee } from "./fees.ts";
 import type { Services } from "./services.ts";
 
