@@ -1,5 +1,5 @@
 /** The commands of `aura`, in the order of its help. Only the one that is called is loaded. */
-import { addGenerate } from "../codegen/command.ts";
+import { generateCommand } from "../codegen/command.ts";
 import type { AddCommand } from "../codegen/command.ts";
 
 export const commands: readonly AddCommand[] = [
@@ -8,7 +8,7 @@ export const commands: readonly AddCommand[] = [
     "create a starter protocol with a test and a program that runs it",
     async () => (await import("./new.ts")).addNew,
   ),
-  addGenerate,
+  generateCommand(async (files, host) => (await import("./generate.ts")).watch(files, host)),
   onDemand(
     "freeze",
     "copy the current version of a protocol, to serve it after an upgrade",

@@ -2,7 +2,8 @@
 import { existsSync, writeFileSync } from "node:fs";
 import { basename, join, relative, resolve, sep } from "node:path";
 import type { AddCommand } from "../codegen/command.ts";
-import { generate, skippedFolders } from "../codegen/generate.ts";
+import { generate } from "../codegen/generate.ts";
+import { skippedFolders } from "../codegen/project-files.ts";
 import { moduleExtension } from "../codegen/read/extension.ts";
 import { makeFolder, onDisk } from "../codegen/text-file.ts";
 import { languageNames, schemaNames } from "../codegen/scribble/names.ts";

@@ -3,7 +3,7 @@
  * else is compiled. Exit code 0: all well; 1: refused, outdated or damaged; 2: bad input.
  */
 import { createRequire } from "node:module";
-import { Command, CommanderError } from "commander";
+import { Command, CommanderError, Option } from "commander";
 import { ProtocolError } from "../dsl/errors.ts";
 import type { GenerateReport } from "./generate.ts";
 import { explainedFileError } from "./text-file.ts";
@@ -70,22 +70,35 @@ const terminal: CommandHost = {
   error: (line) => void process.stderr.write(`${line}\n`),
 };
 
-export const addGenerate: AddCommand = (program, host, exit) => {
-  program
-    .command("generate")
-    .description("generate one script per role from choreographies")
-    .argument(
-      "[files...]",
-      "files with choreographies (default: every choreography.ts under this folder, and every file that has generated scripts)",
-    )
-    .option("--check", "write nothing; exit with 1 if a generated file is not current")
-    .action(async (files: readonly string[], { check = false }: { check?: boolean }) => {
-      const { generate, noneFound } = await import("./generate.ts");
-      const report = generate({ files, check, cwd: host.cwd });
-      if (report.outcomes.length === 0 && report.refused.length === 0) throw noneFound("generate");
-      printGenerated(report, check, host, exit);
-    });
-};
+/** Generates after each change, until the user presses Ctrl+C. */
+type Watch = (files: readonly string[], host: CommandHost) => Promise<void>;
+
+/** @param watch adds the option `--watch`, which needs more than the generator */
+export function generateCommand(watch?: Watch): AddCommand {
+  return (program, host, exit) => {
+    const command = program
+      .command("generate")
+      .description("generate one script per role from choreographies")
+      .argument(
+        "[files...]",
+        "files with choreographies (default: every choreography.ts under this folder, and every file that has generated scripts)",
+      )
+      .option("--check", "write nothing; exit with 1 if a generated file is not current")
+      .action(async (files: readonly string[], flags: { check?: boolean; watch?: boolean }) => {
+        if (flags.watch === true) return watch?.(files, host);
+        const { check = false } = flags;
+        const { generate, noneFound } = await import("./generate.ts");
+        const report = generate({ files, check, cwd: host.cwd });
+        if (report.outcomes.length === 0 && report.refused.length === 0)
+          throw noneFound("generate");
+        return printGenerated(report, check, host, exit);
+      });
+    const help = "generate again after each change, and find choreographies in files of any name";
+    if (watch !== undefined) command.addOption(new Option("--watch", help).conflicts("check"));
+  };
+}
+
+export const addGenerate: AddCommand = generateCommand();
 
 export function printGenerated(
   { outcomes, refused, warnings = [] }: GenerateReport,

@@ -1,6 +1,7 @@
 /** Choreographies in, local scripts out: one file a role, in a folder beside the choreography. */
 import { existsSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, extname, join, relative, resolve, sep } from "node:path";
+import type { SourceFile } from "ts-morph";
 import { ProtocolError } from "../dsl/index.ts";
 import { compile, openProject } from "./compile.ts";
 import type { Compilation } from "./compile.ts";
@@ -14,6 +15,7 @@ import {
 } from "./generated.ts";
 import { errorOf, withFiles } from "./problem.ts";
 import type { SourceProblem } from "./problem.ts";
+import { frozenManifest, skippedFolders } from "./project-files.ts";
 import { ownModules } from "./read/reach.ts";
 import { generatedFolder } from "./read/source.ts";
 import type { SourceChoreography } from "./read/choreography.ts";
@@ -55,16 +57,39 @@ export interface GenerateReport {
  * @throws ProtocolError `InvalidInput` for a file that is not there, holds no choreography, or
  *   cannot be read or written
  */
-export function generate(options: GenerateOptions): GenerateReport {
+export function generate({ files = [], cwd, check = false }: GenerateOptions): GenerateReport {
   try {
-    return generateAll(options);
+    const isNamed = files.length > 0;
+    const paths = existing(isNamed ? files : findChoreographies(resolve(cwd)), cwd);
+    const folders = isNamed ? paths.map(dirname) : foldersUnder(resolve(cwd));
+    const { outcomes, problems, warnings } = generateAll({ paths, folders, isNamed, cwd, check });
+    const named = (path: string) => relative(cwd, path);
+    const refused = problems.map((problem) => errorOf(withFiles(problem, named)));
+    return { ...(warnings.length > 0 && { warnings }), outcomes, refused };
   } catch (error) {
-    throw explainedFileError(error, options.cwd);
+    throw explainedFileError(error, cwd);
   }
 }
 
-function generateAll({ files = [], cwd, check = false }: GenerateOptions): GenerateReport {
-  const paths = existing(files.length === 0 ? findChoreographies(resolve(cwd)) : files, cwd);
+interface Generating {
+  readonly paths: readonly string[];
+  /** Where to remove the scripts of sources that are gone. */
+  readonly folders: readonly string[];
+  /** The user named the paths, so each must hold a choreography. */
+  readonly isNamed: boolean;
+  readonly cwd: string;
+  readonly check: boolean;
+}
+
+export interface Generation {
+  readonly outcomes: readonly GenerateOutcome[];
+  readonly problems: readonly SourceProblem[];
+  readonly warnings: readonly string[];
+  readonly sources: readonly SourceFile[];
+  readonly locals: Compilation["locals"];
+}
+
+export function generateAll({ paths, folders, isNamed, cwd, check }: Generating): Generation {
   const project = openProject();
   // All at once, for every file that is added later makes the compiler begin anew.
   const sources = paths.map((path) =>
@@ -75,7 +100,7 @@ function generateAll({ files = [], cwd, check = false }: GenerateOptions): Gener
   const compiled = [...new Set(sources)].map((source) => {
     const { choreographies, locals, problems } = compile(source, taken);
     const path = source.getFilePath();
-    if (files.length > 0 && choreographies.length === 0 && problems.length === 0) {
+    if (isNamed && choreographies.length === 0 && problems.length === 0) {
       throw noChoreography(relative(cwd, path));
     }
     return { path, choreographies, locals, problems };
@@ -87,7 +112,6 @@ function generateAll({ files = [], cwd, check = false }: GenerateOptions): Gener
   const failed = new Set(
     compiled.flatMap(({ path, problems }) => (problems.length > 0 ? resolve(path, "..") : [])),
   );
-  const folders = files.length === 0 ? foldersUnder(resolve(cwd)) : paths.map(dirname);
   const stale = new Set([
     ...accepted.flatMap(({ path }) => generatedFrom(resolve(path))),
     ...folders.filter((folder) => !failed.has(folder)).flatMap(orphansIn),
@@ -101,14 +125,14 @@ function generateAll({ files = [], cwd, check = false }: GenerateOptions): Gener
     named,
   );
   return {
-    ...(warnings.length > 0 && { warnings }),
     outcomes: [
       ...[...wanted].map(([path, text]) => updateFile(path, text, cwd, check)),
       ...removed,
     ],
-    refused: compiled.flatMap(({ problems }) =>
-      problems.map((problem) => errorOf(withFiles(problem, named))),
-    ),
+    problems: compiled.flatMap(({ problems }) => problems),
+    warnings,
+    sources,
+    locals: accepted.flatMap(({ locals }) => locals),
   };
 }
 
@@ -184,16 +208,6 @@ export function extensionProblem(path: string): Pick<SourceProblem, "what" | "to
     todo: "Name a file that ends in .ts, in lower case (or in .scr, for Scribble)",
   };
 }
-
-/** Marks the folder of a frozen version, which is never regenerated. */
-export const frozenManifest = "aura-frozen.json";
-
-export const skippedFolders: ReadonlySet<string> = new Set([
-  "node_modules",
-  "dist",
-  ".git",
-  generatedFolder,
-]);
 
 /** Every `choreography.ts` below `folder`, and every other file that scripts were generated of. */
 export function findChoreographies(folder: string): readonly string[] {

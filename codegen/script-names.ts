@@ -18,3 +18,8 @@ export const commonJsNames: readonly string[] = ["exports", "module", "require"]
 export function scriptBinding(role: string, taken: readonly string[] = []): string {
   return commonJsNames.includes(role) || taken.includes(role) ? `${role}_script` : role;
 }
+
+/** The file, without its extension, of the protocol for one role alone. No protocol's name has a dot. */
+export function roleProtocolFile(protocol: string, role: string, roles: readonly string[]): string {
+  return `${scriptFile(protocol, role, roles)}.protocol`;
+}

@@ -15,6 +15,8 @@ export type Binding =
       readonly module: string;
       readonly name: string;
       readonly isAbsent: boolean;
+      /** The file, if the module is a generated one. */
+      readonly generated?: string;
     };
 
 /** Shared by the choreographies of one project. */
@@ -66,7 +68,9 @@ export class ModuleGraph {
     const file = this.#load(specifier, from);
     if (typeof file === "string") {
       const isAbsent = this.#cache.resolver.isAbsent(specifier, from.fileName);
-      return [{ kind: "library", module: file, name, isAbsent }];
+      const found = this.#cache.resolver.resolve(specifier, from.fileName);
+      const generated = found.kind === "own" && { generated: found.path };
+      return [{ kind: "library", module: file, name, isAbsent, ...generated }];
     }
     if (!ts.isExternalModule(file) || file.statements.some(isExportEquals)) {
       return [{ kind: "code", declaration: file, name }];

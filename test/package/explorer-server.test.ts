@@ -1,4 +1,4 @@
-/** `aura explore --watch` and `aura check --watch`, as the package brings them, while somebody edits a protocol. */
+/** `--watch` of `aura explore`, `check` and `generate`, as the package brings them, while somebody edits a protocol. */
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { join } from "node:path";
@@ -88,4 +88,17 @@ it("checks again after a change, between the lines that an editor knows", async 
     /^Checking again\npoll\/choreography.ts\(\d+,\d+\): error AURA\d+: .*\n(?:poll.*\n)*Watching for changes$/m,
   );
   expect(await check.stop()).toBe(0);
+});
+
+it("generates again after a change, also in a file of any name and after a refusal", async () => {
+  bench.write("poll/choreography.ts", rightSource.replace("Ask . Answer*", "Ask . Reply*"));
+  const generate = start("generate", "--watch");
+  await generate.says(/^Watching for changes$/m);
+  bench.write("survey/questions.ts", rightSource);
+  await generate.says(/^written survey.generated.poll\.protocol\.ts$/m);
+  bench.write("poll/choreography.ts", rightSource);
+  await generate.says(/^written poll.generated.poll\.protocol\.ts$/m);
+  bench.remove("survey/questions.ts");
+  await generate.says(/^removed survey.generated.poll\.protocol\.ts$/m);
+  expect(await generate.stop()).toBe(0);
 });

@@ -1,0 +1,51 @@
+/** esbuild tells no plugin whether it watches, so it is given the files to watch. */
+import { existsSync } from "node:fs";
+import { relative } from "node:path";
+import type { PartialMessage, PluginBuild } from "esbuild";
+import { LiveScripts } from "./live-scripts.ts";
+import type { Failure } from "./live-scripts.ts";
+import type { PluginOptions } from "./options.ts";
+import { lineAt } from "./sources.ts";
+
+export function esbuildHooks(build: PluginBuild, options: PluginOptions | undefined): void {
+  const { absWorkingDir = process.cwd(), outdir, outfile, platform } = build.initialOptions;
+  const outputs = [outdir, outfile].flatMap((path) => path ?? []);
+  const scripts = new LiveScripts(absWorkingDir, options, outputs);
+  let isWatched = false;
+  build.onStart(() => {
+    // esbuild would miss a file that is saved while the generator runs.
+    const { changes, hasNews } = scripts.refresh();
+    if (hasNews || changes.length > 0) scripts.refresh();
+    isWatched = false;
+    return {
+      errors: scripts.failures.map((failure) => messageOf(failure, scripts.root)),
+      warnings: scripts.warnings.map((text) => ({ text })),
+    };
+  });
+  // Without contents, the result leaves the file to the next loader.
+  build.onLoad({ filter: /./ }, () => {
+    if (isWatched) return undefined;
+    isWatched = true;
+    // JavaScript may be the output of another build that watches this one's.
+    const sources = scripts.sources.filter((path) => /\.[cm]?tsx?$/.test(path));
+    return {
+      watchFiles: [...new Set([...scripts.files, ...sources])],
+      watchDirs: scripts.folders.filter(existsSync),
+    };
+  });
+  const isBrowser = platform === undefined || platform === "browser";
+  if (isBrowser) build.initialOptions.metafile = true;
+  build.onEnd(({ metafile }) => {
+    const leaks = isBrowser ? scripts.leaks(Object.keys(metafile?.inputs ?? {})) : [];
+    // If a source changed before esbuild began to watch it, its new scripts start the next build.
+    scripts.refresh();
+    return { warnings: leaks.map((text) => ({ text })) };
+  });
+}
+
+function messageOf({ message: text, place }: Failure, root: string): PartialMessage {
+  if (place === undefined) return { text };
+  const { file, line, column } = place;
+  const lineText = lineAt(place);
+  return { text, location: { file: relative(root, file), line, column: column - 1, lineText } };
+}

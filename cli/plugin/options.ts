@@ -1,0 +1,13 @@
+/** Options of the plugin for Vite, esbuild and webpack. */
+export interface PluginOptions {
+  /**
+   * The files with choreographies, relative to the bundler's root. Default: every source under the root that exports
+   * one, and those that these sources import scripts from.
+   */
+  readonly files?: readonly string[];
+  /**
+   * Roles whose actions must stay out of browser bundles, as `"ROLE"` or `"PROTOCOL.ROLE"`. They are added to the
+   * roles that the package's sources pass to `serve`.
+   */
+  readonly served?: readonly string[];
+}

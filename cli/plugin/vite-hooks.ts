@@ -1,0 +1,84 @@
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import type { VitePlugin } from "unplugin";
+import { LiveScripts } from "./live-scripts.ts";
+import type { PluginOptions } from "./options.ts";
+import { DevServer, errorOf } from "./vite-dev.ts";
+import { watchScripts } from "./watch.ts";
+
+export function viteHooks(options: PluginOptions | undefined): Partial<VitePlugin> {
+  let scripts: LiveScripts;
+  let logError: (error: unknown) => void;
+  let isSsrBuild = false;
+  let dev: DevServer | undefined;
+  let trigger: RebuildTrigger | undefined;
+  return {
+    configResolved({ root, build, logger }) {
+      scripts = new LiveScripts(root, options, [build.outDir]);
+      logError = (error) => logger.error(`[aura] ${String(error)}`);
+      [isSsrBuild, dev] = [Boolean(build.ssr), undefined];
+    },
+    configureServer(server) {
+      dev = new DevServer(server, scripts);
+    },
+    buildStart() {
+      if (dev !== undefined) return;
+      scripts.refresh();
+      if (this.meta.watchMode)
+        this.addWatchFile((trigger ??= rebuildTrigger(scripts, logError)).file);
+      for (const warning of scripts.warnings) this.warn(warning);
+      if (scripts.failures.length > 0) this.error(errorOf(scripts.failures));
+    },
+    resolveId(id, _importer, how) {
+      // Otherwise the page would run a stale script, or Vite would report only that one is missing.
+      const failures =
+        dev === undefined || Reflect.get(how, "scan") === true ? [] : dev.failuresFor(id);
+      if (failures.length > 0) this.error(errorOf(failures));
+    },
+    transform(_code, id, how) {
+      if (how?.ssr !== true) dev?.loaded(id);
+    },
+    async handleHotUpdate({ file, read }) {
+      return dev?.changed(file, read);
+    },
+    buildEnd() {
+      // Vite 5 has no environments.
+      const isClient =
+        "environment" in this ? this.environment.config.consumer === "client" : !isSsrBuild;
+      if (dev === undefined && isClient)
+        for (const warning of scripts.leaks(this.getModuleIds())) this.warn(warning);
+    },
+    closeWatcher() {
+      trigger?.close();
+      trigger = undefined;
+    },
+  };
+}
+
+interface RebuildTrigger {
+  readonly file: string;
+  close(): void;
+}
+
+/** A plugin cannot ask `vite build --watch` for a build, so it changes a file that Vite watches. */
+function rebuildTrigger(scripts: LiveScripts, failed: (error: unknown) => void): RebuildTrigger {
+  const folder = mkdtempSync(join(tmpdir(), "aura-watch-"));
+  const file = join(folder, "changes");
+  let count = 0;
+  const touch = (): void => writeFileSync(file, String((count += 1)));
+  touch();
+  const stop = watchScripts(scripts, {
+    refreshed: ({ changes, hasNews }) => {
+      if (hasNews || changes.length > 0) touch();
+    },
+    failed,
+  });
+  return {
+    file,
+    close: () => {
+      stop();
+      rmSync(folder, { recursive: true, force: true });
+    },
+  };
+}

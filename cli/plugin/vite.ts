@@ -1,0 +1,11 @@
+/** The plugin for Vite. Its type is structural, so that it fits every version of Vite. */
+import { createVitePlugin } from "unplugin";
+import { factory } from "./factory.ts";
+import type { PluginOptions } from "./options.ts";
+
+export type { PluginOptions } from "./options.ts";
+
+/** Generates scripts on each build and change, and warns if a browser bundle gets a served role's actions. */
+export default function aura(options?: PluginOptions): { name: string }[] {
+  return [createVitePlugin<PluginOptions | undefined>(factory)(options)].flat();
+}

@@ -1,0 +1,45 @@
+import { resolve } from "node:path";
+import type { WebpackCompiler } from "unplugin";
+import { LiveScripts } from "./live-scripts.ts";
+import type { Refreshed } from "./live-scripts.ts";
+import type { PluginOptions } from "./options.ts";
+import { watchScripts } from "./watch.ts";
+
+export function webpackHooks(compiler: WebpackCompiler, options: PluginOptions | undefined): void {
+  const { hooks, context, webpack } = compiler;
+  const { path } = compiler.options.output;
+  const scripts = new LiveScripts(context, options, path === undefined ? [] : [path]);
+  let stop: (() => void) | undefined;
+  /** webpack would take these files from its caches. */
+  const forget = ({ changes }: Refreshed): void => {
+    if (changes.length > 0) compiler.inputFileSystem?.purge?.();
+    for (const change of changes)
+      compiler.fileTimestamps?.delete(resolve(scripts.root, change.path));
+  };
+  hooks.beforeRun.tap("aura", () => forget(scripts.refresh()));
+  hooks.watchRun.tap("aura", () => {
+    forget(scripts.refresh());
+    stop ??= watchScripts(scripts, {
+      refreshed: (result) => {
+        forget(result);
+        // webpack sees changed scripts itself.
+        if (result.hasNews) compiler.watching?.invalidate();
+      },
+      failed: (error) => compiler.getInfrastructureLogger("aura").error(error),
+    });
+  });
+  hooks.watchClose.tap("aura", () => {
+    stop?.();
+    stop = undefined;
+  });
+  hooks.thisCompilation.tap("aura", (compilation) => {
+    const errorOf = (text: string) => new webpack.WebpackError(`aura: ${text}`);
+    compilation.errors.push(...scripts.failures.map(({ message }) => errorOf(message)));
+    compilation.hooks.finishModules.tap("aura", (modules) => {
+      const { web, node } = compiler.options.externalsPresets;
+      const files = [...modules].flatMap((module) => module.nameForCondition() ?? []);
+      const leaks = web === true && node !== true ? scripts.leaks(files) : [];
+      compilation.warnings.push(...[...scripts.warnings, ...leaks].map(errorOf));
+    });
+  });
+}

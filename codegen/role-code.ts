@@ -1,0 +1,79 @@
+/** The author's functions that a role runs, in its own script and in those that it calls. */
+import type { SourceFile, ts } from "ts-morph";
+import { allNodes } from "../dsl/projection/script.ts";
+import { checkChoreography } from "./problem.ts";
+import { isBuiltIn } from "./reach/resolve.ts";
+import { readChoreographies } from "./read/choreography.ts";
+import type { SourceChoreography } from "./read/choreography.ts";
+import { expressionOf } from "./read/source.ts";
+import type { CalleeScripts, ProjectedRole } from "./read/source.ts";
+import { isCode } from "./source-text.ts";
+import { runsOf } from "./write/instructions.ts";
+
+export type Role = ProjectedRole<SourceChoreography>;
+
+/** The fields of an instruction that hold what a role does, or checks. */
+const actionFields: ReadonlySet<string> = new Set(["payload", "decide", "action", "accept"]);
+
+export function sourceFileOf({ global }: SourceChoreography): SourceFile {
+  const source = expressionOf(global.abort)?.getSourceFile();
+  if (source === undefined) throw new TypeError("a choreography was not read from TypeScript");
+  return source;
+}
+
+const callees = new WeakMap<CalleeScripts, readonly Role[]>();
+
+/** The roles of a choreography that `caller` calls. None of a built-in one, whose code is public. */
+function calleeRoles(caller: SourceChoreography, scripts: CalleeScripts): readonly Role[] {
+  if (isBuiltIn(scripts.file)) return [];
+  const known = callees.get(scripts);
+  if (known !== undefined) return known;
+  const file = sourceFileOf(caller).getProject().getSourceFileOrThrow(scripts.file);
+  const callee = readChoreographies(file, []).find(({ global }) => global.name === scripts.name);
+  const roles = callee === undefined ? [] : checkChoreography(callee).locals;
+  callees.set(scripts, roles);
+  return roles;
+}
+
+/** `role`, and the roles that it plays in nested choreographies, at any depth. */
+function rolesWithin(role: Role): readonly Role[] {
+  const found = new Map([[keyOf(role), role]]);
+  for (const { choreography, body } of found.values()) {
+    for (const { scripts, role: played } of runsOf(body)) {
+      const inner = calleeRoles(choreography, scripts).find((each) => each.role === played);
+      if (inner !== undefined && !found.has(keyOf(inner))) found.set(keyOf(inner), inner);
+    }
+  }
+  return [...found.values()];
+}
+
+function keyOf({ choreography: { file, global }, role }: Role): string {
+  return `${file}#${global.name}.${role}`;
+}
+
+/** An action or a check that stands in a choreography. */
+export interface InlineAction {
+  readonly node: ts.Node;
+  /** The role whose script holds it. */
+  readonly owner: Role;
+}
+
+function actionsOf(role: Role): readonly InlineAction[] {
+  return rolesWithin(role).flatMap((owner) =>
+    allNodes(owner.body)
+      .flatMap((node) => Object.entries<unknown>({ ...node }))
+      .flatMap(([field, value]) =>
+        actionFields.has(field) && isCode(value) ? (expressionOf(value) ?? []) : [],
+      )
+      .map(({ compilerNode }) => ({ node: compilerNode, owner })),
+  );
+}
+
+/** The inline actions that `roles` run, and none of `others` does. */
+export function actionsOnlyOf(
+  roles: readonly Role[],
+  others: readonly Role[],
+): readonly InlineAction[] {
+  const shared = new Set(others.flatMap(actionsOf).map(({ node }) => node));
+  return roles.flatMap(actionsOf).filter(({ node }) => !shared.has(node));
+}

@@ -1,0 +1,77 @@
+import { describe, expect, it } from "vitest";
+import { bundlers } from "./bundlers.ts";
+import { deal, schemas, server, shop, stepLine } from "./shop.ts";
+
+const refusal = new RegExp(String.raw`src/terms\.ts:${stepLine}:\d+: .*'nobody'.*\(AURA\d{4}\)`);
+const digestIn = (code = "") => /[0-9a-f]{64}/.exec(code)?.[0];
+
+describe.each(bundlers)("a build with $name", (bundler) => {
+  it("generates the scripts of a choreography in a file of any name", async () => {
+    const built = await bundler.build(shop());
+    expect(built).toMatchObject({ errors: "", warnings: [] });
+    expect(built.code).toContain('"20s"');
+  });
+
+  it("fails with the rule and the place of a refusal, though scripts exist", async () => {
+    const project = shop();
+    await bundler.build(project);
+    project.write("src/terms.ts", deal({ to: "nobody" }));
+    expect((await bundler.build(project)).errors).toMatch(refusal);
+  });
+
+  it("reads only the named files, if there are any", async () => {
+    const project = shop({ "src/draft.ts": deal({ name: "draft", to: "nobody" }) });
+    expect((await bundler.build(project, { files: ["src/terms.ts"] })).errors).toBe("");
+    const { errors } = await bundler.build(project, { files: ["src/gone.ts"] });
+    expect(errors).toContain("there is no file src/gone.ts");
+  });
+
+  it("shows the generator's warnings", async () => {
+    const text = 'import type { X } from "x";\nimport { cents } from "./absent.ts";';
+    const project = shop({
+      "src/other/schemas.ts": `${text}\nexport const Cents = cents;`,
+      "src/other/pricing.ts": "export const floor = 1;",
+      "src/other/terms.ts": deal(),
+    });
+    expect((await bundler.build(project)).warnings).toEqual([expect.stringContaining("AURA1809")]);
+  });
+
+  it("warns if a browser gets a served role's actions, and not if Node does", async () => {
+    const project = shop({ "src/server.ts": server });
+    expect((await bundler.build(project)).warnings).toEqual([
+      expect.stringMatching(/gets src\/generated\/deal\.shop\.ts, which holds actions of 'shop'/),
+    ]);
+    expect((await bundler.build(project, { forNode: true })).warnings).toEqual([]);
+  });
+});
+
+describe.each(bundlers)("$name in watch mode", (bundler) => {
+  it("follows the choreography, its imports, its refusal and its repair", async () => {
+    const project = shop();
+    const builds = await bundler.watch(project);
+    await expect.poll(() => builds.at(-1)?.code).toContain('"20s"');
+    project.write("src/terms.ts", deal({ within: "21s" }));
+    await expect.poll(() => builds.at(-1)?.code).toContain('"21s"');
+    const digest = digestIn(builds.at(-1)?.code);
+    project.write("src/schemas.ts", schemas("pence"));
+    await expect.poll(() => digestIn(builds.at(-1)?.code) ?? digest).not.toBe(digest);
+    project.write("src/terms.ts", deal({ to: "nobody" }));
+    await expect.poll(() => builds.at(-1)?.errors).toMatch(refusal);
+    project.write("src/terms.ts", deal({ within: "22s" }));
+    await expect.poll(() => builds.at(-1)?.code).toContain('"22s"');
+    // Five changes. A bundler may build once more for the scripts that a build wrote.
+    expect(builds.length).toBeLessThanOrEqual(11);
+  });
+
+  it("starts with a refusal, and follows new and deleted choreographies", async () => {
+    const project = shop({ "src/terms.ts": deal({ to: "nobody" }) });
+    const builds = await bundler.watch(project);
+    await expect.poll(() => builds.at(-1)?.errors).toMatch(refusal);
+    project.write("src/terms.ts", deal());
+    await expect.poll(() => builds.at(-1)?.code).toContain('"20s"');
+    project.write("src/new/offer.ts", deal({ name: "offer" }).replaceAll('"./', '"../'));
+    await expect.poll(() => project.list("src/new/generated")).toContain("offer.protocol.ts");
+    project.remove("src/new/offer.ts");
+    await expect.poll(() => project.list("src/new/generated")).toEqual([]);
+  });
+});
