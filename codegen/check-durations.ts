@@ -16,15 +16,17 @@ const INTENDED = /\/\*[^]*?@epochs\b/;
 
 /** @param named shortens a file's path */
 export function durationWarnings(
-  { global, places, file }: SourceChoreography,
+  { global, places, file, sessionPlace }: SourceChoreography,
   named: (path: string) => string,
 ): readonly string[] {
   const source = expressionOf(global.abort)?.getSourceFile();
   if (source === undefined || isBuiltIn(file)) return [];
-  return allSteps(global.steps).flatMap((step) => {
+  const spans = allSteps(global.steps).flatMap((step) => {
     if (step.verb !== "wait" && step.verb !== "abort" && !isEventStep(step)) return [];
-    const name = step.verb === "wait" ? "epochs" : "within";
-    const value = optionAt(source.getProject(), places.get(step), name);
+    return { name: step.verb === "wait" ? "epochs" : "within", place: places.get(step) };
+  });
+  return [{ name: "within", place: sessionPlace }, ...spans].flatMap(({ name, place }) => {
+    const value = optionAt(source.getProject(), place, name);
     if (value === undefined || INTENDED.test(value.parent.getFullText())) return [];
     const literals: number[] = [];
     const epochs = numberIn(value, graphOf(source), [], literals);
@@ -59,7 +61,7 @@ function inWords(seconds: number): string {
   return `about ${Math.round(seconds / 60)} minutes`;
 }
 
-/** The value of an option of the step whose label is at `place`. */
+/** The value of an option of the step, or the head, in whose arguments `place` is. */
 function optionAt(
   project: Project,
   place: SourceLocation | undefined,
@@ -77,7 +79,8 @@ function optionAt(
     ?.getArguments()
     .at(-1)
     ?.asKind(SyntaxKind.ObjectLiteralExpression);
-  return options && new Options(options).value(name).compilerNode;
+  const read = options && new Options(options);
+  return read?.has(name) === true ? read.value(name).compilerNode : undefined;
 }
 
 /**

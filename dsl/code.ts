@@ -20,7 +20,16 @@ export function eventName(event: unknown): string | undefined {
 /** Whether two pieces of code are one event. */
 export function sameEvent(a: unknown, b: unknown): boolean {
   const name = eventName(a);
-  return a === b || (name !== undefined && name === eventName(b));
+  return (
+    a === b ||
+    (name !== undefined && name === eventName(b) && impliedSchema(a) === impliedSchema(b))
+  );
+}
+
+/** The schema of an event that its step implies: two branches can give one label two schemas. */
+function impliedSchema(event: unknown): string | undefined {
+  if (typeof event !== "object" || event === null || !("implied" in event)) return undefined;
+  return textOf(event.implied)?.replaceAll(/,?\s*([)\]}])|\s+/g, "$1");
 }
 
 /** The number that is written, if it is one. A duration counts in epochs of one second. */

@@ -55,6 +55,20 @@ interface Marks {
   readonly threshold: ByGroup;
 }
 
+/** The event of a step that has a `schema`, or an empty message: it is named after the step. */
+export interface StepEvent<Name extends string, Payload, Input> extends EventType<
+  Name,
+  Payload,
+  Input
+> {
+  readonly "~step"?: true;
+}
+
+/** Type level: the event of a step that has neither `event` nor `schema`. */
+export interface EmptyMessage {
+  readonly "~empty"?: true;
+}
+
 /** Any event type. */
 export type AnyEvent = EventType<string, unknown>;
 
@@ -88,6 +102,11 @@ export const accountEvents: ReadonlySet<string> = new Set([
   "OfferSealingKey",
 ]);
 
+/** Whether a choreography can declare an event of this name. */
+export function isEventName(name: string): boolean {
+  return !accountEvents.has(name) && /^[A-Za-z][A-Za-z0-9_.-]{0,63}$/.test(name);
+}
+
 /**
  * Declares a message type.
  *
@@ -113,7 +132,7 @@ export function event(
   authorization: Authorization,
 ): AnyEvent {
   const isOfAccount = accountEvents.has(name);
-  if (isOfAccount || !/^[A-Za-z][A-Za-z0-9_.-]{0,63}$/.test(name)) {
+  if (!isEventName(name)) {
     throw new ProtocolError({
       code: "InvalidDeclaration",
       what: `'${name}' ${isOfAccount ? "is reserved for account events" : "is not a valid event name"}`,

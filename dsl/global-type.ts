@@ -21,6 +21,14 @@ export interface Snoc<Init, Last> {
   readonly last: Last;
 }
 
+/**
+ * A list of steps with what the types of passed actions need of its last one: the options that it was given, or its
+ * callee. That is kept beside the step, because projection compares the steps of branches.
+ */
+export interface StepAfter<Init, Last, Beside> extends Snoc<Init, Last> {
+  readonly beside: Beside;
+}
+
 /** The empty list; not an object, so that the compiler sees at once that no other list is one. */
 export type Nil = "nil";
 
@@ -50,6 +58,8 @@ export interface HeadType {
   readonly amount: AnyAmount;
   /** The option of every step that others wait for. */
   readonly span: unknown;
+  /** What the options of a step meet of its needs. */
+  readonly supplies: Supplied<string>;
   /** What every action is given beside facts; `common` is what is the same on every device. */
   readonly own: unknown;
   readonly common: unknown;
@@ -59,6 +69,7 @@ export interface HeadType {
 interface Writers<Ones, Families> {
   readonly by: Ones;
   readonly event: Ones;
+  readonly schema: Ones;
   readonly payload: Ones;
   readonly accept: Ones;
   readonly within: Ones;
@@ -70,6 +81,23 @@ interface Writers<Ones, Families> {
   readonly pins: Ones;
 }
 
+/** The needs that each option of a step meets. Every step has `by`, so that stands for the head's `Defaults` too. */
+interface Supplied<Defaults> {
+  readonly by: "by" | Defaults;
+  readonly to: "to";
+  readonly atLeast: "atLeast";
+  readonly within: "within";
+  readonly onTimeout: "onTimeout";
+  readonly event: never;
+  readonly schema: never;
+  readonly payload: never;
+  readonly accept: never;
+  readonly only: never;
+  readonly once: never;
+  readonly pins: never;
+  readonly sealed: never;
+}
+
 export interface Head<
   Name extends string,
   Ones extends string,
@@ -78,6 +106,7 @@ export interface Head<
   Device,
   Abort extends AbortEvent,
   Input = unknown,
+  Defaults extends string = never,
 > extends HeadType {
   readonly name: Name;
   readonly ones: Ones;
@@ -93,10 +122,11 @@ export interface Head<
   readonly span: {
     /**
      * How long receivers wait after reaching this step: a duration such as `"30s"`, or a number of epochs. The name of
-     * a numeric parameter or a function of the parameters also gives epochs.
+     * a numeric parameter or a function of the parameters also gives epochs. Defaults to the head's `within`.
      */
-    readonly within: number | Duration | NumberParam<Params> | AmountFunction<Params>;
+    readonly within?: number | Duration | NumberParam<Params> | AmountFunction<Params>;
   };
+  readonly supplies: Supplied<Defaults>;
   readonly own: ActionContext<Params, Device, Participants<Ones, Families>>;
   readonly common: CommonContext<Params, Participants<Ones, Families>>;
   readonly abort: Abort;
@@ -114,6 +144,7 @@ export interface HeadInTurn<H extends HeadType, Turn> extends HeadType {
   readonly writers: H["writers"];
   readonly amount: H["amount"];
   readonly span: H["span"];
+  readonly supplies: H["supplies"];
   readonly own: H["own"] & Turn;
   readonly common: H["common"] & Turn;
   readonly abort: H["abort"];
@@ -167,13 +198,16 @@ export type Fact<Audience extends string, L extends string, T> = {
  * Facts of parts, as they are known inside: a script's actions are given them without the doubt
  * whether their branch was taken.
  */
-export interface FactsInside<Facts> {
+export interface FactsInside<Facts, Part extends string = never> {
   readonly "~inner": Facts;
+  /** The same by part, for passed actions: a loop by its label, a branch or a block by its step's label and its own. */
+  readonly "~facts": Known<Part, Facts>;
 }
 
 /** What the actions of recursions are given of the turn before. */
-export interface TurnInside<Turn> {
+export interface TurnInside<Turn, Loop extends string = never> {
   readonly "~turn": Turn;
+  readonly "~turns": Known<Loop, Turn>;
 }
 
 /** What is declared around a part: its steps may look for those events. */

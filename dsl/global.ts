@@ -16,6 +16,8 @@ interface Communication<Code> {
   readonly by: string;
   readonly event: Code;
   readonly within: AmountCode<Code>;
+  /** `within` is the head's, and counts from when the author can act. */
+  readonly isHeadWithin?: true;
   /** Whether a wait that reaches its deadline goes on without the event. */
   readonly onTimeout?: "absent";
   readonly accept?: Code;
@@ -180,6 +182,7 @@ export interface Abort<Code> {
   /** A sentence without its full stop; it is on the ledger, so it holds no secret. */
   readonly reason: string;
   readonly within: AmountCode<Code>;
+  readonly isHeadWithin?: true;
 }
 
 export type GlobalStep<Code> =

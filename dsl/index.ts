@@ -18,6 +18,7 @@ export type {
   Judged,
   PayloadOf,
   RandomBytes,
+  RoleActions,
   Verdict,
   View,
 } from "./types.ts";
@@ -26,6 +27,7 @@ export type {
 export type { LocalScript, Project } from "./types.ts";
 
 // What generated files are written with, and judged by.
+export { passedAction } from "./contract.ts";
 export { Pinned } from "./pinned.ts";
 export type { ActionsOf, ChangeIn, ProtocolOf, ScriptOf, Unchanged } from "./types.ts";
 

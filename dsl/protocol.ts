@@ -5,10 +5,18 @@
 import type { Collected } from "./action.ts";
 import type { AnyEvent, PayloadOf, PayloadSchema } from "./event.ts";
 import type { ChoreographyType } from "./global-type.ts";
+import type { ActionsIn } from "./projection/actions-type.ts";
 import type { Script, ScriptIn } from "./projection/script.ts";
 import type { Participants } from "./role.ts";
 
-export interface Protocol<Params, Who extends Participants, Device, Result, Input = unknown> {
+export interface Protocol<
+  Params,
+  Who extends Participants,
+  Device,
+  Result,
+  Input = unknown,
+  Actions = unknown,
+> {
   readonly name: string;
   /** Digest of the choreography, hex: devices with different ones do not share a session. */
   readonly digest: string;
@@ -17,7 +25,7 @@ export interface Protocol<Params, Who extends Participants, Device, Result, Inpu
   /** By it each device checks the parameters of a session; absent where the choreography has their type alone. */
   readonly params?: PayloadSchema<Params>;
   /** Earlier versions whose sessions this one also serves; set by `withVersions`. */
-  readonly earlier?: readonly Protocol<Params, Who, Device, Result>[];
+  readonly earlier?: readonly Protocol<Params, Who, Device, Result, unknown, Actions>[];
   /** Type level: what a session is about, who takes part, what a device brings, and what comes of it. */
   readonly "~types"?: {
     readonly params: Params;
@@ -25,6 +33,7 @@ export interface Protocol<Params, Who extends Participants, Device, Result, Inpu
     readonly device: Device;
     readonly result: Result;
     readonly input?: Input;
+    readonly actions?: Actions;
   };
 }
 
@@ -35,16 +44,74 @@ export type GivenParams<Params, Input> = unknown extends Input ? Params : Input;
  * The type of the protocol that `aura generate` writes for choreography `G`. Pass a protocol to `start`, `handle`,
  * `serve` or `connect`.
  */
-export type ProtocolOf<G> =
+export type ProtocolOf<G, Uncounted extends string = never> = ProtocolWith<
+  G,
+  ActionsIn<G, Uncounted>
+>;
+
+type ProtocolWith<G, Actions> =
   G extends ChoreographyType<infer H, unknown, unknown, infer Declared, infer Result>
     ? Protocol<
         H["params"],
         WhoPlays<H["common"]>,
         Brought<H["own"]>,
         ValueUnder<Declared, Result>,
-        H["input"]
-      > & { readonly scripts: { readonly [Role in H["roles"]]: ScriptIn<H["name"], Role> } }
+        H["input"],
+        Actions
+      > & {
+        readonly scripts: {
+          readonly [Role in H["roles"]]: ScriptIn<H["name"], Role> &
+            (unknown extends Actions ? unknown : OfContract<Actions>);
+        };
+      }
     : never;
+
+/** Type level: marks the scripts of a contract, so that a trial, which has only those, knows its actions. */
+export interface OfContract<Actions> {
+  readonly "~actions"?: Actions;
+}
+
+/**
+ * The actions that `Role` passes for the contract `P`, to write them in a file of their own. `P` is the type of the
+ * generated protocol.
+ *
+ * @example
+ * `export const shop = (db: Database): RoleActions<typeof checkout, "shop"> => ({ … })`
+ */
+export type RoleActions<
+  P extends { readonly name: string; readonly digest: string },
+  Role extends keyof PassedTo<P>,
+> = NonNullable<PassedTo<P>[Role]>;
+
+type PassedTo<P> = P extends { readonly "~types"?: { readonly actions?: infer Actions } }
+  ? Actions
+  : unknown;
+
+/** The option `actions` for all roles that pass any. */
+export type Passing<Actions> = unknown extends Actions
+  ? { readonly actions?: undefined }
+  : object extends Actions
+    ? Partial<WithActions<Actions>>
+    : WithActions<Actions>;
+
+interface WithActions<Actions> {
+  /** By role and by label, the functions that the contract leaves out. */
+  readonly actions: Actions;
+}
+
+/** The option `actions` for some roles. It is required unless a role needs none. */
+export type PassingSome<Actions> = unknown extends Actions
+  ? { readonly actions?: undefined }
+  : true extends {
+        [R in keyof Actions]-?: object extends Pick<Actions, R> ? true : false;
+      }[keyof Actions]
+    ? Partial<WithActions<Partial<Actions>>>
+    : WithActions<Partial<Actions>>;
+
+/** The actions of the roles `Role` alone. */
+export type OfRoles<Actions, Role> = unknown extends Actions
+  ? unknown
+  : Pick<Actions, Role & keyof Actions>;
 
 type WhoPlays<Context> = Context extends { readonly participants: infer Who extends Participants }
   ? Who

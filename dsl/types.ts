@@ -20,6 +20,7 @@ export type * from "./chain/halted.ts";
 export type * from "./chain/locks.ts";
 export type * from "./chain/parts.ts";
 export type * from "./protocol.ts";
+export type * from "./projection/actions-type.ts";
 export type { ActionsOf, ChangeIn, ScriptOf, Unchanged } from "./projection/current-type.ts";
 export type { Project } from "./projection/project-type.ts";
 export type * from "./projection/script.ts";

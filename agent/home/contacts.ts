@@ -132,10 +132,10 @@ export class Contacts {
     );
   }
 
-  start<Params, Who extends Participants, Inputs, Result>(
-    protocol: Protocol<Params, Who, Inputs, Result>,
+  start<Params, Who extends Participants, Inputs, Result, Actions = unknown>(
+    protocol: Protocol<Params, Who, Inputs, Result, unknown, Actions>,
     opening: Opening,
-    joining: Joining<Inputs, Result>,
+    joining: Joining<Inputs, Result, unknown, Actions>,
   ): Promise<SessionRun<Result>>;
   // The opening was made from typed params and participants.
   async start(
@@ -162,12 +162,12 @@ export class Contacts {
   }
 
   /** Calls `answer` for each session of the protocol that waits for this device, until `stop` fires. */
-  listen<Params, Who extends Participants, Inputs, Result>(
-    protocol: Protocol<Params, Who, Inputs, Result>,
+  listen<Params, Who extends Participants, Inputs, Result, Actions = unknown>(
+    protocol: Protocol<Params, Who, Inputs, Result, unknown, Actions>,
     stop: AbortSignal,
     answer: (
       agent: DeviceAgent,
-      invitation: Invitation<Params, Who, Inputs, Result> & FromContact,
+      invitation: Invitation<Params, Who, Inputs, Result, Actions> & FromContact,
       signal: AbortSignal,
       onJoined: () => void,
     ) => Promise<void>,

@@ -25,8 +25,8 @@ import type { Player, Players } from "./players.ts";
 import type { Starts } from "./starts.ts";
 
 /** The options of `DeviceAgent.join`, or the reason for declining, which all members can read. */
-export type HandlerAnswer<Inputs, Result> =
-  | (Joining<Inputs, Result, FromContact> & {
+export type HandlerAnswer<Inputs, Result, Actions = unknown> =
+  | (Joining<Inputs, Result, FromContact, Actions> & {
       /** Receives the run. Without it, a failure of the session goes to `onError`. */
       readonly onRun?: (run: SessionRun<Result>) => Awaitable<void>;
       readonly decline?: undefined;
@@ -40,14 +40,14 @@ export type HandlerAnswer<Inputs, Result> =
  * Decides whether this device joins a session, and with which inputs: see `Home.handle`. `asking.signal` fires when the
  * answer is no longer needed.
  */
-export type Handler<Params, Who extends Participants, Inputs, Result> = (
-  invitation: Invitation<Params, Who, Inputs, Result> &
+export type Handler<Params, Who extends Participants, Inputs, Result, Actions = unknown> = (
+  invitation: Invitation<Params, Who, Inputs, Result, Actions> &
     FromContact & {
       /** Who plays each role. The starter chose them, so check every role that you rely on. */
       readonly players: Players<Who>;
     },
   asking: Asking,
-) => Awaitable<HandlerAnswer<Inputs, Result>>;
+) => Awaitable<HandlerAnswer<Inputs, Result, Actions>>;
 
 export class Handlers {
   readonly #open: OpenDevice;
@@ -61,9 +61,9 @@ export class Handlers {
     this.#open = open;
   }
 
-  add<Params, Who extends Participants, Inputs, Result>(
-    protocol: Protocol<Params, Who, Inputs, Result>,
-    handler: Handler<Params, Who, Inputs, Result>,
+  add<Params, Who extends Participants, Inputs, Result, Actions = unknown>(
+    protocol: Protocol<Params, Who, Inputs, Result, unknown, Actions>,
+    handler: Handler<Params, Who, Inputs, Result, Actions>,
   ): () => void {
     const open = this.#open;
     open.requireOpen();
@@ -111,10 +111,10 @@ export class Handlers {
     return isClosed || catchUp !== undefined ? undefined : account.agent;
   }
 
-  async #answer<Params, Who extends Participants, Inputs, Result>(
+  async #answer<Params, Who extends Participants, Inputs, Result, Actions = unknown>(
     agent: DeviceAgent,
-    invitation: Invitation<Params, Who, Inputs, Result> & FromContact,
-    handler: Handler<Params, Who, Inputs, Result>,
+    invitation: Invitation<Params, Who, Inputs, Result, Actions> & FromContact,
+    handler: Handler<Params, Who, Inputs, Result, Actions>,
     stopped: AbortSignal,
     onJoined?: () => void,
   ): Promise<void> {
@@ -143,13 +143,18 @@ export class Handlers {
         throw this.#open.error(
           "InvalidInput",
           `the handler of ${session.protocol} returned no object`,
-          "Return { inputs } or {} to join, or { decline: reason }",
+          "Return { actions }, { inputs } or {} to join, or { decline: reason }",
         );
       if (answer.decline !== undefined) return agent.decline(invitation, answer.decline);
+      // The starter chose the roles. One that needs no action is played only if the answer lists it, or lists none.
+      const listed = Object.keys(answer.actions ?? {});
+      const unlisted = invitation.roles.find((role) => !listed.includes(role));
+      if (listed.length > 0 && unlisted !== undefined && resumed !== true)
+        return agent.decline(invitation, `it has no actions for the role ${unlisted}`);
       const { onOrphan = this.#open.options.onOrphan } = answer;
       run = agent.join(
         invitation,
-        withContact<Inputs, Result>({ ...answer, onOrphan }, invitation),
+        withContact<Inputs, Result, Actions>({ ...answer, onOrphan }, invitation),
       );
       onJoined?.();
       await (answer.onRun === undefined ? run.result : answer.onRun(run));
@@ -165,10 +170,10 @@ export class Handlers {
   }
 }
 
-function withContact<Inputs, Result>(
-  joining: Joining<Inputs, Result, FromContact>,
+function withContact<Inputs, Result, Actions>(
+  joining: Joining<Inputs, Result, FromContact, Actions>,
   { contact, contacts }: FromContact,
-): Joining<Inputs, Result> {
+): Joining<Inputs, Result, unknown, Actions> {
   const { onOrphan } = joining;
   if (onOrphan === undefined) return joining;
   const about = present({ contact, contacts });

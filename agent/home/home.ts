@@ -179,9 +179,9 @@ export class Home {
    * After a restart, the protocol's handler resumes it. If `result` rejects with `Storage`, nothing was done, unless the
    * reason is `MayHaveStarted`.
    */
-  start<Params, Who extends Participants, Inputs, Result, Input = unknown>(
-    protocol: Protocol<Params, Who, Inputs, Result, Input>,
-    starting: NoInfer<Starting<GivenParams<Params, Input>, Who, Inputs, Result>>,
+  start<Params, Who extends Participants, Inputs, Result, Input = unknown, Actions = unknown>(
+    protocol: Protocol<Params, Who, Inputs, Result, Input, Actions>,
+    starting: NoInfer<Starting<GivenParams<Params, Input>, Who, Inputs, Result, Actions>>,
   ): SessionRun<Result> {
     this.#open.requireOpen();
     this.#open.requireWritable();
@@ -190,7 +190,7 @@ export class Home {
     this.#open.beforeNextAppend = this.#starts.requireSpace;
     try {
       const { onOrphan = this.#open.options.onOrphan } = starting;
-      const run = agent.start<Params, Who, Inputs, Result, Input>(protocol, {
+      const run = agent.start<Params, Who, Inputs, Result, Input, Actions>(protocol, {
         ...starting,
         onOrphan,
       });
@@ -204,9 +204,9 @@ export class Home {
    * Calls the handler for each session of the protocol that waits for this device, including those that a restart
    * interrupted. Returns a function that removes the handler.
    */
-  handle<Params, Who extends Participants, Inputs, Result>(
-    protocol: Protocol<Params, Who, Inputs, Result>,
-    handler: NoInfer<Handler<Params, Who, Inputs, Result>>,
+  handle<Params, Who extends Participants, Inputs, Result, Actions = unknown>(
+    protocol: Protocol<Params, Who, Inputs, Result, unknown, Actions>,
+    handler: NoInfer<Handler<Params, Who, Inputs, Result, Actions>>,
   ): () => void {
     return this.#handlers.add(protocol, handler);
   }

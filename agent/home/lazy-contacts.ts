@@ -2,6 +2,7 @@
 import type { GivenParams, Protocol } from "../../dsl/protocol.ts";
 import type { Participants } from "../../dsl/role.ts";
 import type { SessionRun, Starting } from "../../runtime/index.ts";
+import { requireActions } from "../../runtime/session/open/passed-actions.ts";
 import type { Contacts } from "./contacts.ts";
 import { INBOXES_RECORD } from "../parties/contacts/identity.ts";
 import { openWithContacts, pendingRun } from "../parties/contacts/opening.ts";
@@ -38,14 +39,15 @@ export class LazyContacts {
     return (this.loaded = contacts);
   }
 
-  start<Params, Who extends Participants, Inputs, Result, Input>(
-    protocol: Protocol<Params, Who, Inputs, Result, Input>,
-    starting: Starting<GivenParams<Params, Input>, Who, Inputs, Result>,
+  start<Params, Who extends Participants, Inputs, Result, Input, Actions>(
+    protocol: Protocol<Params, Who, Inputs, Result, Input, Actions>,
+    starting: Starting<GivenParams<Params, Input>, Who, Inputs, Result, Actions>,
   ): SessionRun<Result> {
     const opening = openWithContacts(protocol, starting, this.#open.device, this.#open.time);
+    requireActions(protocol, opening.session.participants, this.#open.device.id, starting.actions);
     return pendingRun(opening.session, async (cancelled) => {
       const signal = AbortSignal.any([cancelled, starting.signal ?? cancelled]);
-      return (await this.load()).start<Params, Who, Inputs, Result>(protocol, opening, {
+      return (await this.load()).start<Params, Who, Inputs, Result, Actions>(protocol, opening, {
         ...starting,
         signal,
       });

@@ -2,6 +2,8 @@
 import { posix } from "node:path";
 import { Node, ts } from "ts-morph";
 import type { ArrowFunction, FunctionDeclaration, FunctionExpression } from "ts-morph";
+import { allSteps } from "../../dsl/global.ts";
+import { impliedEvents } from "../read/contract.ts";
 import type { GlobalType } from "../../dsl/global.ts";
 import { isBuiltIn } from "../reach/resolve.ts";
 import type { SourceChoreography } from "../read/choreography.ts";
@@ -33,10 +35,19 @@ const carried = new WeakMap<SourceChoreography, Carried>();
  * so it returns if the complete build has the earlier digest.
  */
 export function carriedLegacyDigest(choreography: SourceChoreography): Carried {
-  if (isBuiltIn(choreography.file)) return { legacy: undefined };
+  if (isBuiltIn(choreography.file) || isAfterFormat1(choreography.global))
+    return { legacy: undefined };
   const next = carried.get(choreography) ?? nextCarried(choreography);
   carried.set(choreography, next);
   return next;
+}
+
+/** Whether it uses what format 1 had no words for, so that no session of that format can be its own. */
+function isAfterFormat1(global: GlobalType<SourceCode>): boolean {
+  return (
+    impliedEvents(global).length > 0 ||
+    allSteps(global.steps).some((step) => "isHeadWithin" in step)
+  );
 }
 
 function nextCarried(choreography: SourceChoreography): Carried {

@@ -94,7 +94,7 @@ function structureOfStep(step: GlobalStep<SourceCode>, code: CodeForms): Tree {
         code.action(step.params),
       ];
     case "abort":
-      return [step.verb, step.by, code.option(step.within)];
+      return [step.verb, step.by, code.option(step.within), ...(step.isHeadWithin ? ["head"] : [])];
   }
 }
 
@@ -125,6 +125,7 @@ function marksOf(step: EventStep<SourceCode>, code: CodeForms): readonly Tree[] 
   const { sealed, only, pins } = { sealed: undefined, only: undefined, pins: undefined, ...step };
   return [
     ...(sealed ? ["sealed"] : []),
+    ...(step.isHeadWithin ? ["head"] : []),
     ...(step.onTimeout ? [step.onTimeout] : []),
     ...(only ? ["only", code.option(only)] : []),
     ...(pins === undefined ? [] : ["pins", pins]),

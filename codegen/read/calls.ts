@@ -181,18 +181,18 @@ function nameOfKey(key: PropertyName): string {
 }
 
 /** The options of a step: its second argument. It has all that its verb needs, and no others. */
-export function stepOptions(call: CallExpression): Options {
-  return optionsOf(verbOf(call), argument(call, 1));
+export function stepOptions(call: CallExpression, hasHeadWithin = false): Options {
+  return optionsOf(verbOf(call), argument(call, 1), hasHeadWithin);
 }
 
 /** The options of `verb`, written as `literal`. */
-export function optionsOf(verb: string, literal: Expression): Options {
+export function optionsOf(verb: string, literal: Expression, hasHeadWithin: boolean): Options {
   const options = new Options(literal);
   const fault = optionFault(verb, options.names);
   if (fault !== undefined) {
     throw refuse(options.key(fault.option), fault.what, fault.todo, "AURA1020");
   }
-  const missing = missingOption(verb, options.names);
+  const missing = missingOption(verb, [...options.names, ...(hasHeadWithin ? ["within"] : [])]);
   if (missing === undefined) return options;
   const { what, todo } = lacking(verb);
   const rule = missing === "within" || missing === "epochs" ? "AURA1601" : "AURA1020";

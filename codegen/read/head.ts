@@ -4,6 +4,8 @@ import type { CallExpression } from "ts-morph";
 import type { SourceLocation } from "../../dsl/errors.ts";
 import type { GlobalType } from "../../dsl/global.ts";
 import { Options, argument, labelOf } from "./calls.ts";
+import { abortEvent } from "./contract.ts";
+import type { Defaults } from "./contract.ts";
 import type { Language } from "./modules.ts";
 import { placeOfNode, refuse } from "./source.ts";
 import type { SourceCode } from "./source.ts";
@@ -15,14 +17,18 @@ export interface SourceHead {
   readonly params?: SourceCode;
 }
 
-export function readHead(opening: CallExpression, language: Language): SourceHead {
+export function readHead(
+  opening: CallExpression,
+  language: Language,
+  defaults: Defaults,
+): SourceHead {
   const options = new Options(argument(opening, 1));
   return {
     global: {
       name: nameOf(opening),
       roles: readRoles(options, language),
       session: options.text("session"),
-      abort: options.code("abort"),
+      abort: options.has("abort") ? options.code("abort") : abortEvent(opening, defaults),
     },
     sessionPlace: placeOfNode(options.value("session")),
     ...readParams(options, language),
@@ -35,6 +41,13 @@ function readParams(options: Options, language: Language): Pick<SourceHead, "par
   const isType = Node.isCallExpression(value) && language.nameOf(value.getExpression()) === "type";
   const isSchema = value !== undefined && !isType && !Node.isObjectLiteralExpression(value);
   return isSchema ? { params: options.code("params") } : {};
+}
+
+/** What the steps of the chain from `opening` take from its head. */
+export function headDefaults(opening: CallExpression, language: Language): Defaults {
+  const options = new Options(argument(opening, 1));
+  const within = options.has("within") ? options.amount("within") : undefined;
+  return { protocol: nameOf(opening), language, within };
 }
 
 /** The protocol's name, which becomes part of its scripts' file names. */

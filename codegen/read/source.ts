@@ -29,6 +29,13 @@ export interface SourceCode {
   readonly place: SourceLocation;
   /** Of a nested choreography: where its local scripts are. */
   readonly scripts?: CalleeScripts;
+  /** Of an event that the choreography implies: its schema, and its key and name in the file of events. */
+  readonly implied?: Pick<SourceCode, "text" | "names"> & {
+    readonly key: string;
+    readonly name: string;
+  };
+  /** Marks a function that the role passes at run time. */
+  readonly isPassed?: true;
 }
 
 /** Folder, beside a choreography, that holds its local scripts. */
@@ -113,6 +120,12 @@ export function readCode(expression: Expression): SourceCode {
 }
 
 const expressions = new WeakMap<SourceCode, Expression>();
+
+/** `code`, which the author did not write, as the code for `expression`. */
+export function standingFor(expression: Expression, code: SourceCode): SourceCode {
+  expressions.set(code, expression);
+  return code;
+}
 
 /** The expression that `code` was read from; `undefined` where it is of another notation. */
 export function expressionOf(code: SourceCode): Expression | undefined {

@@ -4,6 +4,7 @@ import type { CallExpression, Expression } from "ts-morph";
 import type { SourceLocation } from "../../dsl/errors.ts";
 import type { Abort, Branch, GlobalStep } from "../../dsl/global.ts";
 import { ProtocolError, everyone } from "../../dsl/index.ts";
+import { sharedWithout } from "../../dsl/check/needed.ts";
 import { present } from "../../dsl/present.ts";
 import { readCallee } from "./callee.ts";
 import {
@@ -17,6 +18,9 @@ import {
   verbNode,
   verbOf,
 } from "./calls.ts";
+import { passedCode, stepEvent } from "./contract.ts";
+import type { Defaults } from "./contract.ts";
+import { headDefaults } from "./head.ts";
 import type { Language } from "./modules.ts";
 import { placeOfNode, refuse } from "./source.ts";
 import type { SourceCode } from "./source.ts";
@@ -24,6 +28,7 @@ import type { SourceCode } from "./source.ts";
 /** What is the same for all steps of one choreography while it is read. */
 interface Reading {
   readonly language: Language;
+  readonly defaults: Defaults;
   /** Gets everything that cannot be read, so that one run names all of it. */
   readonly refused: ProtocolError[];
   /** Gets the place of each step's label and of each branch's. */
@@ -75,7 +80,8 @@ function readStep(call: CallExpression, reading: Reading): GlobalStep<SourceCode
     case "local": {
       const options = stepOptions(call);
       const combines = options.has("combines") ? options.text("combines") : undefined;
-      const [at, action] = [readPlace(options, "at", reading), options.code("action")];
+      const at = readPlace(options, "at", reading);
+      const action = readFunction(call, options, "action", at, reading);
       const [unblinds, once] = [readMark(options, "unblinds"), readMark(options, "once")];
       const more = present({ combines, unblinds, once });
       return { verb, label: labelOf(call), at, action, ...more };
@@ -96,7 +102,7 @@ function readStep(call: CallExpression, reading: Reading): GlobalStep<SourceCode
     case "choice": {
       const options = stepOptions(call);
       const [label, by] = [labelOf(call), readPlace(options, "by", reading)];
-      const decide = options.code("decide");
+      const decide = readFunction(call, options, "decide", by, reading);
       return { verb, label, by, decide, branches: readParts(options.value("branches"), reading) };
     }
     case "rec": {
@@ -123,7 +129,7 @@ function readStep(call: CallExpression, reading: Reading): GlobalStep<SourceCode
       return { verb, label: labelOf(call), lock, ...readNested(options, reading) };
     }
     case "abort":
-      return readAbort(call);
+      return readAbort(call, reading);
     case "returns": {
       const todo = "Remove it: returns goes once, at the end of the outermost chain";
       throw refuse(verbNode(call), "returns is used inside a branch, loop or block", todo);
@@ -137,54 +143,89 @@ function readStep(call: CallExpression, reading: Reading): GlobalStep<SourceCode
 function readEventStep(
   verb: "broadcast" | "send" | "collect" | "distribute",
   call: CallExpression,
-  { language }: Reading,
+  reading: Reading,
 ): GlobalStep<SourceCode> {
-  const options = stepOptions(call);
+  const options = stepOptions(call, reading.defaults.within !== undefined);
   switch (verb) {
     case "broadcast": {
-      const said = options.has("pins") ? readPin(options, language) : readEvent(options);
+      const said = options.has("pins")
+        ? readPin(options, reading)
+        : readEvent(call, options, reading);
       return { verb, label: labelOf(call), ...said, ...readOnly(options) };
     }
     case "send": {
       const [to, sealed] = [options.text("to"), readMark(options, "sealed")];
       const more = { ...present({ sealed }), ...readOnly(options) };
-      return { verb, label: labelOf(call), ...readEvent(options), to, ...more };
+      return { verb, label: labelOf(call), ...readEvent(call, options, reading), to, ...more };
     }
     case "collect": {
       const atLeast = options.amount("atLeast");
-      return { verb, label: labelOf(call), ...readEvent(options), atLeast };
+      return { verb, label: labelOf(call), ...readEvent(call, options, reading), atLeast };
     }
     case "distribute": {
       const [to, atLeast] = [options.text("to"), options.amount("atLeast")];
       const sealed = present({ sealed: readMark(options, "sealed") });
-      return { verb, label: labelOf(call), ...readEvent(options), to, atLeast, ...sealed };
+      return {
+        verb,
+        label: labelOf(call),
+        ...readEvent(call, options, reading),
+        to,
+        atLeast,
+        ...sealed,
+      };
     }
   }
 }
 
-function readEvent(options: Options) {
-  const [event, payload] = [options.code("event"), options.code("payload")];
-  return { ...readWait(options), event, payload, ...present({ once: readMark(options, "once") }) };
+function readEvent(call: CallExpression, options: Options, reading: Reading) {
+  const { language, defaults } = reading;
+  const event = options.has("event") ? options.code("event") : stepEvent(call, options, defaults);
+  const place = placeOfNode(argument(call, 0));
+  const isEmpty = !options.has("event") && !options.has("schema");
+  const implied = isEmpty ? { text: "() => ({})", names: [], place } : passedCode(place, language);
+  const payload = options.has("payload") ? options.code("payload") : implied;
+  const once = readMark(options, "once");
+  return { ...readWait(options, reading), event, payload, ...present({ once }) };
+}
+
+/** The function of a step of `owner`, which a role can leave out. */
+function readFunction(
+  call: CallExpression,
+  options: Options,
+  name: "action" | "decide",
+  owner: string,
+  { language }: Reading,
+): SourceCode {
+  if (options.has(name)) return options.code(name);
+  if (owner !== everyone) return passedCode(placeOfNode(argument(call, 0)), language);
+  const { what, todo } = sharedWithout(name);
+  throw refuse(argument(call, 1), what, todo, "AURA1020");
 }
 
 /** The event of a pin is the runtime's, and says which events its role has collected. */
-function readPin(options: Options, { module }: Language) {
+function readPin(options: Options, reading: Reading) {
+  const { module } = reading.language;
   const pins = options.text("pins");
   const place = placeOfNode(options.value("pins"));
   const name = { local: "Pinned", imported: "Pinned", module, attributes: "", typeOnly: false };
   const payload = `({ ${pins} }) => ${pins}.map(({ hash }) => hash)`;
   return {
-    ...readWait(options),
+    ...readWait(options, reading),
     event: { text: "Pinned", names: [name], place },
     payload: { text: payload, names: [], place },
     pins,
   };
 }
 
-function readWait(options: Options) {
+function readWait(options: Options, reading: Reading) {
   const accept = options.has("accept") ? options.code("accept") : undefined;
-  const [by, within] = [options.text("by"), options.amount("within")];
-  return { by, within, ...present({ onTimeout: options.absent("onTimeout"), accept }) };
+  const [by, within] = [options.text("by"), readWithin(options, reading)];
+  return { by, ...within, ...present({ onTimeout: options.absent("onTimeout"), accept }) };
+}
+
+function readWithin(options: Options, { defaults: { within } }: Reading) {
+  if (options.has("within") || within === undefined) return { within: options.amount("within") };
+  return { within, isHeadWithin: true as const };
 }
 
 /** The names in `last: type<{ readonly Total: number }>()`. */
@@ -234,7 +275,11 @@ function readNested(options: Options, { openings }: Reading) {
     if (openings.has(opening)) return [];
     // What cannot be read of another choreography is told where that one is checked.
     const own = { refused: [], places: new Map(), openings: new Set([...openings, opening]) };
-    return readSteps(callsAfter(opening).slice(0, -1), { language, ...own });
+    return readSteps(callsAfter(opening).slice(0, -1), {
+      language,
+      defaults: headDefaults(opening, language),
+      ...own,
+    });
   });
   const roles = new Options(options.value("roles"));
   const place = placeOfNode(choreography);
@@ -248,8 +293,12 @@ function readNested(options: Options, { openings }: Reading) {
 }
 
 /** `abort("abort", options)`; the label, which is always the same, may be left out. */
-function readAbort(call: CallExpression): Abort<SourceCode> {
-  const options = optionsOf("abort", argument(call, call.getArguments().length > 1 ? 1 : 0));
+function readAbort(call: CallExpression, reading: Reading): Abort<SourceCode> {
+  const options = optionsOf(
+    "abort",
+    argument(call, call.getArguments().length > 1 ? 1 : 0),
+    reading.defaults.within !== undefined,
+  );
   const [by, reason] = [options.text("by"), options.text("reason")];
-  return { verb: "abort", label: "abort", by, reason, within: options.amount("within") };
+  return { verb: "abort", label: "abort", by, reason, ...readWithin(options, reading) };
 }

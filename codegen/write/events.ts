@@ -1,20 +1,34 @@
-/** The file of the events that a choreography declares beside itself. */
+/** The file of the events that a choreography declares beside itself, or implies. */
 import { posix } from "node:path";
 import type { SourceChoreography } from "../read/choreography.ts";
+import { impliedEvents, impliedName } from "../read/contract.ts";
 import { ownEvents } from "../read/own-events.ts";
-import { printNames, relocate } from "./imports.ts";
+import type { SourceCode } from "../read/source.ts";
+import { ownModule, printNames, relocate } from "./imports.ts";
+import { fitsLine, indented } from "./layout.ts";
 import { generatedMark } from "./script.ts";
 
 /** Nothing where all events are in modules of their own. */
 export function printEvents({ file, global }: SourceChoreography): string | undefined {
   const events = [...ownEvents(global)];
-  if (events.length === 0) return undefined;
-  const names = events.flatMap(([, code]) => code.names);
+  const implied = impliedEvents(global);
+  if (events.length + implied.length === 0) return undefined;
+  const names = [...events.map(([, code]) => code), ...implied].flatMap((code) => code.names);
+  const placed = (module: string): string => (module === "" ? ownModule(file) : relocate(module));
+  const fields = implied.map(printImplied);
   return [
     `${generatedMark} from ../${posix.basename(file)}: do not edit, run "aura generate".`,
-    printNames(names.map((name) => ({ ...name, module: relocate(name.module) }))),
+    printNames(names.map((name) => ({ ...name, module: placed(name.module) }))),
     "",
     ...events.map(([name, { text }]) => `export const ${name} = ${text};`),
+    ...(fields.length === 0 ? [] : [`export const ${impliedName} = {`, ...fields, "};"]),
     "",
   ].join("\n");
+}
+
+function printImplied({ key, name, text }: NonNullable<SourceCode["implied"]>): string {
+  const given = [`"${name}"`, indented(text, "    "), '"device"'];
+  const line = `  ${key}: stepEvent(${given.join(", ")}),`;
+  if (fitsLine(line) && !text.includes("\n")) return line;
+  return [`  ${key}: stepEvent(`, ...given.map((each) => `    ${each},`), "  ),"].join("\n");
 }

@@ -7,6 +7,7 @@ import { capitalized, ownModule, printImport, printNames, relocate } from "./imp
 import { fitsLine, indented } from "./layout.ts";
 import { scriptBinding, scriptFile } from "../script-names.ts";
 import { generatedMark } from "./script.ts";
+import { uncountedLoops } from "./uncounted.ts";
 
 export function printProtocol(choreography: SourceChoreography): string {
   const { file, global, exportName, languageModule, params } = choreography;
@@ -33,7 +34,7 @@ export function printProtocol(choreography: SourceChoreography): string {
     printImport([`${exportName} as ${type}`], JSON.stringify(ownModule(file)), true),
     "",
     `/** What an application starts, and is invited to: ${global.name}. */`,
-    `export const ${exportName}: ProtocolOf<typeof ${type}> = {`,
+    `export const ${exportName}: ProtocolOf<${[`typeof ${type}`, ...uncountedLoops(global)].join(", ")}> = {`,
     `  name: "${global.name}",`,
     `  digest: ${bound(names[0] ?? "")}.digest,`,
     ...printRecord(

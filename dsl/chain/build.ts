@@ -1,9 +1,17 @@
 /** The chain at run time: plain data that grows by a step a call, checked when it ends. */
 import { checkGlobal } from "../check/check.ts";
-import { pinWithEvent } from "../check/needed.ts";
+import {
+  eventWithSchema,
+  lacking,
+  payloadWithoutSchema,
+  pinWithEvent,
+  sharedWithout,
+} from "../check/needed.ts";
+import { passedAction, standardAbort } from "../contract.ts";
 import { ProtocolError } from "../errors.ts";
 import type { Branch, Callee, GlobalStep, GlobalType } from "../global.ts";
 import { Pinned, hashesOf } from "../pinned.ts";
+import { everyone } from "../role.ts";
 import type { Roles } from "../role.ts";
 
 type OpenType = Omit<GlobalType<unknown>, "result">;
@@ -49,25 +57,24 @@ export function buildChain(
   name: string,
   roles: Roles,
   session: string,
-  abort: unknown,
+  abort: unknown = { name: standardAbort },
+  within?: unknown,
 ): UntypedChain {
   const kinds = Object.entries(roles).map(([role, { kind }]) => [role, kind] as const);
   const byName = Object.freeze(Object.fromEntries(kinds));
-  return extend({ name, roles: byName, session, abort, steps: Object.freeze([]) });
+  return extend({ name, roles: byName, session, abort, steps: Object.freeze([]) }, within);
 }
 
-function extend(open: OpenType): UntypedChain {
+function extend(open: OpenType, within: unknown): UntypedChain {
   const add = (step: StepOptions): UntypedChain => {
     const frozen: unknown = Object.freeze(step);
     // The boundary of the steps: what a verb was given is what its node holds.
-    return extend({
-      ...open,
-      steps: Object.freeze([...open.steps, frozen as GlobalStep<unknown>]),
-    });
+    const steps = Object.freeze([...open.steps, frozen as GlobalStep<unknown>]);
+    return extend({ ...open, steps }, within);
   };
   const checked = (verb: string, label: string, options: StepOptions): StepOptions => {
-    const fault = optionFault(verb, Object.keys(options));
-    if (fault === undefined) return { ...options, verb, label };
+    const fault = optionFault(verb, Object.keys(options)) ?? codeFault(verb, options);
+    if (fault === undefined) return { ...completed(verb, label, options, within), verb, label };
     const { what, todo } = fault;
     const where = { protocol: open.name, step: label };
     throw new ProtocolError({ code: "InvalidDeclaration", what, todo, where });
@@ -77,7 +84,7 @@ function extend(open: OpenType): UntypedChain {
   const calling = (verb: string) => (label: string, options: UntypedCall) =>
     add({ ...checked(verb, label, options), callee: calleeOf(options.choreography) });
   const part = (label: string, body: UntypedPart): Branch<unknown> => {
-    const { steps } = body(extend({ ...open, steps: Object.freeze([]) }));
+    const { steps } = body(extend({ ...open, steps: Object.freeze([]) }, within));
     return Object.freeze({ label, steps });
   };
   const parts = (bodies: Readonly<Record<string, UntypedPart>>) =>
@@ -110,6 +117,34 @@ function extend(open: OpenType): UntypedChain {
   });
 }
 
+const eventVerbs: ReadonlySet<string> = new Set(["broadcast", "send", "collect", "distribute"]);
+
+/**
+ * A step's options with what a contract leaves out. Its events only have a name here: the generator declares them, and
+ * only generated scripts run.
+ */
+function completed(verb: string, label: string, given: StepOptions, within: unknown): StepOptions {
+  const { schema, result: _, ...options } = given;
+  if (verb === "local") return { action: passedAction, ...options };
+  if (verb === "choice") return { decide: passedAction, ...options };
+  const isTimed = within === undefined || options["within"] !== undefined;
+  const timed = isTimed ? options : { ...options, within, isHeadWithin: true };
+  if (!eventVerbs.has(verb)) return verb === "abort" ? timed : options;
+  const isEmpty = schema === undefined && options["event"] === undefined;
+  return { event: { name: label }, payload: isEmpty ? () => ({}) : passedAction, ...timed };
+}
+
+/** What is wrong with a step that leaves out a function that no role can pass. */
+function codeFault(verb: string, options: StepOptions) {
+  const has = (name: string): boolean => name in options;
+  if (verb === "local" && !has("action")) {
+    if (options["at"] === everyone) return sharedWithout("action");
+    return has("result") ? undefined : lacking(verb);
+  }
+  const isShared = verb === "choice" && options["by"] === everyone;
+  return isShared && !has("decide") ? sharedWithout("decide") : undefined;
+}
+
 /** What is the runtime's of a step that pins. */
 function pinOf({ pins }: StepOptions): StepOptions {
   return typeof pins === "string" ? { event: Pinned, payload: hashesOf(pins) } : {};
@@ -139,7 +174,7 @@ function finish(global: GlobalType<unknown>): GlobalType<unknown> {
 
 type Verb = GlobalStep<unknown>["verb"];
 
-const communication = ["by", "event", "payload", "within", "onTimeout", "accept", "once"];
+const communication = ["by", "event", "schema", "payload", "within", "onTimeout", "accept", "once"];
 
 const single = [...communication, "only"];
 
@@ -153,7 +188,7 @@ const optionNames: Readonly<Record<Verb, readonly string[]>> = Object.freeze({
   send: [...single, "to", "sealed"],
   collect: [...communication, "atLeast"],
   distribute: [...communication, "to", "atLeast", "sealed"],
-  local: ["at", "action", "combines", "unblinds", "once"],
+  local: ["at", "action", "result", "combines", "unblinds", "once"],
   wait: ["at", "epochs", "vetoedBy", "atLeast"],
   check: ["at", "of"],
   choice: ["by", "decide", "branches"],
@@ -174,9 +209,16 @@ export function optionFault(
   if (given.includes("pins") && ofPin.some((name) => given.includes(name))) {
     return { ...pinWithEvent, option: "pins" };
   }
+  if (given.includes("schema") && (given.includes("event") || given.includes("pins"))) {
+    return { ...eventWithSchema, option: "schema" };
+  }
   const names = Object.entries(optionNames).find(([name]) => name === verb)?.[1] ?? [];
   const option = given.find((name) => !names.includes(name));
-  if (option === undefined) return undefined;
+  if (option === undefined) {
+    const isTyped =
+      !given.includes("payload") || given.includes("event") || given.includes("schema");
+    return isTyped ? undefined : { ...payloadWithoutSchema, option: "payload" };
+  }
   const what = `'${option}' is not an option of ${verb}`;
   return { what, todo: `Use ${names.join(", ")}`, option };
 }

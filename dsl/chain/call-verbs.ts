@@ -8,8 +8,10 @@ import type {
   HeadType,
   Known,
   Snoc,
+  StepAfter,
 } from "../global-type.ts";
 import type { Lacking } from "../check/needed.ts";
+import type { IfContract } from "../projection/actions-type.ts";
 import type { Brought } from "../protocol.ts";
 import type { Everyone } from "../role.ts";
 import type { SessionRest } from "../session/expect-type.ts";
@@ -180,7 +182,7 @@ export interface CallVerb<
         Rest["next"],
         Facts & Fact<Audience<H, M[keyof M]>, LabelOfCall<G, L>, ResultOf<G> | Rest["absence"]>,
         Views | Rest["missing"],
-        Snoc<Steps, CallStep<L, HeadOf<G>, M, Rest["option"]>>,
+        StepAfter<Steps, CallStep<L, HeadOf<G>, M, Rest["option"]>, IfContract<G>>,
         Declared & Known<L, ResultOf<G>> & LocksCalled<Open, DeclaredOf<G>>,
         Open
       >
@@ -227,7 +229,7 @@ export interface AcquireVerb<
         Rest["next"],
         Facts & Fact<Audience<H, M[keyof M]>, LabelOfCall<G, L>, ResultOf<G>>,
         Views,
-        Snoc<Steps, CallStep<L, HeadOf<G>, M, never>>,
+        StepAfter<Steps, CallStep<L, HeadOf<G>, M, never>, IfContract<G>>,
         Declared & Known<L, ResultOf<G>> & LocksCalled<Open, DeclaredOf<G>> & LockUse<Open, Lock>,
         Open | HeldLock<Lock> | LockHolder<Lock, Single<HolderOf<G, M> & H["ones"]>>
       >
@@ -274,7 +276,7 @@ export interface ReleaseVerb<
         Rest["next"],
         Facts & Fact<Audience<H, M[keyof M]>, LabelOfCall<G, L>, ResultOf<G>>,
         Views,
-        Snoc<Steps, CallStep<L, HeadOf<G>, M, never>>,
+        StepAfter<Steps, CallStep<L, HeadOf<G>, M, never>, IfContract<G>>,
         Declared & Known<L, ResultOf<G>> & LocksCalled<Open, DeclaredOf<G>> & LockUse<never, Lock>,
         Exclude<Open, HeldLock<Lock> | LockHolder<Lock, string>>
       >

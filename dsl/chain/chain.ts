@@ -23,9 +23,10 @@ import type {
   OfEachMember,
   SendStep,
   Snoc,
+  StepAfter,
   WaitStep,
 } from "../global-type.ts";
-import type { Lacking } from "../check/needed.ts";
+import type { Lacking, SharedWithout } from "../check/needed.ts";
 import type { Everyone } from "../role.ts";
 import type { SessionRest } from "../session/expect-type.ts";
 import type { AcquireVerb, CallVerb, ReleaseVerb } from "./call-verbs.ts";
@@ -47,6 +48,7 @@ import type {
   OwnValueLabel,
   PinnedEvent,
   PlacedAt,
+  SchemaEvent,
 } from "./facts.ts";
 import type { Halted } from "./halted.ts";
 import type {
@@ -62,7 +64,6 @@ import type {
   OptionsOf,
   ScriptOptions,
   SendOptions,
-  Supplied,
   ToldOptions,
   WaitOptions,
   WithOptions,
@@ -104,18 +105,23 @@ export interface Chain<
     const By extends H["writers"][Given] & Rest["by"],
     const Given extends EventOption | "only" | "pins",
     const Pins extends string,
-    E extends EventType<Rest["event"], unknown> = PinnedEvent<Rest["event"], Facts, Pins>,
+    S = unknown,
+    E extends EventType<Rest["event"], unknown> = string extends Pins
+      ? SchemaEvent<Rest, S>
+      : PinnedEvent<Rest["event"], Facts, Pins>,
     const L = Rest["label"],
   >(
-    label: Rest["needs"] extends Supplied[Given] ? Rest["told"] | (L & null) : Lacking<"broadcast">,
-    options: WithOptions<Given> & BroadcastOptions<H, Rest, Facts, By, E, Pins> & H["span"],
+    label: Rest["needs"] extends H["supplies"][Given]
+      ? Rest["told"] | (L & null)
+      : Lacking<"broadcast">,
+    options: WithOptions<Given> & BroadcastOptions<H, Rest, Facts, By, E, S, Pins> & H["span"],
   ): L extends Rest["told"]
     ? Chain<
         H,
         Rest["next"],
         Facts & EventFact<H["all"], L, E, Rest["absence"]>,
         Views | Rest["missing"],
-        Snoc<Steps, BroadcastStep<L, By, ToldOptions<Given>>>,
+        StepAfter<Steps, BroadcastStep<L, By, ToldOptions<Given>>, Given>,
         Declared & Known<L, E>,
         Open
       >
@@ -132,13 +138,16 @@ export interface Chain<
   send<
     const By extends H["writers"][Given] & Rest["by"],
     const To extends H["roles"] | AnyLabel,
-    E extends EventType<Rest["event"], unknown>,
     const Given extends EventOption | "to" | "sealed" | "only",
+    S = unknown,
+    E extends EventType<Rest["event"], unknown> = SchemaEvent<Rest, S>,
     const L = Rest["label"],
   >(
-    label: Rest["needs"] | "to" extends Given ? Rest["sent"] | (L & null) : Lacking<"send">,
+    label: Rest["needs"] | "to" extends H["supplies"][Given]
+      ? Rest["sent"] | (L & null)
+      : Lacking<"send">,
     options: WithOptions<Given> &
-      EventOptions<H, Rest, Facts, By, To, E, To extends H["families"] ? Addressee : unknown> &
+      EventOptions<H, Rest, Facts, By, To, E, S, To extends H["families"] ? Addressee : unknown> &
       SendOptions<H["roles"] & Rest["to"], By, To> &
       H["span"],
   ): L extends Rest["sent"]
@@ -148,7 +157,7 @@ export interface Chain<
           Rest["next"],
           Facts & Fact<To, L, View<PayloadOf<E>> | Rest["absence"]>,
           Views | L,
-          Snoc<Steps, SendStep<L, By, To, true, ScriptOptions<Given>>>,
+          StepAfter<Steps, SendStep<L, By, To, true, ScriptOptions<Given>>, Given>,
           Declared & Known<L, E>,
           Open
         >
@@ -157,7 +166,7 @@ export interface Chain<
           Rest["next"],
           Facts & EventFact<Audience<H, Exclude<By, H["families"]> | To>, L, E, Rest["absence"]>,
           Views | Rest["missing"],
-          Snoc<Steps, SendStep<L, By, To, false, ScriptOptions<Given>>>,
+          StepAfter<Steps, SendStep<L, By, To, false, ScriptOptions<Given>>, Given>,
           Declared & Known<L, E>,
           Open
         >
@@ -172,20 +181,23 @@ export interface Chain<
    */
   collect<
     const By extends H["families"] & Rest["by"],
-    E extends EventType<Rest["event"], unknown>,
     const Count extends "all" | H["amount"],
     const Given extends EventOption | "atLeast",
+    S = unknown,
+    E extends EventType<Rest["event"], unknown> = SchemaEvent<Rest, S>,
     const L = Rest["label"],
   >(
-    label: Rest["counted"] extends Given ? Rest["star"] | (L & null) : Lacking<"collect">,
-    options: WithOptions<Given> & CollectOptions<H, Rest, Facts, By, E, Count> & H["span"],
+    label: Rest["counted"] extends H["supplies"][Given]
+      ? Rest["star"] | (L & null)
+      : Lacking<"collect">,
+    options: WithOptions<Given> & CollectOptions<H, Rest, Facts, By, E, S, Count> & H["span"],
   ): L extends Rest["star"]
     ? Chain<
         H,
         Rest["next"],
         Facts & CollectFact<H["all"], L, E, IncompleteLabel<Rest, Count>>,
         Views | IncompleteLabel<Rest, Count>,
-        Snoc<Steps, CollectStep<L, By, Count, GatherOptions<Given>>>,
+        StepAfter<Steps, CollectStep<L, By, Count, GatherOptions<Given>>, Given>,
         Declared & Known<L, E & OfEachMember>,
         Open
       >
@@ -201,16 +213,17 @@ export interface Chain<
   distribute<
     const By extends H["families"] & Rest["by"],
     const To extends H["roles"] & Rest["to"],
-    E extends EventType<Rest["event"], unknown>,
     const Count extends "all" | H["amount"],
     const Given extends EventOption | "to" | "atLeast" | "sealed",
+    S = unknown,
+    E extends EventType<Rest["event"], unknown> = SchemaEvent<Rest, S>,
     const L = Rest["label"],
   >(
-    label: Rest["counted"] | "to" extends Given
+    label: Rest["counted"] | "to" extends H["supplies"][Given]
       ? Rest["dealt"] | (L & null)
       : Lacking<"distribute">,
     options: WithOptions<Given> &
-      EventOptions<H, Rest, Facts, By, To, E, Addressee> &
+      EventOptions<H, Rest, Facts, By, To, E, S, Addressee> &
       DistributeOptions<To, Count> &
       H["span"],
   ): L extends Rest["dealt"]
@@ -219,7 +232,7 @@ export interface Chain<
         Rest["next"],
         Facts & Fact<To, L, View<Collected<PayloadOf<E>>>>,
         Views | L,
-        Snoc<Steps, DistributeStep<L, By, To, Count, ScriptOptions<Given>>>,
+        StepAfter<Steps, DistributeStep<L, By, To, Count, ScriptOptions<Given>>, Given>,
         Declared & Known<L, E & OfEachMember>,
         Open
       >
@@ -242,8 +255,16 @@ export interface Chain<
   >(
     label: "at" | "action" extends Given
       ? LabelOfValue<Rest["step"], L, NoInfer<T>>
-      : Lacking<"local">,
-    options: OptionsOf<"local", "at" | "action" | "combines" | "unblinds" | "once", Given> &
+      : "at" | "result" extends Given
+        ? [At] extends [Everyone]
+          ? SharedWithout<"action">
+          : LabelOfValue<Rest["step"], L, NoInfer<T>>
+        : Lacking<"local">,
+    options: OptionsOf<
+      "local",
+      "at" | "action" | "result" | "combines" | "unblinds" | "once",
+      Given
+    > &
       LocalOptions<
         At,
         Combines,
@@ -257,7 +278,7 @@ export interface Chain<
         Rest["next"],
         Facts & Fact<Audience<H, PlacedAt<H, At>>, L, AgreedOrView<T, OwnValueLabel<H, At, L>>>,
         Views | OwnValueLabel<H, At, L>,
-        Snoc<Steps, LocalStep<L, At, Unblinds>>,
+        StepAfter<Steps, LocalStep<L, At, Unblinds>, Given>,
         Declared & Known<L, T>,
         Open
       >
@@ -366,7 +387,7 @@ export interface Chain<
     const Given extends string,
     const L = Rest["label"],
   >(
-    label: "by" | "reason" | "within" extends Given
+    label: "by" | "reason" | "within" extends Given | H["supplies"]["by" & Given]
       ? LabelOfAbort<Rest["abort"], Open, L>
       : Lacking<"abort">,
     options: OptionsOf<"abort", "by" | "reason" | "within", Given> & AbortOptions<By> & H["span"],

@@ -2,13 +2,16 @@
  * How a choreography is opened: its head says the roles, the session type and the parameters, and the
  * session type decides which step its chain may take next; see `Chain`.
  */
-import type { AbortEvent, ByGroup, PayloadSchema } from "../event.ts";
+import type { AmountFunction, NumberParam } from "../amount.ts";
+import type { Duration } from "../duration.ts";
+import type { AbortEvent, AbortPayload, ByGroup, EventType, PayloadSchema } from "../event.ts";
 import type { Head, Nil, TypeWitness } from "../global-type.ts";
 import type { Everyone, Many, One, RoleName, Roles } from "../role.ts";
 import type { ParseSession, SessionFault } from "../session/expect-type.ts";
 import { buildChain } from "./build.ts";
 import type { Chain } from "./chain.ts";
 import type { Halted } from "./halted.ts";
+import type { OptionsOf } from "./options.ts";
 
 /** The chain of a choreography that has no steps yet; a session with a fault expects nothing. */
 type OpenChain<
@@ -19,6 +22,7 @@ type OpenChain<
   Device,
   Abort extends AbortEvent,
   Input,
+  Given,
 > = [SessionFault<S>] extends [never]
   ? Chain<
       Head<
@@ -30,7 +34,8 @@ type OpenChain<
         Params,
         Device,
         Abort,
-        Input
+        Input,
+        "within" & Given
       >,
       ParseSession<S>,
       Readonly<Record<RoleName<R> | Everyone, unknown>>,
@@ -45,7 +50,7 @@ type OpenChain<
  * Starts the definition of a choreography. Add its steps with the chain's verbs, and end it with `returns`.
  *
  * @param name the protocol's name, unique in the program
- * @param options its roles, session type, parameters, private inputs and abort event
+ * @param options its roles, session type, parameters, default deadline, private inputs and abort event
  * @returns a chain that takes the steps in the order of the session type
  * @throws ProtocolError `InvalidDeclaration` for an invalid declaration that was not type-checked
  */
@@ -53,22 +58,24 @@ export function choreography<
   const Name extends string,
   const R extends Roles,
   const S extends string,
-  Params,
-  Abort extends AbortEvent,
+  Params = Record<never, never>,
+  Abort extends AbortEvent = EventType<"Abort", AbortPayload>,
   Device = unknown,
   Input = unknown,
+  Given extends string = never,
 >(
   name: Name,
-  options: ChoreographyOptions<R, S, Params, Device, Abort, Input>,
-): OpenChain<Name, R, S, Params, Device, Abort, Input> {
-  const { roles, session, abort } = options;
+  options: ChoreographyOptions<R, S, Params, Device, Abort, Input> &
+    OptionsOf<"choreography", HeadOption, Given>,
+): OpenChain<Name, R, S, Params, Device, Abort, Input, Given> {
+  const { roles, session, abort, within } = options;
   // The boundary between the language's types and its data: `Chain` says what each call may be.
-  const chain: unknown = buildChain(name, roles as Roles, session, abort);
-  return chain as OpenChain<Name, R, S, Params, Device, Abort, Input>;
+  const chain: unknown = buildChain(name, roles as Roles, session, abort, within);
+  return chain as OpenChain<Name, R, S, Params, Device, Abort, Input, Given>;
 }
 
 /**
- * Declares a type without a schema, for `params`, `device` or a loop's `last`: `params: type<Release>()`. Nothing is
+ * Declares a type without a schema, for `params`, `device`, a step's `result` or a loop's `last`: `params: type<Release>()`. Nothing is
  * validated at run time.
  */
 export function type<T>(): TypeWitness<T> {
@@ -88,6 +95,8 @@ type RolesFault<R extends Roles> = [keyof R] extends [never]
             : `the role '${K}' is not a camelCase name`;
     }[RoleName<R>];
 
+type HeadOption = "roles" | "session" | "params" | "within" | "device" | "abort";
+
 interface ChoreographyOptions<
   R extends Roles,
   S extends string,
@@ -104,14 +113,20 @@ interface ChoreographyOptions<
    * The session's public parameters: a schema, with which every device validates them, or `type<T>()`, which is not
    * checked at run time.
    */
-  readonly params: TypeWitness<Params> | PayloadSchema<Params, Input>;
+  readonly params?: TypeWitness<Params> | PayloadSchema<Params, Input>;
+  /** The deadline of each step that has no `within`, counted from when the step's author can act. */
+  readonly within?:
+    | number
+    | Duration
+    | NoInfer<NumberParam<Params>>
+    | AmountFunction<NoInfer<Params>>;
   /** The type of each device's private inputs, as `type<T>()`. Actions read them as `device`. */
   readonly device?: TypeWitness<Device>;
   /**
    * The event that a device writes when it aborts. It must have `"device"` authorization, so that aborting needs no
-   * other device.
+   * other device. Defaults to a standard event named `Abort`.
    */
-  readonly abort: Abort extends ByGroup
+  readonly abort?: Abort extends ByGroup
     ? "a device gives up by itself: declare this event with 'device'"
     : Abort;
 }

@@ -1,6 +1,7 @@
 /** The options of the verbs. */
 import type { Accept, Awaitable, Collected, View, ViewMark } from "../action.ts";
-import type { AnyEvent, InputOf, PayloadOf } from "../event.ts";
+import type { EventWithSchema, PayloadWithoutSchema } from "../check/needed.ts";
+import type { AnyEvent, EmptyMessage, InputOf, PayloadOf, PayloadSchema } from "../event.ts";
 import type { AnyFacts, HeadType, OfPin, TypeWitness } from "../global-type.ts";
 import type { Everyone } from "../role.ts";
 import type { SessionRest } from "../session/expect-type.ts";
@@ -33,6 +34,7 @@ export interface EventOptions<
   By extends string,
   To extends string,
   E extends AnyEvent,
+  S,
   Beside,
 > {
   /** The role or family that sends the event. */
@@ -40,9 +42,11 @@ export interface EventOptions<
   /** If `by` is a family: returns the device id of the one member that sends, computed from agreed values. */
   readonly only?: (context: NamingContext<H, Facts>) => string;
   /** The message type, declared with `event`. */
-  readonly event: E;
-  /** Computes the payload on the sender, from the values that its role knows. */
-  readonly payload: (context: PayloadContext<H, Facts, By, Beside>) => AnswerOf<E>;
+  readonly event?: E;
+  /** Validates the payload of an event that is named after the step. Without `schema` or `event`, the message is empty. */
+  readonly schema?: SchemaOf<E, S>;
+  /** Computes the payload on the sender, from the values that its role knows. Omit it to pass it in `actions`. */
+  readonly payload?: (context: PayloadContext<H, Facts, By, Beside>) => AnswerOf<E>;
   /** After a restart, the journalled answer is used and the function is not called again. */
   readonly once?: true;
   /**
@@ -63,6 +67,7 @@ export interface BroadcastOptions<
   Facts extends AnyFacts,
   By extends string,
   E extends AnyEvent,
+  S,
   Pins,
 > {
   /** The role or family that sends the event. */
@@ -71,7 +76,9 @@ export interface BroadcastOptions<
   readonly only?: (context: NamingContext<H, Facts>) => string;
   /** The message type, declared with `event`. Omit it with `pins`. */
   readonly event?: E;
-  /** Computes the payload on the sender, from the values that its role knows. Omit it with `pins`. */
+  /** Validates the payload of an event that is named after the step. Without `schema` or `event`, the message is empty. */
+  readonly schema?: SchemaOf<E, S>;
+  /** Computes the payload on the sender, from the values that its role knows. Omit it with `pins`, or to pass it in `actions`. */
   readonly payload?: (context: OwnContext<H, Facts, By>) => AnswerOf<E>;
   /** After a restart, the journalled answer is used and the function is not called again. */
   readonly once?: true;
@@ -91,6 +98,13 @@ export interface BroadcastOptions<
    */
   readonly accept?: Accept<PayloadOf<E>, OwnContext<H, Facts, Everyone>>;
 }
+
+/** `S`, where it is a schema and the step's only one. */
+type SchemaOf<E, S> = "~step" extends keyof E
+  ? S
+  : "~empty" extends keyof E
+    ? PayloadSchema<unknown>
+    : EventWithSchema;
 
 /** What everyone computes from, who writes a step. */
 type NamingContext<H extends HeadType, Facts extends AnyFacts> = H["common"] &
@@ -133,14 +147,17 @@ export interface CollectOptions<
   Facts extends AnyFacts,
   By extends string,
   E extends AnyEvent,
+  S,
   Count,
 > {
   /** The family whose members each send an event. */
   readonly by: By;
   /** The message type, declared with `event`. */
-  readonly event: E;
-  /** Computes the payload on each member, from the values that the family knows. */
-  readonly payload: (context: OwnContext<H, Facts, By>) => AnswerOf<E>;
+  readonly event?: E;
+  /** Validates the payload of an event that is named after the step. Without `schema` or `event`, the message is empty. */
+  readonly schema?: SchemaOf<E, S>;
+  /** Computes the payload on each member, from the values that the family knows. Omit it to pass it in `actions`. */
+  readonly payload?: (context: OwnContext<H, Facts, By>) => AnswerOf<E>;
   /** After a restart, the journalled answer is used and the function is not called again. */
   readonly once?: true;
   /**
@@ -175,20 +192,15 @@ export interface DistributeOptions<To, Count> {
 }
 
 /** The options of every step with an event, by name. */
-export type EventOption = "by" | "event" | "payload" | "accept" | "within" | "onTimeout" | "once";
-
-/** The options that a step has, by those that are written: a pin has its event and payload. */
-export interface Supplied {
-  readonly by: "by";
-  readonly event: "event";
-  readonly payload: "payload";
-  readonly accept: never;
-  readonly within: "within";
-  readonly onTimeout: "onTimeout";
-  readonly only: never;
-  readonly once: never;
-  readonly pins: "event" | "payload";
-}
+export type EventOption =
+  | "by"
+  | "event"
+  | "schema"
+  | "payload"
+  | "accept"
+  | "within"
+  | "onTimeout"
+  | "once";
 
 /**
  * The options that are written, `Given`, by name: so a step's type knows whether it has a check, and
@@ -199,7 +211,11 @@ export type WithOptions<Given extends string> = { readonly [Name in Given]: {} }
 
 /** The same of a verb with few options, each of which is judged by itself: `Known` are those it knows. */
 export type OptionsOf<Verb extends string, Known extends string, Given extends string> = {
-  readonly [Name in Given]: Name extends Known ? unknown : `'${Name}' is not an option of ${Verb}`;
+  readonly [Name in Given]: Name extends Known
+    ? Name extends "action" | "decide" | "abort"
+      ? {}
+      : unknown
+    : `'${Name}' is not an option of ${Verb}`;
 };
 
 /** Those of the options that a local script must repeat. */
@@ -217,8 +233,10 @@ type OnlyOfQuorum = "unblinds says how a quorum is combined: name the collect in
 export interface LocalOptions<At, Combines, Unblinds, Result, Context> {
   /** The role or family that runs the action, or `everyone`. */
   readonly at: At;
-  /** Computes the step's value from the values known at `at`. */
-  readonly action: (context: Context) => Awaitable<Result>;
+  /** Computes the step's value from the values known at `at`. A role can pass it in `actions` instead. */
+  readonly action?: (context: Context) => Awaitable<Result>;
+  /** The type of the step's value, as `type<T>()`, if the role passes the action in `actions`. */
+  readonly result?: TypeWitness<Result>;
   /** After a restart, the journalled answer is used and the function is not called again. */
   readonly once?: true;
   /**
@@ -259,8 +277,8 @@ export interface CheckOptions<At, Of> {
 export interface ChoiceOptions<By, Labels extends string, Context, Branches> {
   /** The role that decides, or `everyone` to decide from agreed values. */
   readonly by: By;
-  /** Returns the first label of the branch to take. */
-  readonly decide: (context: Context) => Awaitable<Labels>;
+  /** Returns the first label of the branch to take. A role can pass it in `actions` instead. */
+  readonly decide?: (context: Context) => Awaitable<Labels>;
   /** The branches, by their first labels. Each is a function that adds its steps to the chain. */
   readonly branches: Branches;
 }
@@ -307,4 +325,4 @@ export interface AbortOptions<By> {
 /** Where a role decides. */
 export type Decider<Ones extends string> = Ones | Everyone;
 
-type AnswerOf<E> = E extends unknown ? Awaitable<InputOf<E>> : never;
+type AnswerOf<E> = E extends EmptyMessage ? PayloadWithoutSchema : Awaitable<InputOf<E>>;

@@ -11,9 +11,10 @@ import type {
   ParallelStep,
   RecStep,
   Snoc,
+  StepAfter,
   TurnInside,
 } from "../global-type.ts";
-import type { Lacking } from "../check/needed.ts";
+import type { Lacking, SharedWithout } from "../check/needed.ts";
 import type { IsDeferred } from "../projection/merge-type.ts";
 import type { Everyone } from "../role.ts";
 import type { PartRest, SessionRest } from "../session/expect-type.ts";
@@ -179,8 +180,10 @@ export interface ChoiceVerb<
     const L extends string = Rest["label"],
     const Names extends string = never,
   >(
-    label: "by" | "decide" | "branches" extends Given
-      ? ChoiceLabel<H, Rest, By, B, L>
+    label: "by" | "branches" extends Given
+      ? [By, "decide" & Given, IsUnjudged<B>] extends [Everyone, never, false]
+        ? SharedWithout<"decide">
+        : ChoiceLabel<H, Rest, By, B, L>
       : Lacking<"choice">,
     options: OptionsOf<"choice", "by" | "decide" | "branches", Given> &
       ChoiceOptions<
@@ -210,8 +213,8 @@ export interface ChoiceVerb<
       Rest["next"],
       Facts & ChoiceFacts<Rest["parts"], B>,
       Views | ViewsIn<B[keyof B]>,
-      Snoc<Steps, ChoiceStep<L, By, PartSteps<Rest["parts"], B>>>,
-      Declared & PartDeclared<Rest["parts"], B>,
+      StepAfter<Steps, ChoiceStep<L, By, PartSteps<Rest["parts"], B>>, Given>,
+      Declared & PartDeclared<Rest["parts"], B, L>,
       OpenAfterChoice<Rest["parts"], B> | IsDeferred<H, PartSteps<Rest["parts"], B>, By, Rest>
     >
   >;
@@ -265,7 +268,7 @@ export interface RecVerb<
       Facts & FactsIn<B>,
       Views | ViewsIn<B>,
       Snoc<Steps, RecStep<L, Most, StepsIn<B>>>,
-      Declared & DeclaredIn<B> & FactsInside<FactsIn<B>> & TurnInside<GivenInTurn<Last>>,
+      Declared & DeclaredIn<B> & FactsInside<FactsIn<B>, L> & TurnInside<GivenInTurn<Last>, L>,
       OpenAfterTurns<OpenIn<B>, Rest["rec"]>
     >
   >;
@@ -303,7 +306,7 @@ export interface ParallelVerb<
       Facts & ParallelFacts<Rest["parts"], B>,
       Views | ViewsIn<B[keyof B]>,
       Snoc<Steps, ParallelStep<L, PartSteps<Rest["parts"], B>>>,
-      Declared & PartDeclared<Rest["parts"], B>,
+      Declared & PartDeclared<Rest["parts"], B, L>,
       OpenAfterParallel<Open, B>
     >
   >;

@@ -150,9 +150,11 @@ export type PartSteps<Parts, B> =
       : never
     : Nil;
 
-export type PartDeclared<Parts, B> =
+export type PartDeclared<Parts, B, Step extends string = never> =
   Parts extends Snoc<infer Init, ItemsPart<infer L, unknown>>
-    ? DeclaredIn<B[L & keyof B]> & FactsInside<FactsIn<B[L & keyof B]>> & PartDeclared<Init, B>
+    ? DeclaredIn<B[L & keyof B]> &
+        FactsInside<FactsIn<B[L & keyof B]>, `${Step}: ${L}`> &
+        PartDeclared<Init, B, Step>
     : unknown;
 
 /** Is one of the parts a chain that was refused? Then that is the one message, and `true` is among this. */

@@ -305,6 +305,8 @@ export interface Script {
   /** The schema of the session's params, if the choreography has one. */
   readonly params?: PayloadSchema<unknown>;
   readonly steps: readonly ScriptNode[];
+  /** The script lacks its role's code: a device follows that role's steps by it, and cannot play it. */
+  readonly outline?: true;
   /** The recursions in which the role takes a step, as they are written, the outer ones first. */
   readonly recursions?: readonly Recursion[];
 }

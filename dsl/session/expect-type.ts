@@ -57,7 +57,7 @@ interface LabelsByVerb<Label extends string, F extends Form> {
 }
 
 /** The options that a step needs, whatever verb writes it. */
-type Needs = "by" | "event" | "payload" | "within";
+type Needs = "by" | "within";
 
 type NeedsOf<F extends Form> = Needs | (F extends `${string}?` ? "onTimeout" : never);
 

@@ -2,7 +2,7 @@
 import type { ScriptBody, ScriptNode } from "../../dsl/projection/script.ts";
 import type { ScriptsByRole } from "../monitor/local-types.ts";
 import type { PayloadSchema } from "../../dsl/event.ts";
-import type { GivenParams } from "../../dsl/protocol.ts";
+import type { GivenParams, OfContract } from "../../dsl/protocol.ts";
 
 /** The input of the params' schema, or else the params that all actions of `Scripts` can work with. */
 export type ParamsOf<Scripts extends ScriptsByRole> = Scripts[keyof Scripts] extends {
@@ -13,6 +13,16 @@ export type ParamsOf<Scripts extends ScriptsByRole> = Scripts[keyof Scripts] ext
 
 /** What a device brings, whatever roles of `Scripts` it plays. */
 export type InputsOf<Scripts extends ScriptsByRole> = Needed<ContextsOf<Scripts>, "device">;
+
+/** The actions that the roles of a contract pass; `unknown` for other scripts. */
+export type ActionsOfScripts<Scripts> = {
+  // A protocol's scripts also have an index signature, which would hide the roles.
+  readonly [
+    Role in keyof Scripts as "~actions" extends keyof Scripts[Role] ? "all" : never
+  ]: Scripts[Role];
+} extends { readonly all: OfContract<infer Actions> }
+  ? Actions
+  : unknown;
 
 /** What is under `Key` in all of `Contexts` at once; anything, where none of them has it. */
 type Needed<Contexts, Key extends string> = [Asking<Contexts, Key>] extends [

@@ -1,7 +1,7 @@
 /** Devices for tests: from a protocol to its result, in a world without networks, disks and clocks. */
 import { ProtocolError } from "../../dsl/errors.ts";
 import type { Blame } from "../../dsl/errors.ts";
-import type { GivenParams, Protocol } from "../../dsl/protocol.ts";
+import type { GivenParams, Passing, Protocol } from "../../dsl/protocol.ts";
 import type { Participants } from "../../dsl/role.ts";
 import { openingParams, requireProtocol, requireRoles } from "../session/open/arguments.ts";
 import type { Notice } from "../session/observe/notices.ts";
@@ -9,7 +9,7 @@ import type { Device } from "../event/device.ts";
 import type { AccountKeeper } from "../membership/keeper.ts";
 import type { TimeSource } from "../time/time-source.ts";
 import { wallClock } from "../time/wall-clock.ts";
-import { trialOf } from "./trial.ts";
+import { trialOf, withActions } from "./trial.ts";
 import type { Waiter } from "./world/role.ts";
 import { Simulation } from "./world/simulation.ts";
 import { disagreement } from "../session/finish/result-check.ts";
@@ -18,7 +18,7 @@ import { namesResult } from "./runs/properties.ts";
 import type { End, Trial } from "./trial.ts";
 
 /** What a session is about, who plays what, and what each device brings, by its id and its keeper of the account. */
-export type Play<Params, Who, Brought> = {
+export type Play<Params, Who, Brought, Actions = unknown> = Passing<Actions> & {
   readonly participants: Who;
   /** The participants share no account: the session gets a private ledger. */
   readonly parties?: boolean;
@@ -41,9 +41,16 @@ export interface Played<Result> {
 /** Devices of one account. */
 export interface Fleet {
   /** Runs a session on all devices that take part. @throws ProtocolError where one of them gave up; `Disagreement` if their results differ */
-  readonly play: <Params, Who extends Participants, Brought, Result, Input = unknown>(
-    protocol: Protocol<Params, Who, Brought, Result, Input>,
-    play: NoInfer<Play<GivenParams<Params, Input>, Who, Brought>>,
+  readonly play: <
+    Params,
+    Who extends Participants,
+    Brought,
+    Result,
+    Input = unknown,
+    Actions = unknown,
+  >(
+    protocol: Protocol<Params, Who, Brought, Result, Input, Actions>,
+    play: NoInfer<Play<GivenParams<Params, Input>, Who, Brought, Actions>>,
   ) => Promise<Played<Result>>;
 }
 
@@ -59,7 +66,7 @@ export function fleet(...devices: readonly string[]): Fleet {
       Protocol<unknown, Participants, unknown, unknown>,
       "name" | "params" | "roles" | "scripts"
     >,
-    { participants, params, inputs, parties = false }: AnyPlay,
+    { participants, params, inputs, actions, parties = false }: AnyPlay,
   ): Promise<Played<unknown>> {
     requireProtocol(protocol);
     requireRoles(protocol, participants);
@@ -75,7 +82,7 @@ export function fleet(...devices: readonly string[]): Fleet {
       params: given,
       inputs: ({ id }: Device, _: TimeSource, keeper: AccountKeeper) => inputs?.(id, keeper),
     });
-    const trial = trialOf({ scripts: protocol.scripts, begin, parties });
+    const trial = trialOf({ scripts: withActions(protocol.scripts, actions), begin, parties });
     const roles = await simulation.start(trial);
     const ends = await simulation.run(roles);
     const error = ends.find((end) => end.error !== undefined)?.error;
@@ -107,6 +114,7 @@ interface AnyPlay {
   readonly parties?: boolean;
   readonly participants: Participants;
   readonly params?: unknown;
+  readonly actions?: unknown;
   readonly inputs?: ((device: string, keeper: AccountKeeper) => unknown) | undefined;
 }
 

@@ -3,6 +3,7 @@ import type { Awaitable, RandomBytes } from "../../dsl/action.ts";
 import type { Blame, ProtocolError } from "../../dsl/errors.ts";
 import { allNodes } from "../../dsl/projection/script.ts";
 import type { ScriptNode } from "../../dsl/projection/script.ts";
+import type { Passing } from "../../dsl/protocol.ts";
 import type { Participants } from "../../dsl/role.ts";
 import type { Device } from "../event/device.ts";
 import type { SignedEvent } from "../event/envelope.ts";
@@ -11,7 +12,8 @@ import type { AccountKeeper } from "../membership/keeper.ts";
 import type { ScriptsByRole } from "../monitor/local-types.ts";
 import type { TimeSource } from "../time/time-source.ts";
 import type { FactsOf, ResultOf } from "../session/run/outcome-type.ts";
-import type { InputsOf, ParamsOf } from "./needs-type.ts";
+import { bindRoles } from "../session/open/passed-actions.ts";
+import type { ActionsOfScripts, InputsOf, ParamsOf } from "./needs-type.ts";
 
 /** The world that a session begins in. */
 export interface Setting {
@@ -70,11 +72,20 @@ export interface TrialFor<Scripts extends ScriptsByRole> {
 /** Any trial, whatever its scripts. */
 export type Trial = TrialFor<ScriptsByRole>;
 
-/** A trial, checked against its scripts: the parameters and inputs are those that their actions take. */
-export function trialOf<const Scripts extends ScriptsByRole>(trial: TrialFor<Scripts>): Trial;
+/** A trial, checked against its scripts: the parameters and inputs are those that their actions take. A contract's trial also has `actions` for its roles. */
+export function trialOf<const Scripts extends ScriptsByRole>(
+  trial: TrialFor<Scripts> & Passing<NoInfer<ActionsOfScripts<Scripts>>>,
+): Trial;
 // The boundary between types and data: the ends that a trial is given are those of its own scripts.
-export function trialOf(trial: Trial): Trial {
-  return Object.freeze(trial);
+export function trialOf({ actions, ...trial }: Trial & { readonly actions?: unknown }): Trial {
+  return Object.freeze({ ...trial, scripts: withActions(trial.scripts, actions) });
+}
+
+/** The scripts of all roles with their passed actions. @throws ProtocolError `InvalidInput` for a missing or unknown action */
+export function withActions(scripts: ScriptsByRole, actions: unknown): ScriptsByRole {
+  if (actions === undefined) return scripts;
+  const bound = bindRoles(scripts, Object.keys(scripts), actions);
+  return Object.fromEntries(bound.map((script) => [script.role, script]));
 }
 
 /**

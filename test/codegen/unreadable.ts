@@ -122,13 +122,13 @@ export const unreadable: readonly Wrong[] = [
   {
     name: "a missing option",
     edits: [["action: count, ", ""]],
-    says: ["poll.ts:12:19: an option is missing. Give local at and action."],
+    says: ["poll.ts:12:19: an option is missing. Give local at, and action or result."],
   },
   {
     name: "a misspelt option",
     edits: [['combines: "Answer" }', 'combine: "Answer" }']],
     says: [
-      "poll.ts:12:50: 'combine' is not an option of local. Use at, action, combines, unblinds, once.",
+      "poll.ts:12:50: 'combine' is not an option of local. Use at, action, result, combines, unblinds, once.",
     ],
   },
   {

@@ -163,5 +163,5 @@ expectError(answered.broadcast("Total", { ...pin, pins: "Later" }));
 expectError(answeredByAll.broadcast("Total", pin));
 expectError(answered.broadcast("Total", { ...pin, event: Reply }));
 expectError(answered.broadcast("Total", { ...pin, payload: () => ({ votes: 1 }) }));
-expectError(answered.broadcast("Total", { by: "asker", within: 1 }));
+expectError(answered.broadcast("Total", { by: "asker", within: 1, payload: () => ["hash"] }));
 expectError(answered.collect("Total", { ...reply, ...pin, payload: () => ({ votes: 1 }) }));

@@ -21,11 +21,13 @@ open.broadcast("Question", { ...by, payload: () => ({ text: "why" }) });
 open.broadcast("Question", { ...by, payload: async () => ({ text: "why" }) });
 asked.collect("Answer", { ...of, payload: () => ({ votes: 3 }) });
 
-// The payload of another event, or none.
+// Without a payload, the role passes one at run time.
+asked.collect("Answer", { ...of });
+
+// The payload of another event.
 expectError(open.broadcast("Question", { ...by, payload: () => ({ votes: 1 }) }));
 expectError(open.broadcast("Question", { ...by, payload: () => ({ text: 1 }) }));
 expectError(asked.collect("Answer", { ...of, payload: () => ({ votes: "3" }) }));
-expectError(asked.collect("Answer", { ...of }));
 
 // A check is of this event's payload, and answers with a verdict.
 const payload = () => ({ votes: 3 });

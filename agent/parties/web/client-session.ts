@@ -34,6 +34,7 @@ import { rolesPlayedBy } from "../../../runtime/event/session.ts";
 import { epochsOf } from "../../../runtime/time/durations.ts";
 import { Notifier } from "../../../runtime/time/notifier.ts";
 import { waitUntil } from "../../../runtime/time/wait-until.ts";
+import { bindRoles } from "../../../runtime/session/open/passed-actions.ts";
 import { cancelRun } from "../../../runtime/session/run/cancel.ts";
 
 export interface ClientSessionOptions {
@@ -41,6 +42,7 @@ export interface ClientSessionOptions {
   readonly role: string | readonly string[];
   readonly credential?: string | undefined;
   readonly params?: unknown;
+  readonly actions?: unknown;
   readonly signal: AbortSignal;
   readonly handshakeTimeout?: number | Duration;
   readonly observe?: Observer;
@@ -134,11 +136,12 @@ export class ClientSession {
     // The answers of this side's `once` actions are orphans unless the server completes too.
     const save = (): Promise<void> =>
       this.#until(() => link.isPeerDone, signal).then(requireCompleted);
-    const run = runner.start(protocol, {
+    const starting: object = {
       ...this.#options,
-      participants: participantsOf(protocol, roles, id),
-      ...(hasOnceStep(protocol, roles) && { save }),
-    });
+      ...(hasOnceStep(bindRoles(protocol.scripts, roles, this.#options.actions)) && { save }),
+    };
+    const participants = participantsOf(protocol, roles, id);
+    const run = runner.start(protocol, { ...starting, participants });
     const result = await run.result.finally(() => link.finish());
     await this.#until(() => false, signal);
     // This side has completed, so it can write no abort. Only leaving stops the server.

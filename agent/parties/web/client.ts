@@ -1,10 +1,11 @@
 /** The client's side of a session with a server. It needs no account, relay or storage. */
 import type { Awaitable } from "../../../dsl/action.ts";
 import type { Duration } from "../../../dsl/duration.ts";
-import type { GivenParams, Protocol } from "../../../dsl/protocol.ts";
+import type { GivenParams, OfRoles, Passing, Protocol } from "../../../dsl/protocol.ts";
 import type { Participants } from "../../../dsl/role.ts";
 import type { Receipt } from "../../../runtime/receipt/receipt.ts";
 import { requireParams } from "../../../runtime/session/open/arguments.ts";
+import { bindRoles } from "../../../runtime/session/open/passed-actions.ts";
 import type { Orphan } from "../../../runtime/session/journal/orphan.ts";
 import type { Observer } from "../../../runtime/session/observe/notices.ts";
 import type { TimeSource } from "../../../runtime/time/time-source.ts";
@@ -14,7 +15,7 @@ import { finalError, invalid } from "./client-errors.ts";
 import { ClientSession } from "./client-session.ts";
 import type { ClientSessionOptions } from "./client-session.ts";
 import { otherRoles } from "./roles.ts";
-import type { RolesOf } from "./roles.ts";
+import type { Playing, RolesOf } from "./roles.ts";
 
 interface ClientSettings<Who> {
   /** The server's URL: `wss://` or `https://`. `ws://` and `http://` are not encrypted. */
@@ -36,7 +37,8 @@ interface ClientSettings<Who> {
 }
 
 /** Options of `connect`. */
-export type ConnectOptions<Params, Who, Inputs> = ClientSettings<Who> &
+export type ConnectOptions<Params, Who, Inputs, Actions = unknown> = ClientSettings<Who> &
+  Passing<Actions> &
   (object extends Params
     ? {
         /** The session's public parameters. */
@@ -74,9 +76,20 @@ type Given = Omit<ClientSessionOptions, "url" | "signal"> & {
  * Runs one session against a server that calls `serve`. It never throws: for an invalid option, or a protocol that needs
  * an account, `result` rejects with `InvalidInput`.
  */
-export function connect<Params, Who extends Participants, Inputs, Result, Input = unknown>(
-  protocol: Protocol<Params, Who, Inputs, Result, Input>,
-  options: NoInfer<ConnectOptions<GivenParams<Params, Input>, Who, Inputs>>,
+export function connect<
+  Params,
+  Who extends Participants,
+  Inputs,
+  Result,
+  Input = unknown,
+  Actions = unknown,
+  Role extends string = string,
+>(
+  protocol: Protocol<Params, Who, Inputs, Result, Input, Actions>,
+  options: NoInfer<
+    ConnectOptions<GivenParams<Params, Input>, Who, Inputs, OfRoles<Actions, Role>>
+  > &
+    Playing<Role>,
 ): ClientRun<Result>;
 export function connect(protocol: AnyProtocol, options: Given): ClientRun<unknown> {
   const cancelling = new AbortController();
@@ -108,6 +121,7 @@ function checked(protocol: AnyProtocol, options: Given, cancel: AbortSignal): Cl
   const url = String(options.url).trim().replace(/^http/i, "ws").replace(/#.*/, "");
   requireAccountless(protocol);
   otherRoles(protocol, options.role);
+  bindRoles(protocol.scripts, [options.role].flat(), options.actions);
   requireParams(protocol, options.params ?? {});
   if (!/^wss?:/i.test(url) || !URL.canParse(url))
     throw invalid(

@@ -1,5 +1,6 @@
 /** Divides a protocol's roles between a client and a server. */
 import { ProtocolError } from "../../../dsl/errors.ts";
+import type { Script } from "../../../dsl/projection/script.ts";
 import type { Participants } from "../../../dsl/role.ts";
 import { nodesWithin } from "../../../runtime/monitor/local-types.ts";
 import type { AnyProtocol } from "../../../runtime/parties/requirements.ts";
@@ -8,6 +9,11 @@ export const SERVER = "server";
 
 /** The role or roles of one side. The other side plays the rest. */
 export type RolesOf<Who> = (keyof Who & string) | readonly (keyof Who & string)[];
+
+/** Infers the roles of one side, for the type of its `actions`. */
+export interface Playing<Role> {
+  readonly role: Role | readonly Role[];
+}
 
 /** @throws ProtocolError `InvalidInput` for an unknown role, or if either side would have none */
 export function otherRoles(
@@ -44,7 +50,6 @@ export function participantsOf(
   );
 }
 
-export function hasOnceStep({ scripts }: AnyProtocol, roles: readonly string[]): boolean {
-  const nodes = nodesWithin(roles.flatMap((role) => scripts[role] ?? []));
-  return nodes.some((node) => "once" in node && node.once);
+export function hasOnceStep(scripts: readonly Script[]): boolean {
+  return nodesWithin(scripts).some((node) => "once" in node && node.once);
 }

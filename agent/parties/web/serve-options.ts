@@ -9,7 +9,7 @@ import type { Observer } from "../../../runtime/session/observe/notices.ts";
 import type { TimeSource } from "../../../runtime/time/time-source.ts";
 import type { RolesOf } from "./roles.ts";
 
-/** The client of one session, as passed to `inputs`, `save` and the callbacks. */
+/** The client of one session, as passed to `actions`, `inputs`, `save` and the callbacks. */
 export interface ServedClient<Params, User> {
   /** The value that `authenticate` returned. */
   readonly user: User;
@@ -84,18 +84,37 @@ interface ServerSettings<Params, Who, Result, User> {
 /** The options without their types. */
 export type Settings = ServerSettings<unknown, Participants, unknown, unknown> & {
   readonly inputs?: unknown;
+  readonly actions?: unknown;
 };
 
 /** Options of `serve`. */
-export type ServeOptions<Params, Who, Inputs, Result, User> = ServerSettings<
+export type ServeOptions<
   Params,
   Who,
+  Inputs,
   Result,
-  User
-> & {
+  User,
+  Actions = unknown,
+  Listed = Actions,
+> = ServerSettings<Params, Who, Result, User> & {
   /** The server's private inputs, or a function that returns them for each session. */
   readonly inputs?: Inputs | ((client: ServedClient<Params, NoInfer<User>>) => Awaitable<Inputs>);
-} & (unknown extends Inputs ? unknown : { readonly inputs: unknown });
+  /** By role and by label, the functions that a contract leaves out; or a function that returns them for each session. */
+  readonly actions?: Listed | ((client: ServedClient<Params, NoInfer<User>>) => Awaitable<Actions>);
+} & (unknown extends Inputs ? unknown : { readonly inputs: unknown }) &
+  (unknown extends Actions
+    ? { readonly actions?: undefined }
+    : object extends Actions
+      ? unknown
+      : { readonly actions: {} });
+
+/**
+ * `Actions`, unless the option is written as a function: the compiler points to a mistake inside a function only if it
+ * expects nothing else. `Written & null` admits no value, and serves to infer what is written.
+ */
+export type IfListed<Actions, Written> =
+  | ([Written] extends [(client: never) => unknown] ? never : Actions)
+  | (Written & null);
 
 /** A protocol that `serve` is serving. */
 export interface Service {

@@ -136,7 +136,8 @@ export class ServerRole {
   ): Promise<void> {
     const [{ onOrphan }, { signal }] = [this.#options.settings, this.#cancelling];
     const joining: object = {
-      inputs: await this.#inputs(client),
+      inputs: await this.#option("inputs", client),
+      actions: await this.#option("actions", client),
       signal,
       save: (result: unknown) => this.#saveResult(result, client),
       ...present({
@@ -149,17 +150,21 @@ export class ServerRole {
     await this.#agent.join(invitation, joining).result;
   }
 
-  async #inputs(client: Client): Promise<unknown> {
-    const [{ inputs }, { ledger }, { session }] = [this.#options.settings, this.#agent, client];
-    if (typeof inputs !== "function") return inputs;
+  /** An option that can be a function of the client. */
+  async #option(name: "inputs" | "actions", client: Client): Promise<unknown> {
+    const [option, { ledger }, { session }] = [this.#options.settings[name], this.#agent, client];
+    if (typeof option !== "function") return option;
+    // The session may have ended while the other option was computed.
+    const { signal } = this.#cancelling;
+    if (signal.aborted) throw cancelled(signal.reason, { protocol: this.#options.protocol.name });
     // No role runs yet that would notice the client's abort.
     const onEvent = (event: SignedEvent): void => {
       const cause = abortCauseOf(event);
       if (cause !== undefined) this.#cancelling.abort(new Cancellation(cause.reason, cause.detail));
     };
     const stop = ledger.subscribe(onEvent, { session });
-    const call = (): unknown => Reflect.apply(inputs, undefined, [client]);
-    return this.#callUntil(this.#cancelling.signal, call).finally(stop);
+    const call = (): unknown => Reflect.apply(option, undefined, [client]);
+    return this.#callUntil(signal, call).finally(stop);
   }
 
   async #saveResult(result: unknown, client: Client): Promise<void> {

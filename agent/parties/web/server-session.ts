@@ -80,7 +80,9 @@ export class ServerSession {
       client: id,
       have: this.#link.received,
       key: device.signing.publicKey,
-      hasEffects: settings.save !== undefined || hasOnceStep(protocol, [settings.role].flat()),
+      hasEffects:
+        settings.save !== undefined ||
+        hasOnceStep([settings.role].flat().flatMap((role) => protocol.scripts[role] ?? [])),
       ...present({ sealingKey }),
     });
     this.#link.attach(send, have);

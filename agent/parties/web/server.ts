@@ -2,7 +2,7 @@
 import type { IncomingMessage } from "node:http";
 import type { WebSocket } from "ws";
 import { ProtocolError } from "../../../dsl/errors.ts";
-import type { Protocol } from "../../../dsl/protocol.ts";
+import type { OfRoles, Protocol } from "../../../dsl/protocol.ts";
 import type { Participants } from "../../../dsl/role.ts";
 import { sha256Hex, toHex } from "../../../runtime/crypto/hash.ts";
 import { sealingKeyOf } from "../../../runtime/crypto/hpke.ts";
@@ -30,7 +30,9 @@ import { Reporter } from "./reporter.ts";
 import { subprotocolOf } from "./web-frames.ts";
 import type { Frame } from "./web-frames.ts";
 import { SERVER, otherRoles, participantsOf } from "./roles.ts";
-import type { ServeLimits, ServeOptions, Service, Settings } from "./serve-options.ts";
+import type { Playing } from "./roles.ts";
+import { bindRoles } from "../../../runtime/session/open/passed-actions.ts";
+import type { IfListed, ServeLimits, ServeOptions, Service, Settings } from "./serve-options.ts";
 import { ServerSession } from "./server-session.ts";
 import type { Admitted } from "./server-session.ts";
 import { route } from "./upgrades.ts";
@@ -47,14 +49,34 @@ const MAX_ENDINGS = 1000;
  *
  * @throws ProtocolError `InvalidInput` for an invalid option, or a protocol that needs an account
  */
-export function serve<Params, Who extends Participants, Inputs, Result, User>(
-  protocol: Protocol<Params, Who, Inputs, Result>,
-  options: ServeOptions<NoInfer<Params>, NoInfer<Who>, NoInfer<Inputs>, NoInfer<Result>, User>,
+export function serve<
+  Params,
+  Who extends Participants,
+  Inputs,
+  Result,
+  User,
+  Actions = unknown,
+  Role extends string = string,
+  Written = unknown,
+>(
+  protocol: Protocol<Params, Who, Inputs, Result, unknown, Actions>,
+  options: ServeOptions<
+    NoInfer<Params>,
+    NoInfer<Who>,
+    NoInfer<Inputs>,
+    NoInfer<Result>,
+    User,
+    NoInfer<OfRoles<Actions, Role>>,
+    IfListed<OfRoles<NoInfer<Actions>, NoInfer<Role>>, Written>
+  > &
+    Playing<Role>,
 ): Service;
 export function serve(protocol: AnyProtocol, settings: Settings): Service {
   for (const version of versionsOf(protocol)) {
     requireAccountless(version);
     otherRoles(version, settings.role);
+    if (typeof settings.actions !== "function")
+      bindRoles(version.scripts, [settings.role].flat(), settings.actions);
   }
   if (typeof settings.authenticate !== "function")
     throw invalid(

@@ -102,9 +102,14 @@ export class Actions {
     return `action ${this.#env.session.id} ${call}`;
   }
 
-  #effectOf({ label, isCommon }: Compute, call: string): ActionCall {
+  #effectOf({ label, isCommon, action }: Compute, call: string): ActionCall {
     const idempotencyKey = idempotencyKeyOf(this.#env, call, isCommon === true);
-    return { key: this.#keyOf(call), step: label, idempotencyKey };
+    return {
+      key: this.#keyOf(call),
+      step: label,
+      idempotencyKey,
+      undo: Reflect.get(action, "undo"),
+    };
   }
 
   /** `undefined` if the step ended without this device's part. */

@@ -11,6 +11,7 @@ import type { Effects, TrackedRole } from "./effects.ts";
 import type { Journal } from "./journal.ts";
 import { reportOrphan } from "./orphan.ts";
 import type { ActionEnd, OrphanHandlers } from "./orphan.ts";
+import type { BoundScript } from "./undo.ts";
 
 /** One call of an action. */
 export interface ActionCall {
@@ -18,6 +19,8 @@ export interface ActionCall {
   readonly key: string;
   readonly step: string;
   readonly idempotencyKey: string;
+  /** The name of the `undo` that was passed with the action. */
+  readonly undo?: unknown;
 }
 
 interface Effect {
@@ -41,13 +44,18 @@ interface RoleEffectsOptions extends Pick<OrphanHandlers, "onOrphan"> {
   readonly session: Session;
   readonly role: string;
   readonly journal: Journal;
+  readonly undo?: BoundScript["undo"];
   /** Nothing is written once it has fired. */
   readonly off?: AbortSignal | undefined;
 }
 
 const PREFIX = "effect ";
 const REPORTED = "";
-const entryShape = v.object({ step: v.string(), idempotencyKey: v.string() });
+const entryShape = v.object({
+  step: v.string(),
+  idempotencyKey: v.string(),
+  undo: v.optional(v.string()),
+});
 
 export class RoleEffects implements TrackedRole {
   readonly options: RoleEffectsOptions;
@@ -93,8 +101,8 @@ export class RoleEffects implements TrackedRole {
   }
 
   /** Call before the journal's last flush before the action. */
-  intend({ key, step, idempotencyKey }: ActionCall): void {
-    this.options.journal.record(PREFIX + key, JSON.stringify({ step, idempotencyKey }));
+  intend({ key, ...call }: ActionCall): void {
+    this.options.journal.record(PREFIX + key, JSON.stringify(call));
   }
 
   began(call: ActionCall): void {
@@ -203,10 +211,16 @@ export class RoleEffects implements TrackedRole {
 
   #report(call: ActionCall, end: ActionEnd, once: boolean, roleEnd = this.#end): void {
     const { options } = this.device;
-    const { session, role, onOrphan = options.onOrphan } = this.options;
+    const { session, role, onOrphan: general = options.onOrphan } = this.options;
     const { step, idempotencyKey } = call;
     const resumes = this.#resumesAfter(roleEnd);
     const orphan = { session, role, step, idempotencyKey, once, resumes, ...end };
+    const undo = this.options.undo?.get(String(call.undo));
+    // An action of unknown outcome has no answer to undo, and a role that resumes may still use its answer.
+    const onOrphan =
+      undo === undefined || resumes || end.status !== "answered"
+        ? general
+        : async (): Promise<void> => void (await undo(end.answer, orphan));
     this.#track(
       andThen(reportOrphan(orphan, { ...options, onOrphan }), (isHandled) => {
         this.isUnhandled ||= once && !isHandled;

@@ -124,20 +124,20 @@ export class DeviceAgent {
    *   `Infeasible` for a duration or a count that the params make impossible; `InvalidState` if a step is sealed and a
    *   device has published no key
    */
-  start<Params, Who extends Participants, Inputs, Result, Input = unknown>(
-    protocol: Protocol<Params, Who, Inputs, Result, Input>,
-    starting: NoInfer<Starting<GivenParams<Params, Input>, Who, Inputs, Result>>,
+  start<Params, Who extends Participants, Inputs, Result, Input = unknown, Actions = unknown>(
+    protocol: Protocol<Params, Who, Inputs, Result, Input, Actions>,
+    starting: NoInfer<Starting<GivenParams<Params, Input>, Who, Inputs, Result, Actions>>,
   ): SessionRun<Result> {
-    return this.#runner.start<Params, Who, Inputs, Result, Input>(protocol, starting);
+    return this.#runner.start<Params, Who, Inputs, Result, Input, Actions>(protocol, starting);
   }
 
   /**
    * The protocol's open sessions in which this device has a role that is not running. After a restart they include its
    * interrupted sessions: joining one resumes it, with the original inputs.
    */
-  invitations<Params, Who extends Participants, Inputs, Result>(
-    protocol: Protocol<Params, Who, Inputs, Result>,
-  ): Invitations<Params, Who, Inputs, Result> {
+  invitations<Params, Who extends Participants, Inputs, Result, Actions = unknown>(
+    protocol: Protocol<Params, Who, Inputs, Result, unknown, Actions>,
+  ): Invitations<Params, Who, Inputs, Result, Actions> {
     const { ledger, device } = this.#options;
     const versions = versionsOf(protocol);
     this.#versions.add(versions);
@@ -167,9 +167,9 @@ export class DeviceAgent {
    * @throws ProtocolError `Outdated` if that device has another version of the choreography; `InvalidState` if this
    *   device is already running the session
    */
-  join<Params, Who extends Participants, Inputs, Result>(
-    invitation: Invitation<Params, Who, Inputs, Result>,
-    joining: NoInfer<Joining<Inputs, Result>>,
+  join<Params, Who extends Participants, Inputs, Result, Actions = unknown>(
+    invitation: Invitation<Params, Who, Inputs, Result, Actions>,
+    joining: NoInfer<Joining<Inputs, Result, unknown, Actions>>,
   ): SessionRun<Result> {
     requireAwaited(invitation, this.device.id);
     requireSameVersion(invitation, this.device.id);
@@ -185,8 +185,8 @@ export class DeviceAgent {
    * @param reason written to the ledger, where every participant can read it
    * @throws ProtocolError `InvalidState` if this device is already running the session
    */
-  decline<Params, Who extends Participants, Inputs, Result>(
-    invitation: Invitation<Params, Who, Inputs, Result>,
+  decline<Params, Who extends Participants, Inputs, Result, Actions = unknown>(
+    invitation: Invitation<Params, Who, Inputs, Result, Actions>,
     reason?: string,
   ): void {
     requireAwaited(invitation, this.device.id);

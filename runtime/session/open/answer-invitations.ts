@@ -5,8 +5,16 @@ import type { Participants } from "../../../dsl/role.ts";
 import type { DeviceAgent } from "./agent.ts";
 import type { Invitation } from "./invitations.ts";
 
-export interface AnswerOptions<Params, Who extends Participants, Inputs, Result> {
-  readonly answer: (invitation: Invitation<Params, Who, Inputs, Result>) => Awaitable<unknown>;
+export interface AnswerOptions<
+  Params,
+  Who extends Participants,
+  Inputs,
+  Result,
+  Actions = unknown,
+> {
+  readonly answer: (
+    invitation: Invitation<Params, Who, Inputs, Result, Actions>,
+  ) => Awaitable<unknown>;
   /** Receives the error of a failed answer. The loop continues. */
   readonly onError: (error: unknown) => void;
   /** Ends the loop. Answers in progress continue. */
@@ -20,10 +28,21 @@ export interface AnswerOptions<Params, Who extends Participants, Inputs, Result>
  *
  * @throws if the invitations cannot be read, for example after a storage failure
  */
-export async function answerInvitations<Params, Who extends Participants, Inputs, Result>(
+export async function answerInvitations<
+  Params,
+  Who extends Participants,
+  Inputs,
+  Result,
+  Actions = unknown,
+>(
   agent: DeviceAgent,
-  protocol: Protocol<Params, Who, Inputs, Result>,
-  { answer, onError, signal, isSequential }: NoInfer<AnswerOptions<Params, Who, Inputs, Result>>,
+  protocol: Protocol<Params, Who, Inputs, Result, unknown, Actions>,
+  {
+    answer,
+    onError,
+    signal,
+    isSequential,
+  }: NoInfer<AnswerOptions<Params, Who, Inputs, Result, Actions>>,
 ): Promise<void> {
   for await (const invitation of agent.invitations(protocol).until(signal)) {
     const answered = (async () => answer(invitation))().catch(onError);

@@ -20,9 +20,9 @@ import { isStillAwaited } from "./late-join.ts";
 import { versionFor } from "./versions.ts";
 
 /** A session in which this device has a role that is not running. */
-export interface Invitation<Params, Who extends Participants, Device, Result> {
+export interface Invitation<Params, Who extends Participants, Device, Result, Actions = unknown> {
   /** The version that the session runs, if this device serves it. */
-  readonly protocol: Protocol<Params, Who, Device, Result>;
+  readonly protocol: Protocol<Params, Who, Device, Result, unknown, Actions>;
   /** The device that opened the session. */
   readonly from: string;
   /** The roles that this device is to play. */
@@ -42,7 +42,13 @@ export interface Invitation<Params, Who extends Participants, Device, Result> {
   readonly resumed?: true;
 }
 
-export interface InvitationsOptions<Params, Who extends Participants, Device, Result> {
+export interface InvitationsOptions<
+  Params,
+  Who extends Participants,
+  Device,
+  Result,
+  Actions = unknown,
+> {
   readonly ledger: Ledger;
   /** The invited device's id. */
   readonly device: string;
@@ -58,30 +64,33 @@ export interface InvitationsOptions<Params, Who extends Participants, Device, Re
     session: Pick<Session, "id" | "participants">,
   ) => Promise<RestoredInputs | undefined>;
   /** Declines an invalid invitation, so that its opener learns why. */
-  readonly refuse: (invitation: Invitation<Params, Who, Device, Result>, reason: string) => void;
+  readonly refuse: (
+    invitation: Invitation<Params, Who, Device, Result, Actions>,
+    reason: string,
+  ) => void;
 }
 
 /** The invitations to one protocol. Iterate it, or call `next`. */
-export class Invitations<Params, Who extends Participants, Device, Result> {
-  readonly #protocol: Protocol<Params, Who, Device, Result>;
-  readonly #options: InvitationsOptions<Params, Who, Device, Result>;
+export class Invitations<Params, Who extends Participants, Device, Result, Actions = unknown> {
+  readonly #protocol: Protocol<Params, Who, Device, Result, unknown, Actions>;
+  readonly #options: InvitationsOptions<Params, Who, Device, Result, Actions>;
   /** The sessions that have been yielded. */
   readonly #yielded = new Set<string>();
 
   constructor(
-    protocol: Protocol<Params, Who, Device, Result>,
-    options: InvitationsOptions<Params, Who, Device, Result>,
+    protocol: Protocol<Params, Who, Device, Result, unknown, Actions>,
+    options: InvitationsOptions<Params, Who, Device, Result, Actions>,
   ) {
     this.#protocol = protocol;
     this.#options = options;
   }
 
   /** The open invitations with valid params. They may include sessions whose end is still in the backlog. */
-  now(): readonly Invitation<Params, Who, Device, Result>[] {
+  now(): readonly Invitation<Params, Who, Device, Result, Actions>[] {
     return this.#open().filter((invitation) => this.#faultOf(invitation) === undefined);
   }
 
-  #open(): readonly Invitation<Params, Who, Device, Result>[] {
+  #open(): readonly Invitation<Params, Who, Device, Result, Actions>[] {
     const { ledger, isPlaying } = this.#options;
     return recentSessions(ledger).flatMap((session) => {
       if (this.#isClosed(session) || isPlaying(session.id)) return [];
@@ -91,20 +100,20 @@ export class Invitations<Params, Who extends Participants, Device, Result> {
   }
 
   /** The next invitation, waiting for one if necessary. Each is returned once. */
-  async next(): Promise<Invitation<Params, Who, Device, Result>> {
+  async next(): Promise<Invitation<Params, Who, Device, Result, Actions>> {
     for await (const invitation of this) return invitation;
     throw this.#options.off?.reason;
   }
 
   /** The open invitations, then each new one. Each is yielded once, across all loops over this object. */
-  [Symbol.asyncIterator](): AsyncGenerator<Invitation<Params, Who, Device, Result>, void> {
+  [Symbol.asyncIterator](): AsyncGenerator<Invitation<Params, Who, Device, Result, Actions>, void> {
     return this.until();
   }
 
   /** Like iterating this object, but ends as soon as the signal fires. */
   async *until(
     signal?: AbortSignal,
-  ): AsyncGenerator<Invitation<Params, Who, Device, Result>, void> {
+  ): AsyncGenerator<Invitation<Params, Who, Device, Result, Actions>, void> {
     let wake = (): void => undefined;
     const end = (): void => wake();
     const { off, backlog } = this.#options;
@@ -135,7 +144,7 @@ export class Invitations<Params, Who extends Participants, Device, Result> {
   }
 
   /** The first invitation that has not been yielded. An interrupted role can resume even if its peers have completed. */
-  async #first(): Promise<Invitation<Params, Who, Device, Result> | undefined> {
+  async #first(): Promise<Invitation<Params, Who, Device, Result, Actions> | undefined> {
     const { ledger, isPlaying, storedInputsOf } = this.#options;
     for (const session of recentSessions(ledger)) {
       const { id, status } = session;
@@ -164,7 +173,10 @@ export class Invitations<Params, Who extends Participants, Device, Result> {
   }
 
   /** Why the opener's names or params are invalid. Params of an unknown version are not checked: `join` refuses it. */
-  #faultOf({ protocol, session }: Invitation<Params, Who, Device, Result>): string | undefined {
+  #faultOf({
+    protocol,
+    session,
+  }: Invitation<Params, Who, Device, Result, Actions>): string | undefined {
     // These names appear in errors and notices.
     const names = Object.entries(session.participants).flat(2);
     if (names.some((name) => peerText(name) !== name)) return "invalid participants";
@@ -176,7 +188,7 @@ export class Invitations<Params, Who extends Participants, Device, Result> {
   #invitationTo(
     state: SessionState,
     before?: { readonly data?: unknown },
-  ): Invitation<Params, Who, Device, Result> | undefined;
+  ): Invitation<Params, Who, Device, Result, Actions> | undefined;
   // The implementation is untyped: a session with the same digest was type-checked by its opener.
   #invitationTo(
     { id, protocol, participants }: SessionState,

@@ -3,7 +3,7 @@ import type { Awaitable } from "../../../dsl/action.ts";
 import type { Duration } from "../../../dsl/duration.ts";
 import { ProtocolError } from "../../../dsl/errors.ts";
 import { present } from "../../../dsl/present.ts";
-import type { GivenParams, Protocol } from "../../../dsl/protocol.ts";
+import type { GivenParams, PassingSome, Protocol } from "../../../dsl/protocol.ts";
 import type { Participants } from "../../../dsl/role.ts";
 import type { Device } from "../../event/device.ts";
 import { rolesPlayedBy } from "../../event/session.ts";
@@ -18,6 +18,7 @@ import type { Backlog } from "../../wait/backlog.ts";
 import { Effects } from "../journal/effects.ts";
 import type { EffectsOptions } from "../journal/effects.ts";
 import type { Orphan, OrphanHandlers } from "../journal/orphan.ts";
+import type { BoundScript } from "../journal/undo.ts";
 import type { Notice, Observer } from "../observe/notices.ts";
 import type { AccountSteps } from "../run/account-steps.ts";
 import { Cancellation } from "../run/cancel.ts";
@@ -31,6 +32,7 @@ import type { Group } from "../send/group.ts";
 import { announce } from "../send/write.ts";
 import { openingParams, requirePace, requireProtocol, requireRoles } from "./arguments.ts";
 import { Feed } from "./feed.ts";
+import { bindRoles } from "./passed-actions.ts";
 
 export interface RunnerOptions extends EffectsOptions {
   readonly device: Device;
@@ -49,7 +51,7 @@ export type OutcomesByRole<Scripts extends ScriptsByRole> = {
 };
 
 /** This device's options for a session. `About` is what `onOrphan` learns beside the orphan. */
-export type Joining<Inputs, Result, About = unknown> = {
+export type Joining<Inputs, Result, About = unknown, Actions = unknown> = {
   /** Cancels this device's roles. A string reason is written to the ledger, where every participant can read it. */
   readonly signal?: AbortSignal;
   /**
@@ -72,17 +74,24 @@ export type Joining<Inputs, Result, About = unknown> = {
   : {
       /** This device's private inputs, of the choreography's `device` type. They are never sent. */
       readonly inputs: Inputs;
-    });
+    }) &
+  PassingSome<Actions>;
 
 type RunOptions<Result> = Pick<
   Joining<unknown, Result>,
   "signal" | "save" | "onOrphan" | "untilExpiry"
 > & {
   readonly inputs?: unknown;
+  readonly actions?: unknown;
 };
 
 /** The options of a new session: its params, its participants, and this device's own options. */
-export type Starting<Params, Who, Inputs, Result> = Joining<Inputs, Result> & {
+export type Starting<Params, Who, Inputs, Result, Actions = unknown> = Joining<
+  Inputs,
+  Result,
+  unknown,
+  Actions
+> & {
   readonly participants: Who;
   /** When every unfinished role aborts: a duration from now such as `"1h"`, or an epoch (not a count of epochs). By default, never. */
   readonly expires?: number | Duration;
@@ -126,9 +135,9 @@ export class SessionRunner {
     this.#options = options;
   }
 
-  start<Params, Who extends Participants, Inputs, Result, Input = unknown>(
-    protocol: Protocol<Params, Who, Inputs, Result, Input>,
-    starting: NoInfer<Starting<GivenParams<Params, Input>, Who, Inputs, Result>>,
+  start<Params, Who extends Participants, Inputs, Result, Input = unknown, Actions = unknown>(
+    protocol: Protocol<Params, Who, Inputs, Result, Input, Actions>,
+    starting: NoInfer<Starting<GivenParams<Params, Input>, Who, Inputs, Result, Actions>>,
   ): SessionRun<Result> {
     const { params = {}, participants, pace } = starting;
     const expires = deadlineOf("expires", starting.expires, this.#options.time);
@@ -166,11 +175,10 @@ export class SessionRunner {
       readonly onOrphan?: OrphanHandlers["onOrphan"];
       readonly waitUntil?: number | undefined;
     },
+    own = this.#bound(scripts, session, undefined),
   ): Promise<OutcomesByRole<Scripts>> {
     requireRunnable(Object.values(scripts), session);
     const { off } = this.#options;
-    const roles = rolesPlayedBy(session.participants, this.#options.device.id);
-    const own = Object.entries(scripts).filter(([role]) => roles.includes(role));
     if (own.length > 0) announce({ ...this.#options, session });
     const refusal = await this.#account?.groupKeyFault(session, this.#options);
     const refused =
@@ -189,13 +197,13 @@ export class SessionRunner {
       // A derived signal: Node warns of a leak when one signal has many listeners.
       ...(off === undefined ? {} : { off: AbortSignal.any([off]) }),
     };
-    const roleOptions = own.map(([, script]) => ({ ...common, session, script, scripts, inputs }));
+    const roleOptions = own.map((script) => ({ ...common, session, script, scripts, inputs }));
     const endings = await Promise.allSettled(roleOptions.map((role) => drive(roleTask(role), off)));
     const failure = endings.find((ending) => ending.status === "rejected");
     const outcomes = endings.flatMap((each) => (each.status === "fulfilled" ? [each.value] : []));
     if (off?.aborted !== true) for (const role of roleOptions) await drive(eraseRoleSecrets(role));
     if (failure !== undefined) throw failure.reason;
-    const byRole = own.map(([role], index) => [role, outcomes[index]] as const);
+    const byRole = own.map(({ role }, index) => [role, outcomes[index]] as const);
     return Object.fromEntries<unknown>(byRole) as OutcomesByRole<Scripts>;
   }
 
@@ -209,10 +217,12 @@ export class SessionRunner {
   play(
     { scripts }: { readonly scripts: ScriptsByRole },
     session: Session,
-    { inputs, signal, save, onOrphan, untilExpiry }: RunOptions<unknown>,
+    { inputs, signal, save, onOrphan, untilExpiry, actions }: RunOptions<unknown>,
   ): SessionRun<unknown> {
     requireRunnable(Object.values(scripts), session);
     this.requireFreeRole(session);
+    // A device that declines runs no action, and may have none.
+    const own = this.#bound(scripts, session, actions, signal?.reason instanceof Cancellation);
     const feed = new Feed<Notice>();
     const observe = (notice: Notice): void => {
       feed.push(notice);
@@ -232,14 +242,20 @@ export class SessionRunner {
     this.playing.set(session.id, run);
     let saving: Promise<void> | undefined;
     const signals = [cancelling.signal, ...(signal === undefined ? [] : [signal])];
-    const running = this.run(session, scripts, inputs, {
-      observe,
-      onOrphan,
-      signal: AbortSignal.any(signals),
-      waitUntil: untilExpiry === true ? session.expires : undefined,
-      // All of this device's roles have the same result, so it is saved once.
-      ...(save && { save: (made: unknown) => (saving ??= Promise.resolve(save(made))) }),
-    });
+    const running = this.run(
+      session,
+      scripts,
+      inputs,
+      {
+        observe,
+        onOrphan,
+        signal: AbortSignal.any(signals),
+        waitUntil: untilExpiry === true ? session.expires : undefined,
+        // All of this device's roles have the same result, so it is saved once.
+        ...(save && { save: (made: unknown) => (saving ??= Promise.resolve(save(made))) }),
+      },
+      own,
+    );
     const result = running
       .then((outcomes) => Object.values(outcomes)[0]?.result)
       .finally(() => {
@@ -249,6 +265,19 @@ export class SessionRunner {
     // Avoids an unhandled rejection if the application never reads `result`.
     result.catch(() => undefined);
     return run;
+  }
+
+  /** The scripts of this device's roles, with their actions. */
+  #bound(
+    scripts: ScriptsByRole,
+    { participants }: Session,
+    actions: unknown,
+    isDeclined = false,
+  ): readonly BoundScript[] {
+    const roles = rolesPlayedBy(participants, this.#options.device.id);
+    return isDeclined
+      ? roles.flatMap((role) => scripts[role] ?? [])
+      : bindRoles(scripts, roles, actions);
   }
 
   requireFreeRole({ id: session, protocol, participants }: Session): void {

@@ -12,10 +12,17 @@ import { requireProtocol } from "./arguments.ts";
  * @param earlier newest first
  * @throws ProtocolError `InvalidInput` for a protocol with another name
  */
-export function withVersions<Params, Who extends Participants, Device, Result, Input = unknown>(
-  current: Protocol<Params, Who, Device, Result, Input>,
-  ...earlier: readonly NoInfer<Protocol<Params, Who, Device, Result>>[]
-): Protocol<Params, Who, Device, Result, Input> {
+export function withVersions<
+  Params,
+  Who extends Participants,
+  Device,
+  Result,
+  Input = unknown,
+  Actions = unknown,
+>(
+  current: Protocol<Params, Who, Device, Result, Input, Actions>,
+  ...earlier: readonly NoInfer<Protocol<Params, Who, Device, Result, unknown, Actions>>[]
+): Protocol<Params, Who, Device, Result, Input, Actions> {
   for (const version of [current, ...earlier]) {
     requireProtocol(version);
     if (version.name === current.name) continue;
@@ -30,18 +37,18 @@ export function withVersions<Params, Who extends Participants, Device, Result, I
 }
 
 /** The version of `protocol` that runs sessions with this digest, if it has one. */
-export function versionFor<Params, Who extends Participants, Device, Result>(
-  protocol: Protocol<Params, Who, Device, Result>,
+export function versionFor<Params, Who extends Participants, Device, Result, Actions = unknown>(
+  protocol: Protocol<Params, Who, Device, Result, unknown, Actions>,
   digest: string,
-): Protocol<Params, Who, Device, Result> | undefined {
+): Protocol<Params, Who, Device, Result, unknown, Actions> | undefined {
   const versions = versionsOf(protocol);
   return versions.find((each) => each.digest === digest) ?? legacyVersionOf(versions, digest);
 }
 
 /** The protocol itself, then its earlier versions. */
-export function versionsOf<Params, Who extends Participants, Device, Result>(
-  protocol: Protocol<Params, Who, Device, Result>,
-): readonly Protocol<Params, Who, Device, Result>[] {
+export function versionsOf<Params, Who extends Participants, Device, Result, Actions = unknown>(
+  protocol: Protocol<Params, Who, Device, Result, unknown, Actions>,
+): readonly Protocol<Params, Who, Device, Result, unknown, Actions>[] {
   return [protocol, ...(protocol.earlier ?? [])];
 }
 

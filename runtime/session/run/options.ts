@@ -1,6 +1,5 @@
 /** What a role is started with. */
 import type { Awaitable } from "../../../dsl/action.ts";
-import type { Script } from "../../../dsl/projection/script.ts";
 import type { Device } from "../../event/device.ts";
 import type { Session } from "../../event/session.ts";
 import type { Ledger } from "../../ledger/ledger.ts";
@@ -9,6 +8,7 @@ import type { TimeSource } from "../../time/time-source.ts";
 import type { Backlog } from "../../wait/backlog.ts";
 import type { Effects } from "../journal/effects.ts";
 import type { OrphanHandlers } from "../journal/orphan.ts";
+import type { BoundScript } from "../journal/undo.ts";
 import type { Observer } from "../observe/notices.ts";
 import type { CallSite } from "../role/role-env.ts";
 import type { Drafts } from "../send/draft-approval.ts";
@@ -17,7 +17,7 @@ import type { AccountSteps } from "./account-steps.ts";
 
 export interface RoleOptions {
   readonly session: Session;
-  readonly script: Script;
+  readonly script: BoundScript;
   /**
    * The scripts of all roles. They are used to monitor each peer's events, and to know whose confirmation to wait for
    * at the end. Defaults to this role's script alone.

@@ -134,7 +134,14 @@ function roleEnv(options: DriverOptions, secret: RoleSecret, caller: RoleEnv | u
     secret,
     effects:
       caller?.effects ??
-      new RoleEffects(effects, { session, role: script.role, journal, onOrphan, off }),
+      new RoleEffects(effects, {
+        session,
+        role: script.role,
+        journal,
+        onOrphan,
+        off,
+        undo: options.script.undo,
+      }),
     ledger,
     backlog: isAlone ? undefined : options.backlog,
     past: new CausalPast(ledger),

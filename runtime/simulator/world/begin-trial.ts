@@ -6,6 +6,7 @@ import type { Session } from "../../event/session.ts";
 import type { Ledger } from "../../ledger/ledger.ts";
 import type { AccountKeeper } from "../../membership/keeper.ts";
 import type { TimeSource } from "../../time/time-source.ts";
+import { bindRoles } from "../../session/open/passed-actions.ts";
 import { hasGroupSteps } from "../../session/send/group.ts";
 import { requireAccountless } from "../../parties/requirements.ts";
 import { PARTY_KEY } from "../../parties/roster.ts";
@@ -41,6 +42,7 @@ export async function beginTrial(trial: Trial, setting: Setting, ledger?: Ledger
       todo: `Give a threshold from 1 to ${devices.length}`,
     });
   }
+  bindRoles(scripts, Object.keys(scripts), undefined);
   const begun = (await begin?.(setting)) ?? {};
   const { participants = participantsOf(scripts, setting), params = {} } = begun;
   const { inputs = () => ({}), cancels = () => undefined } = begun;

@@ -1,0 +1,91 @@
+/** The source for what a contract leaves out: the events that its steps imply, and the functions that roles pass. */
+import type { CallExpression, Node } from "ts-morph";
+import { standardAbort } from "../../dsl/contract.ts";
+import type { SourceLocation } from "../../dsl/errors.ts";
+import { isEventName } from "../../dsl/event.ts";
+import { allSteps } from "../../dsl/global.ts";
+import type { AmountCode, GlobalType } from "../../dsl/global.ts";
+import { argument, labelOf } from "./calls.ts";
+import type { Options } from "./calls.ts";
+import { moduleExtension } from "./extension.ts";
+import type { Language } from "./modules.ts";
+import { generatedFolder, placeOfNode, refuse, standingFor } from "./source.ts";
+import type { ImportedName, SourceCode } from "./source.ts";
+
+/** What the steps of a choreography take from its head. */
+export interface Defaults {
+  readonly protocol: string;
+  readonly language: Language;
+  readonly within: AmountCode<SourceCode> | undefined;
+}
+
+type Implied = NonNullable<SourceCode["implied"]>;
+
+/** The constant of the events file that holds the implied events, by label. */
+export const impliedName = "stepEvents";
+
+export function passedCode(place: SourceLocation, { module }: Language): SourceCode {
+  return { text: "passedAction", names: [named("passedAction", module)], place, isPassed: true };
+}
+
+/** The event of a step that has a schema, or an empty message. */
+export function stepEvent(call: CallExpression, options: Options, defaults: Defaults): SourceCode {
+  const [label, at] = [labelOf(call), argument(call, 0)];
+  requireEventName(label, at);
+  if (!options.has("schema"))
+    return implied(label, label, ownSchema("nothing", "emptyPayload", defaults), at, defaults);
+  const code = implied(label, label, options.code("schema"), at, defaults);
+  return standingFor(options.value("schema"), code);
+}
+
+/** The standard abort event. It stands for the protocol's name: by the abort event, other code finds the source file. */
+export function abortEvent(opening: CallExpression, defaults: Defaults): SourceCode {
+  const name = argument(opening, 0);
+  const schema = ownSchema("abortPayload", "standardAbortPayload", defaults);
+  return standingFor(name, implied("abort", standardAbort, schema, name, defaults));
+}
+
+/** The declarations of the events that `global` implies, each once. */
+export function impliedEvents({ abort, steps }: GlobalType<SourceCode>): readonly Implied[] {
+  const events = [...allSteps(steps).flatMap((step) => ("event" in step ? step.event : [])), abort];
+  const declared = events.flatMap((each) => each.implied ?? []);
+  return [...new Map(declared.map((each) => [each.key, each])).values()];
+}
+
+function implied(
+  key: string,
+  name: string,
+  schema: Pick<SourceCode, "text" | "names">,
+  at: Node,
+  { protocol, language }: Defaults,
+): SourceCode {
+  const extension = moduleExtension(at.getSourceFile().getFilePath());
+  return {
+    text: `${impliedName}.${key}`,
+    names: [named(impliedName, `./${generatedFolder}/${protocol}.events${extension}`)],
+    place: placeOfNode(at),
+    implied: {
+      key,
+      name,
+      text: schema.text,
+      names: [named("event", language.module, "stepEvent"), ...schema.names],
+    },
+  };
+}
+
+/** A schema of this package, under a name that the author's schemas are unlikely to use. */
+function ownSchema(imported: string, local: string, { language: { module } }: Defaults) {
+  const beside = module.replace(/dsl\/index(\.[jt]s)$/, "runtime/schema$1");
+  const from = beside === module ? "aura-choreography/runtime/schema" : beside;
+  return { text: local, names: [named(imported, from, local)] };
+}
+
+function named(imported: string, module: string, local = imported): ImportedName {
+  return { local, imported, module, attributes: "", typeOnly: false };
+}
+
+function requireEventName(label: string, at: Node): void {
+  if (isEventName(label)) return;
+  const what = `'${label}' cannot name the step's event: it is reserved, or not 1 to 64 letters and digits`;
+  throw refuse(at, what, "Rename the step, or declare its event with event(…)", "AURA1020");
+}

@@ -1,0 +1,27 @@
+/**
+ * The loops whose iterations a role of a contract cannot count. An inline action that reads `turn` there is refused
+ * (AURA1808); a passed one is not in the source, so the protocol's type leaves `turn` out of its context.
+ */
+import { isPassed } from "../../dsl/contract.ts";
+import { allSteps, calleesIn } from "../../dsl/global.ts";
+import type { GlobalType } from "../../dsl/global.ts";
+import { projection } from "../../dsl/projection/project.ts";
+import { recursionsOf } from "../../dsl/projection/turns.ts";
+
+/** The second type argument of `ProtocolOf`, if it needs one. */
+export function uncountedLoops(global: GlobalType<unknown>): readonly string[] {
+  const all = [global, ...calleesIn(global.steps).map((callee) => ({ ...global, ...callee }))];
+  const isContract = all.some(({ steps }) =>
+    allSteps(steps).some((step) => Object.values(step).some(isPassed)),
+  );
+  const loops = new Set(isContract ? all.flatMap(uncountedIn) : []);
+  return loops.size === 0 ? [] : [[...loops].map((loop) => JSON.stringify(loop)).join(" | ")];
+}
+
+function uncountedIn(global: GlobalType<unknown>): readonly string[] {
+  return Object.keys(global.roles).flatMap((role) =>
+    recursionsOf(global, projection(global, role).body ?? []).flatMap(({ label, atMost }) =>
+      atMost === undefined ? `${global.name} ${role} ${label}` : [],
+    ),
+  );
+}

@@ -1,0 +1,374 @@
+/**
+ * Type level: the actions that each role of a contract passes at run time, each with what the role knows at its step.
+ *
+ * A step's context is not kept while the chain grows, since a declaration file would then repeat all earlier facts at
+ * every step. It is cut from the facts at the end of the step's own chain, by the labels that came before.
+ */
+import type { Accept, Addressee, Awaitable } from "../action.ts";
+import type { AnyEvent, InputOf, PayloadOf } from "../event.ts";
+import type {
+  ChoreographyType,
+  HeadType,
+  Nil,
+  Snoc,
+  StepAfter,
+  StepsPart,
+} from "../global-type.ts";
+import type { Everyone } from "../role.ts";
+
+/** What `undo` learns of the call that it compensates. */
+export interface Undone {
+  /** The key that the action received. */
+  readonly idempotencyKey: string;
+  /** The session that has no result with the action's answer. */
+  readonly session: { readonly id: string };
+  /** The step's label. */
+  readonly step: string;
+}
+
+/**
+ * By role, the actions of choreography `G`; `unknown` if it has all its code inline. `Uncounted` names the loops whose
+ * iterations a role cannot count, as `"PROTOCOL ROLE LOOP"`: only the generator can work them out.
+ */
+export type ActionsIn<G, Uncounted> =
+  G extends ChoreographyType<infer H, unknown, infer Steps, unknown, string>
+    ? ByRole<G, H["roles"], PassingRoles<Steps, never>, Uncounted>
+    : unknown;
+
+type ByRole<G, Roles extends string, Passing, Uncounted> = [Passing] extends [never]
+  ? unknown
+  : ActionsByRole<
+      "actions lists, under the name of each role that is played here, the functions that the contract leaves out of that role's steps, and it has nothing for other roles",
+      { readonly [R in Roles & Passing]: ActionsFor<G, R, Uncounted> } & {
+        readonly [R in Exclude<Roles, Passing>]?: ActionsFor<G, R, Uncounted>;
+      }
+    >;
+
+/** `T`. The compiler prints the sentence in its place, as it does for `NoView`. */
+export type ActionsByRole<_Sentence extends string, T> = { readonly [R in keyof T]: T[R] };
+
+/** Whether a step leaves its function out, by the options that it was given. */
+type IsOpen<Given> = [Given & ("payload" | "action" | "pins" | "decide")] extends [never]
+  ? [Given & ("event" | "schema" | "result" | "branches")] extends [never]
+    ? false
+    : true
+  : false;
+
+interface AnySteps {
+  readonly init: unknown;
+  readonly last: { readonly verb: string };
+  readonly beside?: unknown;
+}
+
+/** The commonest steps have their function, and are told apart at the least cost. */
+type PassingRoles<Steps, Found> = Steps extends AnySteps
+  ? PassingRoles<
+      Steps["init"],
+      Steps["last"]["verb"] extends "broadcast" | "send" | "collect" | "distribute" | "local"
+        ? "payload" extends Steps["beside"]
+          ? Found
+          : Found | OwnerIfOpen<Steps["last"], Steps["beside"]>
+        : Found | PassingInside<Steps["last"], Steps["beside"]>
+    >
+  : Found;
+
+type OwnerIfOpen<Step, Given> = IsOpen<Given> extends true ? Step["by" & keyof Step] : never;
+
+type PassingInside<Step, Beside> = Step extends { readonly branches: infer Parts }
+  ? OwnerIfOpen<Step, Beside> | PassingInParts<Parts>
+  : Step extends { readonly blocks: infer Parts }
+    ? PassingInParts<Parts>
+    : Step extends { readonly steps: infer Body }
+      ? PassingRoles<Body, never>
+      : Step extends { readonly roles: infer Players }
+        ? Players[PassingIn<Beside> & keyof Players]
+        : never;
+
+type PassingInParts<Parts> =
+  Parts extends Snoc<infer Init, { readonly steps: infer Steps }>
+    ? PassingRoles<Steps, never> | PassingInParts<Init>
+    : never;
+
+/** The roles of `G` that pass an action. */
+type PassingIn<G> =
+  G extends ChoreographyType<HeadType, unknown, infer Steps, unknown, string>
+    ? PassingRoles<Steps, never>
+    : never;
+
+/** What a call keeps of its callee: nothing, unless a role passes actions to it. */
+export type IfContract<G> = [PassingIn<G>] extends [never] ? unknown : G;
+
+/** A chain as its steps see it: the facts at its end, and the innermost loop around it with what that gives. */
+interface Scope<Facts, Turn, Loop, Declared> {
+  readonly facts: Facts;
+  readonly turn: Turn;
+  readonly loop: Loop;
+  readonly declared: Declared;
+}
+
+type AnyScope = Scope<unknown, unknown, unknown, unknown>;
+
+/** One place at which a step is written; `Before` are the labels of the steps that precede it. */
+interface Site<Step, Beside, In, Before> {
+  readonly step: Step;
+  readonly beside: Beside;
+  readonly scope: In;
+  readonly before: Before;
+}
+
+interface AnyStep {
+  readonly verb: string;
+  readonly label: string;
+  readonly by: unknown;
+}
+
+type AnySite = Site<AnyStep, unknown, AnyScope, unknown>;
+
+type Reversed<Steps, Out> = Steps extends AnySteps
+  ? Reversed<Steps["init"], StepAfter<Out, Steps["last"], Steps["beside"]>>
+  : Out;
+
+type SitesIn<Steps, In extends AnyScope, Before> = Walk<Reversed<Steps, Nil>, In, Before, never>;
+
+/** `List` has the first step last. */
+type Walk<List, In extends AnyScope, Before, Found> = List extends AnySteps
+  ? List["last"] extends { readonly composite: true }
+    ? Past<List, In, Before, Found, SitesInside<List["last"], List["beside"], In, Before>>
+    : Walk<
+        List["init"],
+        In,
+        Before | List["last"]["label" & keyof List["last"]],
+        Found | Site<List["last"], List["beside"], In, Before>
+      >
+  : Found;
+
+type Past<List extends AnySteps, In extends AnyScope, Before, Found, Inner> = Walk<
+  List["init"],
+  In,
+  Before | (Inner extends AnySite ? Inner["step"]["label"] : never),
+  Found | Inner
+>;
+
+type SitesInside<Step, Beside, In extends AnyScope, Before> = Step extends {
+  readonly branches: infer Parts;
+  readonly label: infer L extends string;
+}
+  ? Site<Step, Beside, In, Before> | SitesInParts<Parts, L, In, Before>
+  : Step extends { readonly blocks: infer Parts; readonly label: infer L extends string }
+    ? SitesInParts<Parts, L, In, Before>
+    : Step extends { readonly steps: infer Body; readonly label: infer L }
+      ? SitesIn<
+          Body,
+          Scope<Under<In, "~facts", L>, In["turn"] & Under<In, "~turns", L>, L, In["declared"]>,
+          Before
+        >
+      : never;
+
+type SitesInParts<Parts, Step extends string, In extends AnyScope, Before> =
+  Parts extends Snoc<infer Init, StepsPart<infer L, infer Steps>>
+    ?
+        | SitesIn<
+            Steps,
+            Scope<Under<In, "~facts", `${Step}: ${L}`>, In["turn"], In["loop"], In["declared"]>,
+            Before
+          >
+        | SitesInParts<Init, Step, In, Before>
+    : never;
+
+/** What the choreography has declared of one of its parts. */
+type Under<In extends AnyScope, Table, Part> = At<At<In["declared"], Table>, Part>;
+
+type At<T, Key> = T[Key & keyof T];
+
+/** What is the same for all entries of one role. */
+interface Passer<H extends HeadType, Declared, Role extends string, Uncounted> {
+  readonly name: H["name"];
+  readonly own: H["own"];
+  readonly declared: Declared;
+  readonly role: Role;
+  readonly uncounted: Uncounted;
+}
+
+type AnyPasser = Passer<HeadType, unknown, string, unknown>;
+
+/** The actions of one role of `G`. */
+type ActionsFor<G, Role extends string, Uncounted> =
+  G extends ChoreographyType<infer H, infer Facts, infer Steps, infer Declared, string>
+    ? Entries<
+        SitesIn<Steps, Scope<Facts, unknown, never, Declared>, never>,
+        Passer<H, Declared, Role, Uncounted>
+      >
+    : never;
+
+/**
+ * Where a label is in several branches, `S` is the union of its sites. Other roles' steps are listed too, because the
+ * compiler does not look for excess properties in what a function returns. The condition keeps this alias's name out
+ * of messages.
+ */
+type Entries<Sites, P extends AnyPasser> = P extends unknown
+  ? OneActionPerStep<
+      `${P["role"]} passes one action for each of its steps that has no payload, action or decide in the contract, under the label of that step, and passes no action for any other step`,
+      {
+        readonly [
+          S in Sites as S extends AnySite ? LabelIfPassed<S, P["role"]> : never
+        ]: PassedEntry<S & AnySite, P>;
+      },
+      {
+        readonly [S in Sites as S extends AnySite ? S["step"]["label"] : never]?: OtherEntry<
+          S & AnySite,
+          P
+        >;
+      }
+    >
+  : never;
+
+/** The compiler prints the sentence in place of the entries. */
+export type OneActionPerStep<_Sentence extends string, Needed, Others> = {
+  readonly [L in keyof (Needed & Others)]: L extends keyof Needed
+    ? Needed[L]
+    : Others[L & keyof Others];
+};
+
+type LabelIfPassed<S extends AnySite, Role> = S["step"]["verb"] extends "call"
+  ? Role extends PassingInside<S["step"], S["beside"]>
+    ? S["step"]["label"]
+    : never
+  : Role extends S["step"]["by"]
+    ? IsOpen<S["beside"]> extends true
+      ? S["step"]["label"]
+      : never
+    : never;
+
+type PassedEntry<S extends AnySite, P extends AnyPasser> = S["step"]["verb"] extends "call"
+  ? CalleeEntry<S, P>
+  : Action<
+      `the action of '${S["step"]["label"]}' must be a function, or { run }, that takes what ${P["role"]} knows at this step and returns ${Returning[S["step"]["verb"] & keyof Returning]}`,
+      ContextAt<S, P> & AddressedIn<S["step"]>,
+      AnswerAt<S["step"], P["declared"]>,
+      S,
+      P
+    >;
+
+interface Returning {
+  readonly broadcast: Returning["send"];
+  readonly send: "a payload that the schema of this step accepts";
+  readonly collect: Returning["send"];
+  readonly distribute: Returning["send"];
+  readonly local: "a value of the type that is the result of this step";
+  readonly choice: "the first label of one of the branches of this choice";
+}
+
+/** A role's code for one step. */
+export type Action<
+  Sentence extends string,
+  Context,
+  Answer,
+  S extends AnySite,
+  P extends AnyPasser,
+> = Run<Sentence, Context, Answer> | ActionParts<Context, Answer, S, P>;
+
+type Run<_Sentence extends string, Context, Answer> = (context: Context) => Awaitable<Answer>;
+
+interface ActionParts<Context, Answer, S extends AnySite, P extends AnyPasser> {
+  /** Computes the step's payload, value or branch. */
+  readonly run: (context: Context) => Awaitable<Answer>;
+  /** This role's private check of each event that it receives at this step. */
+  readonly accept?: IsReceiver<S["step"], P["role"]> extends true
+    ? CheckAt<S, P>
+    : `${P["role"]} receives nothing at '${S["step"]["label"]}': leave accept out`;
+  /** Compensates a `run` whose answer is in no result. It makes the step `once` for this role. */
+  readonly undo?: (answer: Answer, call: Undone) => unknown;
+}
+
+type OtherEntry<S extends AnySite, P extends AnyPasser> = S["step"]["verb"] extends "call"
+  ? CalleeEntry<S, P>
+  : IsReceiver<S["step"], P["role"]> extends true
+    ? OnlyCheck<
+        `${WhyNoAction<S["step"], P["role"]>}, so ${P["role"]} can only pass a private check of the events that it receives there: remove this action, or write { accept: (payload, context) => verdict }`,
+        S,
+        P
+      >
+    : `${WhyNoAction<S["step"], P["role"]>}: remove it from the actions of ${P["role"]}`;
+
+type WhyNoAction<Step extends AnyStep, Role> = Step["by"] extends Role | Everyone
+  ? `'${Step["label"]}' needs no action, for the contract has all its code`
+  : `'${Step["label"]}' is a step of ${Step["by"] & string}`;
+
+/** A role's entry for a step at which it only receives. */
+export interface OnlyCheck<_Sentence extends string, S extends AnySite, P extends AnyPasser> {
+  /** This role's private check of each event that it receives at this step. */
+  readonly accept: CheckAt<S, P>;
+  readonly run?: never;
+  readonly undo?: never;
+}
+
+type CheckAt<S extends AnySite, P extends AnyPasser> = Accept<
+  PayloadOf<DeclaredAt<P["declared"], S["step"]> & AnyEvent>,
+  ContextAt<S, P>
+>;
+
+/** With `only`, the other members of the sender's family receive too. */
+type IsReceiver<Step extends AnyStep, Role> = Step extends { readonly to: infer To }
+  ? Role extends To
+    ? true
+    : false
+  : Step["verb"] extends "collect"
+    ? true
+    : Step extends { readonly verb: "broadcast"; readonly given: infer Given }
+      ? Role extends Step["by"]
+        ? "only" extends Given
+          ? true
+          : false
+        : true
+      : false;
+
+/** The actions of the callee's role that this role plays. */
+type CalleeEntry<S extends AnySite, P extends AnyPasser> = unknown extends S["beside"]
+  ? `'${S["step"]["label"]}' calls a choreography that has all its code: remove it from the actions`
+  : [PlayedBy<S["step"], P["role"]>] extends [never]
+    ? `${P["role"]} takes no part in the call '${S["step"]["label"]}': remove it from its actions`
+    : ActionsFor<S["beside"], PlayedBy<S["step"], P["role"]>, P["uncounted"]>;
+
+type PlayedBy<Step, Role> = Step extends { readonly roles: infer Players }
+  ? { [As in keyof Players]: Players[As] extends Role ? As : never }[keyof Players] & string
+  : never;
+
+type ContextAt<S extends AnySite, P extends AnyPasser> = KnownAtStep<
+  `${P["role"]} does not know this value at '${S["step"]["label"]}': an action reads only the earlier steps that its role sent, received or computed, and turn and last if it sees every iteration`,
+  P["own"] & TurnAt<S["scope"], P> & FactsAt<S, P["role"]>
+>;
+
+/** `T`. The compiler prints the sentence in its place. */
+export type KnownAtStep<_Sentence extends string, T> = { readonly [K in keyof T]: T[K] };
+
+type FactsAt<S, Role> = S extends AnySite
+  ? Earlier<S["scope"]["facts"][Role & keyof S["scope"]["facts"]], S["before"]>
+  : never;
+
+type Earlier<Known, Before> = Pick<Known, Before & keyof Known>;
+
+type TurnAt<In extends AnyScope, P extends AnyPasser> = [In["loop"]] extends [never]
+  ? unknown
+  : [`${P["name"]} ${P["role"]} ${In["loop"] & string}` & P["uncounted"]] extends [never]
+    ? ToldOf<In["turn"], keyof Under<In, "~inner", P["role"]>>
+    : unknown;
+
+/** Of the previous iteration, a role has only the values that it was told. */
+type ToldOf<Turn, Labels> = Turn extends { readonly last: infer Last }
+  ? Omit<Turn, "last"> & { readonly last: Earlier<Last, Labels> }
+  : Turn;
+
+type AddressedIn<Step> = Step extends { readonly each: true } | { readonly verb: "distribute" }
+  ? Addressee
+  : unknown;
+
+type DeclaredAt<Declared, Step extends AnyStep> = Declared[Step["label"] & keyof Declared];
+
+type AnswerAt<Step extends AnyStep, Declared> = Step extends { readonly branches: infer Parts }
+  ? FirstLabels<Parts>
+  : Step["verb"] extends "local"
+    ? DeclaredAt<Declared, Step>
+    : InputOf<DeclaredAt<Declared, Step>>;
+
+type FirstLabels<Parts> =
+  Parts extends Snoc<infer Init, { readonly label: infer L }> ? L | FirstLabels<Init> : never;

@@ -1,0 +1,133 @@
+/** Puts the actions that a role passes for a contract into its script, which then runs like any other. */
+import type { AnyAccept, Verdict } from "../../../dsl/action.ts";
+import { isPassed } from "../../../dsl/contract.ts";
+import { ProtocolError } from "../../../dsl/errors.ts";
+import { changedBody, isEventWait } from "../../../dsl/projection/script.ts";
+import type { Script, ScriptNode } from "../../../dsl/projection/script.ts";
+import type { Participants } from "../../../dsl/role.ts";
+import { rolesPlayedBy } from "../../event/session.ts";
+import { callAuthor } from "../../interpreter/instruction.ts";
+import type { ScriptsByRole } from "../../monitor/local-types.ts";
+import { andThen } from "../../task.ts";
+import type { BoundScript, Undo } from "../journal/undo.ts";
+
+type Part = "run" | "accept" | "undo";
+
+/** The field of each instruction that holds the role's function. */
+const FIELDS = ["payload", "action", "decide"] as const;
+
+/**
+ * The scripts of `roles` with their actions.
+ *
+ * @param actions the option `actions`, as a caller that was not type-checked may give it
+ * @throws ProtocolError `InvalidInput` unless it has exactly the actions that these roles leave open
+ */
+export function bindRoles(
+  scripts: ScriptsByRole,
+  roles: readonly string[],
+  actions: unknown,
+): readonly BoundScript[] {
+  const all = Object.values(scripts);
+  const stray = Object.keys(actions ?? {}).find((role) => !Object.hasOwn(scripts, role));
+  if (stray !== undefined && all[0] !== undefined)
+    refuse(
+      all[0],
+      `the protocol has no role '${stray}'`,
+      "List the actions by role, then by label",
+    );
+  return Object.entries(scripts)
+    .filter(([role]) => roles.includes(role))
+    .map(([, script]) => {
+      const undo = new Map<string, Undo>();
+      const entries = fieldOf(actions, script.role);
+      const bound = bind(script, entries, `actions.${script.role}`, undo);
+      return entries === undefined ? script : { ...bound, undo };
+    });
+}
+
+/** @throws ProtocolError as {@link bindRoles}, for the roles of one device */
+export function requireActions(
+  { scripts }: { readonly scripts: ScriptsByRole },
+  participants: Participants,
+  device: string,
+  actions: unknown,
+): void {
+  bindRoles(scripts, rolesPlayedBy(participants, device), actions);
+}
+
+/** @param path how the caller names `entries`; it also names their `undo` functions in the journal */
+function bind(script: Script, entries: unknown, path: string, undo: Map<string, Undo>): Script {
+  const { role } = script;
+  if (script.outline)
+    refuse(script, `this protocol lacks the code of ${role}`, `Import the protocol of ${role}`);
+  const used = new Set<string>();
+  const take = (label: string, part: Part) => {
+    const entry = fieldOf(entries, label);
+    const isShort = part === "run" && typeof entry === "function";
+    const code = isShort ? entry : fieldOf(entry, part);
+    if (typeof code !== "function") return undefined;
+    used.add(`${label}.${part}`);
+    return (...given: unknown[]) => Reflect.apply(code, isShort ? entries : entry, given);
+  };
+  const bindNode = (node: ScriptNode): ScriptNode => {
+    const { label = "" } = node;
+    const name = label.includes(" ") ? `${path}["${label}"]` : `${path}.${label}`;
+    if (node.instruction === "RunSubProtocol") {
+      used.add(label);
+      return { ...node, script: bind(node.script, fieldOf(entries, label), name, undo) };
+    }
+    // With `only`, the other members of the author's family wait at the write node.
+    const isWait = isEventWait(node) || ("only" in node && "within" in node);
+    const checked = isWait ? withCheck(node, take(label, "accept")) : node;
+    const field = FIELDS.find((each) => isPassed(fieldOf(node, each)));
+    if (field === undefined) return checked;
+    const run =
+      take(label, "run") ??
+      refuse(script, `${role} has no action for '${label}'`, `Pass a function as ${name}`, label);
+    const compensate = take(label, "undo");
+    if (compensate === undefined) return changed(checked, { [field]: run });
+    undo.set(name, compensate);
+    return changed(checked, { [field]: Object.assign(run, { undo: name }), once: true });
+  };
+  const steps = changedBody(script.steps, (body) => body.map(bindNode));
+  // Labels begin with a capital letter. Other fields are the object's own, such as a database handle.
+  for (const [label, entry] of Object.entries<unknown>(Object(entries))) {
+    if (!/^[A-Z]/.test(label) || used.has(label) || entry === undefined) continue;
+    const given = Object.keys(entry ?? {}).filter((part) => fieldOf(entry, part) !== undefined);
+    const parts = typeof entry === "object" ? given : ["run"];
+    const extra = parts.find((part) => !used.has(`${label}.${part}`));
+    if (extra === undefined) continue;
+    const what = `${role} has no use for ${extra === "run" ? "an action" : `this ${extra}`} at '${label}'`;
+    const todo = `In ${path}, give functions only: run and undo for its open steps, accept for those that it receives`;
+    refuse(script, what, todo, label);
+  }
+  return { ...script, steps };
+}
+
+/** The private check runs after the contract's, and reads all that the role knows. */
+function withCheck(node: ScriptNode, own: AnyAccept | undefined): ScriptNode {
+  if (own === undefined) return node;
+  const shared = "accept" in node ? node.accept : undefined;
+  const accept: AnyAccept = (...given) =>
+    shared === undefined
+      ? own(...given)
+      : andThen(callAuthor(shared, ...given), (verdict: Verdict) =>
+          verdict.accepted ? own(...given) : verdict,
+        );
+  return changed(node, { accept, given: undefined });
+}
+
+function changed(node: ScriptNode, fields: object): ScriptNode {
+  return { ...node, ...fields };
+}
+
+/** Also a method of a class, but nothing that every object has. */
+function fieldOf(value: unknown, name: string): unknown {
+  const found: unknown = Reflect.get(Object(value), name);
+  return found === Reflect.get({}, name) ? undefined : found;
+}
+
+function refuse({ protocol, role }: Script, what: string, todo: string, step?: string): never {
+  const where = { protocol, role, ...(step !== undefined && { step }) };
+  throw new ProtocolError({ code: "InvalidInput", what, todo, where });
+}
