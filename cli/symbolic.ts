@@ -1,4 +1,4 @@
-/** Scripts as data straight from a choreography's source: to be looked at, not to be run. */
+/** Scripts as data straight from a choreography's source: to be looked at, not to be run. Time has no length there, so they have no delays. */
 import { posix } from "node:path";
 import type { Project } from "ts-morph";
 import { compile } from "../codegen/compile.ts";
@@ -78,13 +78,13 @@ export class SymbolicScripts {
       );
     switch (node.instruction) {
       case "WriteToLedger": {
-        const { accept: _, only, within, ...write } = node;
+        const { accept: _, only, within, delay: _delay, ...write } = node;
         const wait = within === undefined ? {} : { within: amountIn(within) };
         return { ...write, ...naming(only), ...wait, event: named(node.event), payload: notRun };
       }
       case "AwaitEvent":
       case "AwaitThreshold": {
-        const { accept: _, only, ...more } = node;
+        const { accept: _, only, delay: _delay, ...more } = node;
         const within = amountIn(node.within);
         const wait = { ...more, ...naming(only), event: named(node.event), within };
         return wait.instruction === "AwaitEvent"
@@ -110,11 +110,13 @@ export class SymbolicScripts {
       case "Fork":
         return { ...node, blocks: each(node.blocks) };
       case "RunSubProtocol": {
-        const { choreography, as, ...call } = node;
+        const { choreography, as, delays: _, ...call } = node;
         return { ...call, script: this.#called(choreography, as, folder), params: notRun };
       }
-      case "AwaitAbort":
-        return { ...node, within: amountIn(node.within) };
+      case "AwaitAbort": {
+        const { delay: _, ...wait } = node;
+        return { ...wait, within: amountIn(node.within) };
+      }
       case "Return": {
         const { label } = node;
         return label === undefined ? { instruction: "Return" } : { instruction: "Return", label };

@@ -8,6 +8,7 @@ import { present } from "../dsl/present.ts";
 import { projection } from "../dsl/projection/project.ts";
 import { BrokenRule } from "./read/source.ts";
 import type { PlacedChoreography, ProjectedRole, SourceCode } from "./read/source.ts";
+import { withDelays } from "../dsl/projection/delayed.ts";
 
 /** One mistake, with its place first and those of what has to do with it after. */
 export interface SourceProblem {
@@ -40,7 +41,11 @@ export function checkChoreography<Choreography extends PlacedChoreography>(
     if (projected.body !== undefined) locals.push({ choreography, role, body: projected.body });
     return projected;
   });
-  if (problems.length === 0) return { problems: [], locals };
+  const delayed = (local: ProjectedRole<Choreography>) => ({
+    ...local,
+    body: withDelays(global, local.role, local.body),
+  });
+  if (problems.length === 0) return { problems: [], locals: locals.map(delayed) };
   return { problems: problems.map((problem) => placed(problem, choreography)), locals: [] };
 }
 

@@ -20,6 +20,16 @@ export type NumberParam<Params> = {
 /** An amount of any choreography. */
 export type AnyAmount = number | string | ((context: never) => number);
 
+/** How much later than a receiver an author can reach a step, computed from amounts. A negative delay is none. */
+export type Delay<Leaf> =
+  | Leaf
+  | number
+  | { readonly sum: readonly Delay<Leaf>[] }
+  | { readonly product: readonly Delay<Leaf>[] }
+  | { readonly max: readonly Delay<Leaf>[] }
+  /** The amount's largest value in the first `turns` iterations. */
+  | { readonly largest: Leaf; readonly turns: Delay<Leaf> };
+
 /**
  * Whether an author can have written `amount` for a whole number from `least`: what the name of a
  * parameter or a function gives is known when a session starts.

@@ -51,5 +51,10 @@ export function sameCode(a: unknown, b: unknown): boolean {
   return a === b || (text !== undefined && text === textOf(b));
 }
 
+/** Equal for the pieces of code that are the same. */
+export function codeKey(code: unknown): unknown {
+  return textOf(code) ?? code;
+}
+
 /** Decides whether two pieces of code, or two names, are the same. */
 export type SameCode = (a: unknown, b: unknown) => boolean;

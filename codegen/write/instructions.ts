@@ -1,11 +1,12 @@
 /** A role's instructions as they are written: the fields of each, and the lists inside it. */
 import type { ProjectedBody, ProjectedNode } from "../../dsl/projection/local.ts";
 import { allNodes } from "../../dsl/projection/script.ts";
+import { codeIn, writtenDelay } from "./delay.ts";
 import { describeNode } from "./describe.ts";
 import type { StepsByLabel } from "./describe.ts";
 import type { Written } from "./layout.ts";
 import type { CalleeScripts, ImportedName, SourceCode } from "../read/source.ts";
-import { isCode, sourceOf } from "../source-text.ts";
+import { isCode } from "../source-text.ts";
 
 /** A nested choreography's script, as an instruction names it. */
 export type NameOfScript = (scripts: CalleeScripts, role: string) => string;
@@ -75,16 +76,20 @@ export function flatFields(node: object): Fields {
 }
 
 function written(value: unknown): Written {
-  return Array.isArray(value) ? { names: value.map(String) } : sourceOf(value);
+  return Array.isArray(value) ? { names: value.map(String) } : writtenDelay(value);
 }
 
 /** The names that the instructions of `body` take from elsewhere. */
 export function namesOf(body: ProjectedBody<SourceCode>): readonly ImportedName[] {
   return allNodes(body).flatMap((node) =>
-    Object.values<unknown>({ ...node })
-      .filter(isCode)
-      .flatMap((code) => code.names),
+    [...Object.values<unknown>({ ...node }).filter(isCode), ...delayedCode(node)].flatMap(
+      (code) => code.names,
+    ),
   );
+}
+
+function delayedCode(node: ProjectedNode<SourceCode>): readonly SourceCode[] {
+  return codeIn("delay" in node ? node.delay : "delays" in node && node.delays);
 }
 
 /** The nested choreographies that the instructions of `body` run, and as whom. */

@@ -8,11 +8,12 @@ export function fitsLine(line: string): boolean {
   return line.length <= maxLineLength;
 }
 
-/** A value as it is written: code as it is, names, an object, or a list with a comment before each item. */
+/** A value as it is written: code as it is, names, values, an object, or a list with a comment before each item. */
 export type Written =
   | string
   | { readonly names: readonly string[] }
   | { readonly fields: readonly (readonly [name: string, value: Written])[] }
+  | { readonly values: readonly Written[] }
   | { readonly items: readonly WrittenItem[] };
 
 export interface WrittenItem {
@@ -32,6 +33,10 @@ export function printValue(value: Written, indent: string, taken: number): strin
   const inner = `${indent}  `;
   if ("names" in value) {
     return ["[", ...value.names.map((name) => `${inner}${quoted(name)},`), `${indent}]`].join("\n");
+  }
+  if ("values" in value) {
+    const lines = value.values.map((each) => `${inner}${printValue(each, inner, 1)},`);
+    return ["[", ...lines, `${indent}]`].join("\n");
   }
   if ("items" in value) {
     const lines = value.items.flatMap((item) => [
@@ -53,6 +58,10 @@ function printField([name, value]: readonly [string, Written], indent: string): 
 function onOneLine(value: Written): string | undefined {
   if (typeof value === "string") return value.includes("\n") ? undefined : value;
   if ("names" in value) return `[${value.names.map(quoted).join(", ")}]`;
+  if ("values" in value) {
+    const lines = value.values.map(onOneLine);
+    return lines.includes(undefined) ? undefined : `[${lines.join(", ")}]`;
+  }
   if ("items" in value) return value.items.length === 0 ? "[]" : undefined;
   if (value.fields.length === 0) return "{}";
   const properties: string[] = [];

@@ -3,10 +3,12 @@
  * for a program that was not type-checked, and for the generator, which reads source text; and
  * the rules that types cannot see.
  */
+import { delaysIn } from "../delay/delays.ts";
 import type { GlobalType } from "../global.ts";
 import { projection } from "../projection/project.ts";
 import { checkBranches, checkMerges } from "./branches.ts";
 import type { ProjectRole } from "./branches.ts";
+import { checkDelays } from "./delays.ts";
 import { checkKnowledge } from "./knowledge.ts";
 import { checkLateness } from "./lateness.ts";
 import { checkLockOutsiders } from "./lock-outsiders.ts";
@@ -61,7 +63,9 @@ function checkWhole<Code>(
   const sound = [...found, ...branches].every(({ code }) => !unprojectable.test(code));
   if (!sound) return whole;
   const outsiders = whole.length === 0 ? checkLockOutsiders(global) : [];
-  return [...whole, ...outsiders, ...checkLateness(global), ...checkMerges(global, projectRole)];
+  const delays = delaysIn(global);
+  const late = [...checkLateness(global, delays), ...checkDelays(steps, delays)];
+  return [...whole, ...outsiders, ...late, ...checkMerges(global, projectRole)];
 }
 
 /** What is wrong with roles, looks, branches or calls, so that nobody can say what a role does. */

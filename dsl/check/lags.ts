@@ -32,13 +32,14 @@ export class Lags {
   }
 
   /**
-   * After `roles` waited together for `span` at most, and perhaps in vain. They see the event, or
+   * After `roles` waited together each for its span at most, and perhaps in vain. They see the event, or
    * its absence, alike; who does not wait with them can be ahead by all of it.
    */
-  mayTimeOut(roles: readonly string[], author: string, span: number): Lags {
+  mayTimeOut(roles: readonly string[], author: string, spanOf: (role: string) => number): Lags {
     return this.#map((a, b, lag) => {
       if (!roles.includes(a)) return lag;
-      return roles.includes(b) || b === author ? Math.max(lag, 0) : lag + span;
+      if (!roles.includes(b) && b !== author) return lag + spanOf(a);
+      return Math.max(lag, 0, lag + spanOf(a) - spanOf(b));
     });
   }
 

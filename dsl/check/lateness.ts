@@ -1,5 +1,7 @@
 /** Waits that are too short though nobody is at fault (C11), over all turns, calls and blocks. */
 import { numberOf } from "../code.ts";
+import { delaysIn } from "../delay/delays.ts";
+import type { Delays } from "../delay/delays.ts";
 import { partsOf, receiversOf, rolesAt } from "../global.ts";
 import type {
   Abort,
@@ -25,6 +27,8 @@ interface Played {
   readonly agains: Map<string, Lags>;
   /** The name of what is called. */
   readonly name?: string;
+  /** What a role adds to the head's `within` at the step that these labels lead to. */
+  readonly delayAt: (path: readonly string[], player: string) => number;
 }
 
 /**
@@ -33,11 +37,13 @@ interface Played {
  */
 export function checkLateness<Code>(
   global: Pick<GlobalType<Code>, "roles" | "steps">,
+  delays: Delays<Code> = delaysIn(global),
 ): readonly Problem<Code>[] {
   const roles = Object.keys(global.roles);
   const players = Object.fromEntries(roles.map((role) => [role, role]));
   const walk = new TimeWalk<Code>();
-  walk.sequence(global.steps, Lags.none(roles), { roles, players, agains: new Map() });
+  const delayAt: Played["delayAt"] = (path, player) => delays.at(path, player).literal();
+  walk.sequence(global.steps, Lags.none(roles), { roles, players, agains: new Map(), delayAt });
   return [...walk.found.values()].map(({ problem }) => problem);
 }
 
@@ -124,7 +130,9 @@ class TimeWalk<Code> {
       Object.entries(step.roles).map(([theirs, ours]) => [theirs, playerOf(ours, played)]),
     );
     const inner = new TimeWalk<unknown>();
-    const own = { roles: Object.keys(roles), players, agains: new Map(), name };
+    const delayAt: Played["delayAt"] = (path, player) =>
+      played.delayAt([step.label, ...path], player);
+    const own = { roles: Object.keys(roles), players, agains: new Map(), name, delayAt };
     const end = inner.sequence(steps, lags, own);
     for (const { late, problem } of inner.found.values()) {
       if (late <= (this.found.get(step)?.late ?? 0)) continue;
@@ -137,14 +145,21 @@ class TimeWalk<Code> {
     const receivers = receiversOf(step, played.roles);
     const [author, ...waiting] = [step.by, ...receivers].map((role) => playerOf(role, played));
     if (author === undefined) return lags;
+    const received = (before: Lags): Lags =>
+      waiting.reduce((now, role) => now.receive(role, author), before);
     if (step.onTimeout === "absent") {
-      return lags.mayTimeOut(waiting, author, numberOf(step.within) ?? 0);
+      const spanOf = (role: string): number =>
+        (numberOf(step.within) ?? 0) + played.delayAt([step.label], role);
+      const after = lags.mayTimeOut(waiting, author, spanOf);
+      // With the head's within, the receivers wait for as long as the author can be late.
+      return "isHeadWithin" in step ? received(after) : after;
     }
     for (const role of receivers) this.#judge(step, role, lags, played);
-    return waiting.reduce((now, role) => now.receive(role, author), lags);
+    return received(lags);
   }
 
   #judge(step: EventStep<Code> | Abort<Code>, receiver: string, lags: Lags, played: Played): void {
+    if ("isHeadWithin" in step) return;
     const within = numberOf(step.within);
     const [by, role] = [playerOf(step.by, played), playerOf(receiver, played)];
     const late = lags.behind(by, role);

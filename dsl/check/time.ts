@@ -53,6 +53,16 @@ export const timeRules = Object.freeze({
       'Write a duration such as "30s". If the long wait is intended, put /** @epochs */ before ' +
       "the option or its constant. The comment does not change the digest.",
   },
+  AURA1607: {
+    rule: "C11",
+    title: "A receiver can tell when the head's within starts.",
+    explanation:
+      "The head's within counts from when the author can act, so each receiver also waits for " +
+      "the steps before. It cannot compute their length if that depends on a parameter, constant " +
+      "or function of a called choreography, or if optional steps in a loop lengthen each " +
+      "other's waits. Give the step its own within, which counts from when the receiver begins " +
+      "to wait.",
+  },
   AURA1701: {
     rule: "C6",
     title: "A quorum can be satisfied.",

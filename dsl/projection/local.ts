@@ -1,5 +1,6 @@
 /** Local types by value: a role's instructions as `project` makes them; the fields of `Code` are the author's own. */
 
+import type { Delay } from "../amount.ts";
 import type { AmountCode } from "../global.ts";
 
 /** A list of instructions; one that does not end in a jump or an end falls through. */
@@ -11,7 +12,12 @@ interface Naming<Code> {
   readonly agreed?: readonly string[];
 }
 
-interface Awaiting<Code> extends Naming<Code> {
+interface Delayed<Code> {
+  /** Added to the head's `within`: see `withDelays`. */
+  readonly delay?: Delay<AmountCode<Code>>;
+}
+
+interface Awaiting<Code> extends Naming<Code>, Delayed<Code> {
   readonly label: string;
   readonly from: string;
   readonly event: Code;
@@ -26,7 +32,7 @@ interface Awaiting<Code> extends Naming<Code> {
   readonly given?: readonly string[];
 }
 
-interface ProjectedWrite<Code> extends Naming<Code> {
+interface ProjectedWrite<Code> extends Naming<Code>, Delayed<Code> {
   readonly instruction: "WriteToLedger";
   readonly label: string;
   readonly event: Code;
@@ -109,6 +115,8 @@ export interface ProjectedCall<Code> {
   readonly given: readonly string[];
   /** The callee's role families: one that a single device plays here is a family of one. */
   readonly families?: readonly string[];
+  /** Added to the waits of the callee, by their labels. */
+  readonly delays?: Readonly<Record<string, Delay<AmountCode<Code>>>>;
   readonly onAbort?: "absent";
 }
 
@@ -147,6 +155,7 @@ export type ProjectedNode<Code> =
       readonly label: "abort";
       readonly from: string;
       readonly within: AmountCode<Code>;
+      readonly delay?: Delay<AmountCode<Code>>;
     }
   | { readonly instruction: "Return"; readonly label?: string };
 

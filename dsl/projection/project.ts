@@ -34,6 +34,7 @@ import type { GlobalStep, GlobalType, Parallel, Rec } from "../global.ts";
 import { knowledgeIn } from "../knowledge.ts";
 import { everyone } from "../role.ts";
 import { projectChoice } from "./choice.ts";
+import { withDelays } from "./delayed.ts";
 import type { ProjectedBody } from "./local.ts";
 import { followedBy } from "./merge.ts";
 import { projectStep } from "./step.ts";
@@ -51,7 +52,7 @@ export function project<Code>(
   same: SameCode = sameCode,
 ): ProjectedBody<Code> {
   const projected = projection(global, role, same);
-  if (projected.conflict === undefined) return projected.body;
+  if (projected.conflict === undefined) return withDelays(global, role, projected.body);
   const { choice, what, todo } = projected.conflict;
   const where = { protocol: global.name, step: choice.label, role };
   throw new ProtocolError({ code: "NotProjectable", what, todo, where });

@@ -3,7 +3,7 @@
  * local type with the event, the context and the value that it stands for.
  */
 import type { Accept, Addressee } from "../action.ts";
-import type { AnyAmount } from "../amount.ts";
+import type { AnyAmount, Delay } from "../amount.ts";
 import type { AbortEvent, AnyEvent, PayloadOf } from "../event.ts";
 import type {
   BroadcastStep,
@@ -150,7 +150,7 @@ interface NodeCases<Node, C extends AnyContexts> {
     CallStep<infer L, infer Callee extends HeadType, infer Players, infer Given>,
     infer As
   >
-    ? CallNode<L, ScriptIn<Callee["name"], As>, Players, Callee["input"], C["own"]> &
+    ? CallNode<L, ScriptIn<Callee["name"], As>, Players, Callee["input"], C["own"], C["amount"]> &
         WithGiven &
         Absent<Given, "onTimeout", "onAbort">
     : never;
@@ -220,7 +220,11 @@ type Pinning<E> =
 
 /** Of a family, one writes what the others wait for. */
 type OneWrites<Given, E extends AnyEvent, C extends AnyContexts> = "only" extends Given
-  ? WithName<C["same"]> & ToAll<Given, E, C["all"]> & { readonly within: C["amount"] }
+  ? WithName<C["same"]> &
+      ToAll<Given, E, C["all"]> & {
+        readonly within: C["amount"];
+        readonly delay?: Delay<C["amount"]>;
+      }
   : WithoutName & Lateness<Given, C>;
 
 /** Until when a step that may be missing is still to be written. */

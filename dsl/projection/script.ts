@@ -3,7 +3,7 @@
  * interpreter; a script is checked against its local type field by field.
  */
 import type { AnyAccept, Awaitable } from "../action.ts";
-import type { AnyAmount } from "../amount.ts";
+import type { AnyAmount, Delay } from "../amount.ts";
 import type { AbortEvent, AnyEvent, InputOf, PayloadSchema } from "../event.ts";
 
 /** Append an event of this role to the ledger. */
@@ -68,6 +68,8 @@ export interface AwaitNode<
   readonly from: From;
   readonly event: E;
   readonly within: Within;
+  /** Added to the head's `within`, which counts from when the author can act. */
+  readonly delay?: Delay<Within>;
 }
 
 /** Wait for events of `atLeast` distinct members of a family. */
@@ -84,6 +86,8 @@ export interface ThresholdNode<
   readonly event: E;
   readonly atLeast: Count;
   readonly within: Within;
+  /** Added to the head's `within`, which counts from when the author can act. */
+  readonly delay?: Delay<Within>;
 }
 
 /** Compute a value here. */
@@ -179,7 +183,7 @@ export interface ForkNode<L extends string, Blocks> {
 }
 
 /** Run a nested choreography, as one of its roles. */
-export interface CallNode<L extends string, S, Players, Params, Context> {
+export interface CallNode<L extends string, S, Players, Params, Context, Amount = AnyAmount> {
   readonly instruction: "RunSubProtocol";
   readonly label: L;
   readonly script: S;
@@ -187,6 +191,8 @@ export interface CallNode<L extends string, S, Players, Params, Context> {
   readonly roles: Players;
   /** Roles of the callee that are families; one that a single device plays is a family of one. */
   readonly families?: readonly string[];
+  /** Added to the callee's waits, because its roles enter it at different times. A key is the labels that lead to a step, joined by spaces. */
+  readonly delays?: Readonly<Record<string, Delay<Amount>>>;
   readonly params: (context: Context) => Awaitable<Params>;
 }
 
@@ -203,6 +209,8 @@ export interface AwaitAbortNode<From extends string, Within extends AnyAmount> {
   readonly label: "abort";
   readonly from: From;
   readonly within: Within;
+  /** Added to the head's `within`, which counts from when the author can act. */
+  readonly delay?: Delay<Within>;
 }
 
 /** End with the value under this label. */
@@ -250,6 +258,7 @@ export type ScriptNode =
         readonly sealedTo?: string;
         readonly toEach?: string;
         readonly within?: AnyAmount;
+        readonly delay?: Delay<AnyAmount>;
         readonly accept?: AnyAccept;
         readonly given?: readonly string[];
         readonly onTimeout?: "absent";

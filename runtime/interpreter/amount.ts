@@ -1,9 +1,10 @@
 /** The spans and counts of a script as numbers: the one place that works them out. */
-import type { AnyAmount } from "../../dsl/amount.ts";
+import type { AnyAmount, Delay } from "../../dsl/amount.ts";
 import type { ProtocolErrorInit } from "../../dsl/errors.ts";
 import { allNodes } from "../../dsl/projection/script.ts";
 import type { Script, ScriptNode } from "../../dsl/projection/script.ts";
 import { membersOf } from "../event/session.ts";
+import { epochsOfDelay } from "./delay.ts";
 import { callAuthor } from "./instruction.ts";
 import type { ScriptSession } from "./instruction.ts";
 import { secondsOf } from "../../dsl/duration.ts";
@@ -25,7 +26,8 @@ const least: Amounts = Object.freeze({ within: 0, epochs: 0, atLeast: 1, atMost:
 const names = ["within", "epochs", "atLeast", "atMost"] as const;
 
 /** A node with the amounts that it has, as they are written. */
-type Written = Pick<ScriptNode, "instruction"> & Partial<Record<keyof Amounts, AnyAmount>>;
+type Written = Pick<ScriptNode, "instruction"> &
+  Partial<Record<keyof Amounts, AnyAmount>> & { readonly delay?: Delay<AnyAmount> };
 
 /** The amounts of `node` in this turn of the recursion around it; or why one of them is none. */
 export function amountsOf(
@@ -57,7 +59,29 @@ export function amountsOf(
     const isSpan = name === "within" || name === "epochs";
     found[name] = isSpan ? value * (session.pace ?? 1) : value;
   }
+  if (written.delay !== undefined) found.within += delayOf(written.delay, session, turn);
   return found;
+}
+
+/** The delays of a call, in epochs. */
+export function delaysOf(
+  delays: Readonly<Record<string, Delay<AnyAmount>>>,
+  session: ScriptSession,
+  turn: number,
+): ReadonlyMap<string, number> {
+  return new Map(
+    Object.entries(delays).map(([path, each]) => [path, delayOf(each, session, turn)]),
+  );
+}
+
+function delayOf(delay: Delay<AnyAmount>, session: ScriptSession, turn: number): number {
+  const valueOf = (amount: AnyAmount, at: number) => resolved(amount, session, at).value;
+  return epochsOfDelay(delay, turn, valueOf) * (session.pace ?? 1);
+}
+
+/** The amounts in a delay. */
+function amountsIn(delay: unknown): readonly unknown[] {
+  return typeof delay === "object" ? Object.values({ ...delay }).flatMap(amountsIn) : [delay];
 }
 
 /** The family whose members `atLeast` counts. */
@@ -104,7 +128,10 @@ function reasonFor(amount: AnyAmount, turn: number): string {
 
 /** Whether a span or a count of the script can depend on the session's params. */
 export function usesParams({ steps, recursions = [] }: Script): boolean {
-  const amounts = allNodes(steps).flatMap((node: Written) => names.map((name) => node[name]));
+  const amounts = allNodes(steps).flatMap((node: Written) => [
+    ...names.map((name) => node[name]),
+    ...amountsIn(node.delay),
+  ]);
   return [...amounts, ...recursions.map(({ atMost }) => atMost)].some(
     (amount) =>
       amount !== undefined &&

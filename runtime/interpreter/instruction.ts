@@ -90,7 +90,12 @@ export interface Alternative {
 }
 
 /** What a wait does at its deadline where it does not fail. */
-interface Absence {
+interface Delayed {
+  /** `within` includes time for steps that the author has to wait for. */
+  readonly isDelayed?: true;
+}
+
+interface Absence extends Delayed {
   readonly onTimeout?: "absent";
 }
 
@@ -165,20 +170,20 @@ export type Instruction =
   | (Absence & { readonly kind: "AwaitEvent"; readonly wanted: Wanted; readonly within: number })
   | AwaitThreshold
   /** Wait for the first event of one of the branches, `within` epochs from now. */
-  | {
+  | (Delayed & {
       readonly kind: "AwaitBranch";
       readonly label: string;
       readonly from: string;
       readonly alternatives: readonly Alternative[];
       readonly within: number;
-    }
+    })
   /** Wait for a role to give the session up, `within` epochs from now. */
-  | {
+  | (Delayed & {
       readonly kind: "AwaitAbort";
       readonly label: string;
       readonly from: string;
       readonly within: number;
-    }
+    })
   /** Ask where the session stands on the ledger. */
   | { readonly kind: "GetLedgerState"; readonly label: string }
   /** Read the epoch. */
@@ -202,6 +207,8 @@ export type Instruction =
       /** How often this role has called at this label before. */
       readonly iteration: number;
       readonly onAbort?: "absent";
+      /** Epochs to add to the callee's waits, by the labels that lead to each. */
+      readonly delays?: ReadonlyMap<string, number>;
     }
   /** Look for an event without waiting: of `wanted`, or of the latest turn that there is. */
   | {

@@ -24,7 +24,8 @@ import type {
   Step,
 } from "./instruction.ts";
 import { failed, instructionOf, misused, partFor, pinnableAt } from "./request.ts";
-import { arrival, arrivalAt, latestAfterAgain, overrun } from "./turns.ts";
+import { arrival, arrivalAt, latestAfterAgain, overrun, turnIn } from "./turns.ts";
+import { delaysOf } from "./amount.ts";
 
 /** Starts `script`: its first instruction. */
 export function start(given: Script, session: ScriptSession): Step {
@@ -220,7 +221,12 @@ function continueWith(
       const { label, script, roles, families, onAbort } = node;
       const iteration = iterationOf(state.performed, "call", label);
       const call = { label, script, roles, params: value, iteration };
-      return pend(state, { kind: node.instruction, ...call, ...present({ families, onAbort }) });
+      const delays = node.delays && delaysOf(node.delays, state.session, turnIn(state));
+      return pend(state, {
+        kind: node.instruction,
+        ...call,
+        ...present({ families, onAbort, delays }),
+      });
     }
     default:
       throw misused(state, `'${node.instruction}' computes nothing before it runs`);

@@ -69,7 +69,13 @@ export function instructionOf(node: Asking, state: InterpreterState): Instructio
       return failed(state, { code: "Aborted", reason: "AbortStep", detail: what, what, todo });
     }
     case "AwaitAbort":
-      return { kind: "AwaitAbort", label: node.label, from: node.from, within };
+      return {
+        kind: "AwaitAbort",
+        label: node.label,
+        from: node.from,
+        within,
+        ...delayedAt([node]),
+      };
     case "Return":
       return resultOf(node.label, state);
   }
@@ -110,9 +116,15 @@ function waitFor(member: string, node: Named, state: InterpreterState) {
   return { ...wait, wanted: { ...wait.wanted, only: member } };
 }
 
+function delayedAt(nodes: readonly ({ readonly delay?: unknown } | undefined)[]): {
+  readonly isDelayed?: true;
+} {
+  return nodes.some((node) => node?.delay !== undefined) ? { isDelayed: true } : {};
+}
+
 function waitAt(node: Waiting, state: InterpreterState, within: number) {
   const { onTimeout } = node;
-  return { wanted: wantedBy(node, state), within, ...present({ onTimeout }) };
+  return { wanted: wantedBy(node, state), within, ...present({ onTimeout }), ...delayedAt([node]) };
 }
 
 /** The script gives up. */
@@ -363,11 +375,20 @@ function offerOf({ label, from, branches }: Offer, state: InterpreterState): Ins
   });
   let within = 0;
   for (const { first } of ways) {
-    const amounts = first && amountsOf(first, state.session, turnIn(state));
+    // A delay is of the iteration that the step is in.
+    const at = first?.delay === undefined ? state : arrival(state, first);
+    const amounts = first && amountsOf(first, state.session, turnIn(at));
     if (amounts !== undefined && "what" in amounts) return failed(state, amounts);
     within = Math.max(within, amounts?.within ?? 0);
   }
-  return { kind: "AwaitBranch", label, from, alternatives, within };
+  return {
+    kind: "AwaitBranch",
+    label,
+    from,
+    alternatives,
+    within,
+    ...delayedAt(ways.map(({ first }) => first)),
+  };
 }
 
 /** Labels of all waits, however deep. */

@@ -75,7 +75,7 @@ function unheard(missing: Passed, { tally, witness }: SeenWorld): Breach {
 }
 
 /** The states in the blocks of forks too. */
-function singles(states: readonly LocalState[]): readonly LocalState[] {
+export function singles(states: readonly LocalState[]): readonly LocalState[] {
   return states.flatMap((place) =>
     place.kind === "forked" ? singles(place.blocks.flat()) : [place],
   );

@@ -32,6 +32,7 @@ import { isUnknownVersionRecord } from "../event/unknown-version.ts";
 import { usesParams } from "../interpreter/amount.ts";
 import { start } from "../interpreter/interpreter.ts";
 import { isRefused } from "../value/parse.ts";
+import { awaitedIn } from "./awaited.ts";
 import { explain } from "./explain.ts";
 import { localState, reach, written } from "./local-state.ts";
 import type { LocalState, WriteInstruction } from "./local-state.ts";
@@ -121,6 +122,17 @@ export class SessionMonitor {
     const { point, forked } = known?.get(author) ?? unseen;
     const isFaulty = known?.get(event.author)?.faulty === true;
     return isFaulty || forked || inSlot(point, slotKey(step, iteration)) === hash;
+  }
+
+  /** The devices that a peer still waits for, if it has seen these events and their past. */
+  awaitedBy(author: string, heads: readonly SignedEvent[]): readonly string[] {
+    const { session } = this.#options;
+    if (heads.some((head) => this.judge(head).status === "waiting")) return [];
+    const seen = together(heads.flatMap(({ hash }) => this.#judged.get(hash)?.known ?? []));
+    const roles = [...this.#progressAt(author, seen.get(author)?.point).values()];
+    const from = roles.flatMap(({ states = [], ended }) => (ended === undefined ? states : []));
+    const world = worldOf({ session, seen, author, types: this.#types });
+    return awaitedIn(from, world, session.participants);
   }
 
   /** An event has been taken back. Had it been judged? Then what follows it is judged anew. */

@@ -151,7 +151,8 @@ function namesOf(role: string, count: number): readonly string[] {
  */
 function simplified(steps: ScriptBody, turns: number): ScriptBody {
   return changedBody(steps, (body) =>
-    body.map((node) => {
+    body.map((timed) => {
+      const node = "delay" in timed ? { ...timed, delay: 0 } : timed;
       switch (node.instruction) {
         case "AwaitThreshold": {
           const { atLeast, label } = node;

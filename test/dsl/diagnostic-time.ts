@@ -112,6 +112,15 @@ export const timeCases: readonly DiagnosticCase[] = [
     says: "Rest: 'Rest' waits 0.5 epochs, and a wait takes a whole number from 1. Say how long it can take.",
   },
   {
+    code: "AURA1607",
+    name: "the head's within after a callee that sleeps for a parameter",
+    global: s.poll("Rest . Ask", [
+      s.call("Rest", { callee: { ...s.sub, steps: [s.wait("Nap", "leader", "length")] } }),
+      s.send("Ask", { ...toClerk, isHeadWithin: true }),
+    ]),
+    says: "Ask, role clerk: 'clerk' cannot tell when the author of 'Ask' can act, so the head's within has no start. Give 'Ask' its own within.",
+  },
+  {
     code: "AURA1603",
     name: "an abort without a reason",
     global: s.poll("Ask . abort", [ask, s.abort({ reason: " " })]),

@@ -22,6 +22,8 @@ type Judging = Pick<
 export interface QuorumWait extends SessionWait, Quorum {
   readonly collector: Judging;
   readonly deadline: number;
+  /** The devices that a timeout names, given the missing authors. */
+  readonly silent: (missing: readonly string[]) => readonly string[];
   /** The error, if a peer has equivocated on an agreed value that this wait builds on. */
   readonly equivocation: () => ProtocolError | undefined;
 }
@@ -100,7 +102,7 @@ function tooFew(wait: QuorumWait): ProtocolError {
 }
 
 function timedOut(wait: QuorumWait): ProtocolError {
-  const missing = missingFrom(wait);
+  const missing = wait.silent(missingFrom(wait));
   return new ProtocolError({
     code: "Timeout",
     what: `${wait.collector.count} of ${wait.need} events arrived by epoch ${Math.floor(wait.deadline)}; not heard from: ${missing.join(", ")}`,

@@ -15,6 +15,7 @@ import { slotKey } from "./collectors.ts";
 import type { Collectors } from "./collectors.ts";
 import { quorumWatch } from "./quorum.ts";
 import type { Contributions, QuorumWait } from "./quorum.ts";
+import { silentBehind } from "./silent.ts";
 
 interface StepWaitsHooks {
   readonly collectors: Collectors;
@@ -56,7 +57,8 @@ export class StepWaits {
   }
 
   /** The branch that the decider took. The branch's own first wait then finds its event. */
-  *branch({ label, from, within, alternatives }: Of<"AwaitBranch">): Task<string> {
+  *branch(instruction: Of<"AwaitBranch">): Task<string> {
+    const { label, from, alternatives } = instruction;
     const { collectors, waitAt } = this.#hooks;
     const collector = collectors.ofBranches(alternatives);
     yield* this.#awaitQuorum(label, {
@@ -65,7 +67,11 @@ export class StepWaits {
       need: 1,
       isOptional: false,
       collector,
-      deadline: this.#deadline(within, false),
+      ...this.#limit(
+        instruction,
+        alternatives.map(({ wanted }) => wanted.label),
+        false,
+      ),
       equivocation: () => collectors.equivocation(label),
     });
     const branch = collector.branch();
@@ -74,10 +80,11 @@ export class StepWaits {
   }
 
   /** Waits for the abort that the choreography expects of another role. */
-  expectedAbort({ label, from, within }: Of<"AwaitAbort">): Task<ProtocolError> {
+  expectedAbort(instruction: Of<"AwaitAbort">): Task<ProtocolError> {
+    const { label, from } = instruction;
     const wait = this.#hooks.waitAt(label, from);
     const missing = authorsOf({ from }, this.#env.session.participants);
-    const deadline = this.#deadline(within, false);
+    const { deadline, silent } = this.#limit(instruction, [label], false);
     return waitFor({
       ...wait,
       check: () => {
@@ -92,7 +99,7 @@ export class StepWaits {
           what: `the expected abort from ${missing.join(", ")} did not arrive by epoch ${Math.floor(deadline)}`,
           todo: "Start a new session when these devices are reachable",
           where: wait.place,
-          missing,
+          missing: silent(missing),
         }),
       kind: "TimeoutAt",
       need: 1,
@@ -152,12 +159,14 @@ export class StepWaits {
 
   #quorumWait(instruction: EventsWait): QuorumWait {
     const { collectors, waitAt } = this.#hooks;
-    const { wanted, within } = instruction;
+    const { wanted } = instruction;
     const quorum = quorumOf(instruction, this.#env.session.participants);
+    const { deadline, silent } = this.#limit(instruction, [wanted.label], quorum.isOptional);
     return {
       ...waitAt(wanted.label, wanted.from),
       ...quorum,
-      deadline: this.#deadlines.get(slotKey(wanted)) ?? this.#deadline(within, quorum.isOptional),
+      deadline: this.#deadlines.get(slotKey(wanted)) ?? deadline,
+      silent,
       collector: collectors.of(wanted),
       equivocation: () => collectors.equivocation(wanted.label),
     };
@@ -170,8 +179,17 @@ export class StepWaits {
     return end;
   }
 
-  #deadline(within: number, isOptional: boolean): number {
-    const { time, minDeadline = 0 } = this.#env;
-    return Math.max(nowOf(time) + within, isOptional ? 0 : minDeadline);
+  /** When a wait for one of these steps ends, and whom it then reports. */
+  #limit(
+    { within, isDelayed }: Pick<EventsWait, "within" | "isDelayed">,
+    labels: readonly string[],
+    isOptional: boolean,
+  ): Pick<QuorumWait, "deadline" | "silent"> {
+    const { time, minDeadline = 0, call } = this.#env;
+    const delay = Math.max(...labels.map((label) => call?.delayAt?.(label) ?? 0));
+    return {
+      deadline: Math.max(nowOf(time) + within + delay, isOptional ? 0 : minDeadline),
+      silent: (missing) => (isDelayed === true ? silentBehind(missing, this.#env) : missing),
+    };
   }
 }

@@ -167,7 +167,16 @@ function* runCall(
     requireRunnable([script], session);
     announce({ ...env, session });
     const scripts = calledScripts(env.scripts, call.label);
-    const options = { ...stages.options, ...callee, script, scripts, time: env.time };
+    const delayAt = (path: string): number =>
+      (call.delays?.get(path) ?? 0) + (env.call?.delayAt?.(`${call.label} ${path}`) ?? 0);
+    const options = {
+      ...stages.options,
+      session,
+      call: { ...callee.call, delayAt },
+      script,
+      scripts,
+      time: env.time,
+    };
     const { result } = yield* roleTask(options, stages);
     calls.locks?.record(session, result);
     return { kind: "SubProtocol", result };

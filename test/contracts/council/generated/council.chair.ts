@@ -52,6 +52,7 @@ export const chair = {
       within: 20,
       only: ({ participants }) => participants.member[0] ?? "",
       agreed: ["Vote"],
+      delay: 20,
     },
     // Tally: compute.
     {

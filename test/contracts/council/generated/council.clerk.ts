@@ -22,6 +22,7 @@ export const clerk = {
       event: Voted,
       atLeast: "all",
       within: 20,
+      delay: 20,
     },
     // Minutes: wait for one of member.
     {
@@ -32,6 +33,7 @@ export const clerk = {
       within: 20,
       only: ({ participants }) => participants.member[0] ?? "",
       agreed: ["Vote"],
+      delay: 20,
     },
     // Tally: compute.
     {

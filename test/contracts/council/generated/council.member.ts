@@ -37,6 +37,7 @@ export const member = {
       event: Voted,
       atLeast: "all",
       within: 20,
+      delay: 20,
     },
     // Remark: write to the ledger, for each of chair.
     {
@@ -55,6 +56,7 @@ export const member = {
       within: 20,
       only: ({ participants }) => participants.member[0] ?? "",
       agreed: ["Vote"],
+      delay: 20,
     },
     // Tally: compute.
     {

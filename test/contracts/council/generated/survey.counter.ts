@@ -16,7 +16,14 @@ export const counter = {
   abort: stepEvents.abort,
   steps: [
     // Done: wait for asker.
-    { instruction: "AwaitEvent", label: "Done", from: "asker", event: stepEvents.Done, within: 20 },
+    {
+      instruction: "AwaitEvent",
+      label: "Done",
+      from: "asker",
+      event: stepEvents.Done,
+      within: 20,
+      delay: 180,
+    },
     // Count: compute.
     { instruction: "Compute", label: "Count", action: passedAction },
     // The end.

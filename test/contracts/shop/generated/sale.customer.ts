@@ -81,6 +81,7 @@ export const customer = {
       from: "shop",
       event: stepEvents.Shipped,
       within: "30s",
+      delay: { product: [2, "30s"] },
     },
     // Total: compute.
     {

@@ -1,0 +1,20 @@
+/** The delay of a wait as it is written, and the author's code in it. */
+import type { SourceCode } from "../read/source.ts";
+import { isCode, quoted, sourceOf } from "../source-text.ts";
+import type { Written } from "./layout.ts";
+
+/** Amounts, and lists and records of them. */
+export function writtenDelay(delay: unknown): Written {
+  if (isCode(delay) || typeof delay !== "object" || delay === null) return sourceOf(delay);
+  if (Array.isArray(delay)) return { values: delay.map(writtenDelay) };
+  const nameOf = (name: string): string => (name.includes(" ") ? quoted(name) : name);
+  return {
+    fields: Object.entries(delay).map(([name, part]) => [nameOf(name), writtenDelay(part)]),
+  };
+}
+
+/** The pieces of code in a field of an instruction, however deep. */
+export function codeIn(value: unknown): readonly SourceCode[] {
+  if (isCode(value)) return [value];
+  return typeof value === "object" && value !== null ? Object.values(value).flatMap(codeIn) : [];
+}

@@ -1,0 +1,26 @@
+/** Steps that take the head's `within` although no script can say how late their author may be (C11). */
+import type { Delays } from "../delay/delays.ts";
+import { allSteps } from "../global.ts";
+import type { Steps } from "../global.ts";
+import { problemAt } from "./problem.ts";
+import type { Problem } from "./problem.ts";
+
+export function checkDelays<Code>(
+  steps: Steps<Code>,
+  delays: Delays<Code>,
+): readonly Problem<Code>[] {
+  const unknown = delays.all.filter(({ span }) => span.written() === undefined);
+  return allSteps(steps).flatMap((step) => {
+    const found = unknown.find(({ path }) => path[0] === step.label);
+    if (found === undefined || !("isHeadWithin" in step || "callee" in step)) return [];
+    const { path, role } = found;
+    const name = `'${path.at(-1)}'${path.length > 1 ? ` in '${step.label}'` : ""}`;
+    const what = `'${role}' cannot tell when the author of ${name} can act, so the head's within has no start`;
+    return problemAt<Code>(step, {
+      code: "AURA1607",
+      what,
+      todo: `Give ${name} its own within`,
+      role,
+    });
+  });
+}

@@ -1,0 +1,224 @@
+/**
+ * The head's `within` counts from when a step's author can act, but a receiver can only count from when it begins to
+ * wait. So its wait is longer by a delay: a bound on how much later than itself the author can reach the step.
+ */
+import { allSteps, calleesIn, isEventStep, partsOf, receiversOf, rolesAt } from "../global.ts";
+import type { AmountCode, Callee, GlobalStep, GlobalType, Rec, Steps } from "../global.ts";
+import { Drift } from "./drift.ts";
+import { afterEvent, afterFailure } from "./event.ts";
+import type { Timed } from "./event.ts";
+import { driftInLoop } from "./loop.ts";
+import { inLoop, spanOf, unnamed } from "./scope.ts";
+import type { Scope } from "./scope.ts";
+import { Span } from "./span.ts";
+
+type Time<Code> = Span<AmountCode<Code>>;
+type Apart<Code> = Drift<AmountCode<Code>>;
+type Calling = Extract<GlobalStep<unknown>, { readonly callee: Callee }>;
+
+/** What one role adds to its wait at all steps of one label, so that branches still merge and unfolded loops agree. */
+export interface StepDelay<Code> {
+  /** The labels of the calls that lead to the step, then its own. In a callee, the delay adds to the callee's own. */
+  readonly path: readonly string[];
+  readonly role: string;
+  readonly span: Time<Code>;
+}
+
+export interface Delays<Code> {
+  readonly all: readonly StepDelay<Code>[];
+  /** The role's whole delay at a step, with what the callees on the path add. */
+  readonly at: (path: readonly string[], role: string) => Time<Code>;
+}
+
+/** Where the walk is. */
+interface Frame<Code> {
+  readonly scope: Scope<Code>;
+  readonly path: readonly string[];
+  /** Role here → the role that plays it in the walked choreography. */
+  readonly players: ReadonlyMap<string, string>;
+  /** The delay that the callees around this place give a step by themselves. */
+  readonly inherited: (path: readonly string[], role: string) => Time<Code>;
+  /** The drift at each `again`, by its label, and where the optional call around this place fails. */
+  readonly exits: Map<string | typeof FAILED, Apart<Code>>;
+  /** The players of that call. */
+  readonly failing?: readonly string[];
+  /** Absent while a loop's bound is being sought. */
+  readonly found: Map<string, StepDelay<Code>> | undefined;
+}
+
+const FAILED = Symbol("failed");
+
+/** The delays of a well-formed choreography. */
+export function delaysIn<Code>(global: Pick<GlobalType<Code>, "roles" | "steps">): Delays<Code> {
+  const own = new Set<unknown>(allSteps(global.steps).flatMap((step) => Object.values(step)));
+  const isOwn = (amount: unknown): amount is AmountCode<Code> => own.has(amount);
+  return new DelayWalk<Code>().run(global, { calls: [], turns: 1, isOwn, ids: new Map() });
+}
+
+class DelayWalk<Code> {
+  /** The result of the walk before. An optional step lasts as long as its delay allows, which changes later delays. */
+  #known: ReadonlyMap<string, StepDelay<Code>> = new Map();
+  readonly #callees = new Map<Calling, Delays<Code>>();
+  readonly #inherited = new Map<string, Frame<Code>["inherited"]>();
+
+  run({ roles, steps }: Pick<Callee, "roles" | "steps">, scope: Scope<Code>): Delays<Code> {
+    const timed = [steps, ...calleesIn(steps).map((callee) => callee.steps)]
+      .flatMap((each) => allSteps(each))
+      .filter((step) => "isHeadWithin" in step || "onAbort" in step);
+    const players = new Map(Object.keys(roles).map((role) => [role, role]));
+    const inherited = (): Time<Code> => Span.of(0);
+    const hasFeedback = timed.some((step) => "onTimeout" in step || "onAbort" in step);
+    let isOpen = timed.some((step) => "isHeadWithin" in step);
+    for (let round = 0; isOpen; round += 1) {
+      const found = new Map(this.#known);
+      const frame = { scope, path: [], players, inherited, exits: new Map(), found };
+      this.#sequence(steps, new Drift(roles), frame);
+      const grown = [...found].filter(
+        ([key, { span }]) => !span.isAtMost(this.#known.get(key)?.span ?? Span.of(0)),
+      );
+      // Optional steps in a loop can lengthen each other without end.
+      if (round > timed.length)
+        for (const [key, delay] of grown) found.set(key, { ...delay, span: unnamed(key) });
+      isOpen = hasFeedback && grown.length > 0 && round <= timed.length;
+      this.#known = found;
+    }
+    return { all: [...this.#known.values()], at: (path, role) => this.#delayAt(path, role) };
+  }
+
+  #delayAt(path: readonly string[], role: string): Time<Code> {
+    const key = keyOf(path, role);
+    const own = this.#known.get(key)?.span ?? Span.of(0);
+    return own.plus(this.#inherited.get(key)?.(path, role) ?? Span.of(0));
+  }
+
+  /** `undefined` where no way leads to the end of the steps. */
+  #sequence(
+    steps: Steps<unknown>,
+    drift: Apart<Code>,
+    frame: Frame<Code>,
+  ): Apart<Code> | undefined {
+    let now: Apart<Code> | undefined = drift;
+    for (const step of steps) now &&= this.#after(step, now, frame);
+    return now;
+  }
+
+  #after(
+    step: GlobalStep<unknown>,
+    drift: Apart<Code>,
+    frame: Frame<Code>,
+  ): Apart<Code> | undefined {
+    if (isEventStep(step) || step.verb === "abort") return this.#written(step, drift, frame);
+    if ("callee" in step) return this.#called(step, drift, frame);
+    switch (step.verb) {
+      case "wait": {
+        const asleep = playing(rolesAt(step.at, [...frame.players.keys()]), frame);
+        return drift.sleep(asleep, spanOf(step.epochs, frame.scope));
+      }
+      case "rec":
+        return this.#turns(step, drift, frame);
+      case "again":
+        leave(frame, step.label, drift);
+        // The loop fails here if it has no iteration left.
+        if (frame.failing !== undefined) leave(frame, FAILED, drift);
+        return undefined;
+      case "choice":
+      case "parallel":
+        return partsOf(step)
+          .flatMap((part) => this.#sequence(part.steps, drift, frame) ?? [])
+          .reduce<Apart<Code> | undefined>((all, end) => end.or(all), undefined);
+      default:
+        return drift;
+    }
+  }
+
+  #written(
+    step: Timed<never>["step"],
+    drift: Apart<Code>,
+    frame: Frame<Code>,
+  ): Apart<Code> | undefined {
+    const roles = [...frame.players.keys()];
+    const others = roles.filter((role) => role !== step.by);
+    const receivers = playing(step.verb === "abort" ? others : receiversOf(step, roles), frame);
+    const [author = step.by] = playing([step.by], frame);
+    const path = [...frame.path, step.label];
+    for (const role of "isHeadWithin" in step ? receivers : []) {
+      const key = keyOf(path, role);
+      const needed = drift.behind(author, role).minus(frame.inherited(path, role));
+      this.#inherited.set(key, frame.inherited);
+      frame.found?.set(key, {
+        path,
+        role,
+        span: needed.max(frame.found.get(key)?.span ?? Span.of(0)),
+      });
+    }
+    const within = spanOf(step.within, frame.scope);
+    const patience = (role: string): Time<Code> =>
+      receivers.includes(role) ? within.plus(this.#delayAt(path, role)) : within;
+    const timed = { step, author, receivers, within, patience };
+    if (frame.failing !== undefined)
+      leave(frame, FAILED, afterFailure(drift, timed, frame.failing));
+    return step.verb === "abort" ? undefined : afterEvent(drift, timed);
+  }
+
+  #turns(rec: Rec<unknown>, drift: Apart<Code>, frame: Frame<Code>): Apart<Code> | undefined {
+    const inner = { ...frame, scope: inLoop(rec.atMost, frame.scope) };
+    const start = driftInLoop(drift.elsewhere(), {
+      key: [...frame.path, rec.label].join(" "),
+      atMost: Span.of(inner.scope.turns),
+      iterate: (from) => {
+        const exits: Frame<Code>["exits"] = new Map();
+        this.#sequence(rec.steps, from, { ...inner, exits, found: undefined });
+        return exits.get(rec.label);
+      },
+    });
+    const end = this.#sequence(rec.steps, start, inner);
+    frame.exits.delete(rec.label);
+    return end?.elsewhere();
+  }
+
+  #called(step: Calling, drift: Apart<Code>, frame: Frame<Code>): Apart<Code> | undefined {
+    const scope = { ...frame.scope, calls: [...frame.scope.calls, step.label], turns: 1 };
+    const own = this.#callees.get(step) ?? new DelayWalk<Code>().run(step.callee, scope);
+    this.#callees.set(step, own);
+    const players = new Map(
+      Object.entries(step.roles).map(([theirs, ours]) => [theirs, frame.players.get(ours) ?? ours]),
+    );
+    const roleOf = (player: string): string =>
+      [...players].find(([, each]) => each === player)?.[0] ?? player;
+    const isOptional = "onAbort" in step;
+    const inner: Frame<Code> = {
+      ...frame,
+      scope,
+      players,
+      path: [...frame.path, step.label],
+      // The outermost callee's delays include those of the callees inside it.
+      inherited:
+        frame.path.length > 0
+          ? frame.inherited
+          : (path, role) => own.at(path.slice(1), roleOf(role)),
+      exits: new Map(),
+      ...(isOptional && { failing: [...players.values()] }),
+    };
+    const end = this.#sequence(step.callee.steps, drift, inner);
+    const failed = inner.exits.get(FAILED);
+    if (failed !== undefined && !isOptional) leave(frame, FAILED, failed);
+    const after = isOptional ? (end?.or(failed) ?? failed) : end;
+    return after?.elsewhere();
+  }
+}
+
+function leave<Code>(
+  { exits }: Frame<Code>,
+  exit: string | typeof FAILED,
+  drift: Apart<Code>,
+): void {
+  exits.set(exit, drift.elsewhere().or(exits.get(exit)));
+}
+
+function playing<Code>(roles: readonly string[], { players }: Frame<Code>): readonly string[] {
+  return roles.map((role) => players.get(role) ?? role);
+}
+
+function keyOf(path: readonly string[], role: string): string {
+  return JSON.stringify([...path, role]);
+}

@@ -1,0 +1,88 @@
+/**
+ * For each pair of roles, a bound on how much later the first can reach one place of a choreography than the second. It
+ * is the matrix of `check/lags.ts` with the opposite aim: that one holds delays that are certain, and this one all that
+ * are possible.
+ */
+import { Span } from "./span.ts";
+
+type Kinds = Readonly<Record<string, "one" | "many">>;
+type Entry<Leaf> = (a: string, b: string, span: Span<Leaf>) => Span<Leaf>;
+
+/** An event, or one event for each member of a family. */
+export interface Arrival<Leaf> {
+  readonly author: string;
+  readonly receivers: readonly string[];
+  /** Whether the receivers wait for every device of the author's role. */
+  readonly isComplete: boolean;
+  /** The roles that go on, at the latest, when the last event is written. */
+  readonly moved: readonly string[];
+  /** How long before that a role can have gone on. */
+  readonly lead: (role: string) => Span<Leaf>;
+}
+
+export class Drift<Leaf> {
+  readonly #kinds: Kinds;
+  readonly #behind: ReadonlyMap<string, ReadonlyMap<string, Span<Leaf>>>;
+
+  /** All roles start at once, unless `entry` says otherwise. */
+  constructor(kinds: Kinds, entry?: (a: string, b: string) => Span<Leaf>) {
+    const roles = Object.keys(kinds);
+    const at = (a: string, b: string): Span<Leaf> =>
+      entry === undefined || (a === b && kinds[a] === "one") ? Span.of(0) : entry(a, b);
+    this.#kinds = kinds;
+    this.#behind = new Map(roles.map((a) => [a, new Map(roles.map((b) => [b, at(a, b)]))]));
+  }
+
+  /** With `a` and `b` one family: how much later one member can be than another. */
+  behind(a: string, b: string): Span<Leaf> {
+    return this.#behind.get(a)?.get(b) ?? Span.of(0);
+  }
+
+  isFamily(role: string): boolean {
+    return this.#kinds[role] === "many";
+  }
+
+  pairs(): readonly (readonly [string, string])[] {
+    const roles = Object.keys(this.#kinds);
+    return roles.flatMap((a) => roles.map((b) => [a, b] as const));
+  }
+
+  map(change: Entry<Leaf>): Drift<Leaf> {
+    return new Drift(this.#kinds, (a, b) => change(a, b, this.behind(a, b)));
+  }
+
+  /** Either of two ways led here. */
+  or(other: Drift<Leaf> | undefined): Drift<Leaf> {
+    return other === undefined ? this : this.map((a, b, span) => span.max(other.behind(a, b)));
+  }
+
+  /** In another iteration, or after the current call. */
+  elsewhere(): Drift<Leaf> {
+    return this.map((_a, _b, span) => span.elsewhere());
+  }
+
+  sleep(roles: readonly string[], length: Span<Leaf>): Drift<Leaf> {
+    return this.map((a, b, span) => {
+      if (roles.includes(a) === roles.includes(b)) return span;
+      return roles.includes(a) ? span.plus(length) : span.minus(length);
+    });
+  }
+
+  arrive(arrival: Arrival<Leaf>): Drift<Leaf> {
+    return this.map((a, b) => {
+      const span = this.beforeArrival(a, b, arrival);
+      return arrival.moved.includes(a) ? span.max(arrival.lead(b)) : span;
+    });
+  }
+
+  /** How much later `a` reached a step than `b` got its event. */
+  beforeArrival(
+    a: string,
+    b: string,
+    { author, receivers, isComplete }: Pick<Arrival<Leaf>, "author" | "receivers" | "isComplete">,
+  ): Span<Leaf> {
+    const span = this.behind(a, b);
+    if (!isComplete || !receivers.includes(b)) return span;
+    return span.min(a === author ? Span.of(0) : this.behind(a, author));
+  }
+}

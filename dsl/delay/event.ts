@@ -1,0 +1,86 @@
+/** How a step that writes an event changes the drift between roles. */
+import type { Abort, EventStep } from "../global.ts";
+import type { Arrival, Drift } from "./drift.ts";
+import { Span } from "./span.ts";
+
+/** A step, with the roles of the outermost choreography that play it. */
+export interface Timed<Leaf> {
+  readonly step: EventStep<unknown> | Abort<unknown>;
+  readonly author: string;
+  readonly receivers: readonly string[];
+  /** The step's `within`. */
+  readonly within: Span<Leaf>;
+  /** How long a role stays at the step at most. */
+  readonly patience: (role: string) => Span<Leaf>;
+}
+
+export function afterEvent<Leaf>(drift: Drift<Leaf>, timed: Timed<Leaf>): Drift<Leaf> {
+  const isOptional = timed.step.verb !== "abort" && timed.step.onTimeout !== undefined;
+  return isOptional ? afterOptional(drift, timed) : drift.arrive(arrivalOf(drift, timed));
+}
+
+/** The step fails, at a receiver's deadline or before, and the abort wakes all `players` that have not finished. */
+export function afterFailure<Leaf>(
+  drift: Drift<Leaf>,
+  timed: Timed<Leaf>,
+  players: readonly string[],
+): Drift<Leaf> {
+  const { author, receivers, patience } = timed;
+  const present = [author, ...receivers];
+  const lead = (b: string): Span<Leaf> =>
+    present.includes(b)
+      ? Span.of(0)
+      : present.map((a) => drift.behind(a, b).plus(patience(a))).reduce((x, y) => x.max(y));
+  return drift.arrive({ ...arrivalOf(drift, timed), moved: players, lead });
+}
+
+function arrivalOf<Leaf>(drift: Drift<Leaf>, timed: Timed<Leaf>): Arrival<Leaf> {
+  const { step, author, receivers, within } = timed;
+  const isHead = "isHeadWithin" in step;
+  const isComplete = !drift.isFamily(author) || ("atLeast" in step && step.atLeast === "all");
+  const isAddressed = hasOwnEvents(drift, timed);
+  /** How much later the last event can be written than `b` reached the step. */
+  const latest = (b: string): Span<Leaf> => {
+    const byAuthor = drift.behind(author, b).plus(within);
+    if (isHead || receivers.length === 0) return byAuthor;
+    // The step's own deadline counts from when a receiver reaches it.
+    const byReceivers = receivers
+      .map((role) => drift.behind(role, b).plus(timed.patience(role)))
+      .reduce((x, y) => x.min(y));
+    return isAddressed && !isComplete ? byReceivers.max(byAuthor) : byReceivers;
+  };
+  const lead = (b: string): Span<Leaf> => {
+    if (!receivers.includes(b)) return b === author && !drift.isFamily(b) ? Span.of(0) : latest(b);
+    if (!isAddressed) return Span.of(0);
+    return isHead && isComplete ? within : latest(b);
+  };
+  return { author, receivers, isComplete, moved: [author, ...receivers], lead };
+}
+
+/** Each role at the step goes on when the event is written, or when its own patience ends. */
+function afterOptional<Leaf>(drift: Drift<Leaf>, timed: Timed<Leaf>): Drift<Leaf> {
+  const { author, receivers, patience, within } = timed;
+  const arrival = arrivalOf(drift, timed);
+  const isAddressed = hasOwnEvents(drift, timed);
+  const isSingle = (role: string): boolean => role === author && !drift.isFamily(role);
+  const isInStep = (role: string): boolean =>
+    isSingle(role) || (receivers.includes(role) && !isAddressed);
+  return drift.map((a, b, span) => {
+    if (a !== author && !receivers.includes(a)) return span;
+    const alone = span.plus(patience(a));
+    const isWriting = isSingle(a) && receivers.includes(b);
+    if (!isInStep(b) && !isWriting) return alone;
+    return drift
+      .beforeArrival(a, b, arrival)
+      .max(isInStep(b) ? Span.of(0) : within)
+      .max(alone.minus(patience(b)));
+  });
+}
+
+/** Whether each receiver gets an event of its own, and so at a time of its own. */
+function hasOwnEvents<Leaf>(drift: Drift<Leaf>, { step, receivers }: Timed<Leaf>): boolean {
+  return (
+    step.verb === "distribute" ||
+    (step.verb === "send" && receivers.some((role) => drift.isFamily(role)))
+  );
+}

@@ -1,0 +1,182 @@
+/**
+ * Lengths of time that are known only when a session starts: the largest of a few sums, whose terms are products of
+ * amounts. No amount is negative. Each operation gives the exact result or an upper bound of it.
+ */
+import type { Delay } from "../amount.ts";
+
+/** An amount other than a literal number. */
+export interface Factor<Leaf> {
+  readonly key: string;
+  /** Absent if a script cannot name it. */
+  readonly written?: Delay<Leaf>;
+  /** Of a literal duration. Durations are not added up, because each rounds up to whole epochs by itself. */
+  readonly seconds?: number;
+  /** If it depends on the current iteration or call: a bound that holds in any other. */
+  readonly elsewhere?: Factor<Leaf>;
+  /** A guess at its size, for choosing between two valid bounds. */
+  readonly weight: number;
+}
+
+interface Term<Leaf> {
+  readonly times: number;
+  readonly factors: readonly Factor<Leaf>[];
+}
+
+/** By the keys of each term's factors. */
+type Sum<Leaf> = ReadonlyMap<string, Term<Leaf>>;
+
+/** More sums than this are replaced by one that bounds them all. */
+const MAX_SUMS = 6;
+
+export class Span<Leaf> {
+  readonly #sums: readonly Sum<Leaf>[];
+
+  private constructor(sums: readonly Sum<Leaf>[]) {
+    const kept = sums.reduce<readonly Sum<Leaf>[]>(
+      (found, sum) =>
+        found.some((other) => isAtMost(sum, other))
+          ? found
+          : [...found.filter((other) => !isAtMost(other, sum)), sum],
+      [],
+    );
+    this.#sums = kept.length > MAX_SUMS ? [kept.reduce(envelope)] : kept;
+  }
+
+  static of<Leaf>(amount: number | Factor<Leaf>): Span<Leaf> {
+    const term =
+      typeof amount === "number" ? { times: amount, factors: [] } : { times: 1, factors: [amount] };
+    return new Span([sumOf([term])]);
+  }
+
+  plus(other: Span<Leaf>): Span<Leaf> {
+    return new Span(
+      this.#sums.flatMap((a) => other.#sums.map((b) => sumOf([...a.values(), ...b.values()]))),
+    );
+  }
+
+  minus(other: Span<Leaf>): Span<Leaf> {
+    const closest = (a: Sum<Leaf>): Sum<Leaf> =>
+      other.#sums
+        .map((b) => difference(a, b))
+        .reduce((best, each) => (excessOf(each) < excessOf(best) ? each : best));
+    return new Span(this.#sums.map(closest));
+  }
+
+  /** One of the two must be a single sum. */
+  times(other: Span<Leaf>): Span<Leaf> {
+    const product = (a: Sum<Leaf>, b: Sum<Leaf>): Sum<Leaf> =>
+      sumOf(
+        [...a.values()].flatMap((x) =>
+          [...b.values()].map((y) => ({
+            times: x.times * y.times,
+            factors: [...x.factors, ...y.factors],
+          })),
+        ),
+      );
+    return new Span(this.#sums.flatMap((a) => other.#sums.map((b) => product(a, b))));
+  }
+
+  max(other: Span<Leaf>): Span<Leaf> {
+    return other === this ? this : new Span([...this.#sums, ...other.#sums]);
+  }
+
+  /** Either is a bound of the smaller. */
+  min(other: Span<Leaf>): Span<Leaf> {
+    if (this.isAtMost(other)) return this;
+    const [own, theirs] = [this, other].map((span) => Math.max(...span.#sums.map(weightOf)));
+    return other.isAtMost(this) || (theirs ?? 0) < (own ?? 0) ? other : this;
+  }
+
+  /** False also where that depends on the amounts. */
+  isAtMost(other: Span<Leaf>): boolean {
+    return this.#sums.every((a) => other.#sums.some((b) => isAtMost(a, b)));
+  }
+
+  /** A bound that is one sum, without negative terms. */
+  flattened(): Span<Leaf> {
+    const none: Sum<Leaf> = new Map();
+    return new Span([this.#sums.filter((sum) => !isAtMost(sum, none)).reduce(envelope, none)]);
+  }
+
+  /** A bound that also holds in another iteration, or after the current call. */
+  elsewhere(): Span<Leaf> {
+    const moved = ({ times, factors }: Term<Leaf>): readonly Term<Leaf>[] =>
+      times < 0 && factors.some(({ elsewhere }) => elsewhere !== undefined)
+        ? []
+        : [{ times, factors: factors.map((each) => each.elsewhere ?? each) }];
+    return new Span(this.#sums.map((sum) => sumOf([...sum.values()].flatMap(moved))));
+  }
+
+  /** What its literals come to, in epochs of one second. */
+  literal(): number {
+    const isLiteral = ({ factors }: Term<Leaf>): boolean =>
+      factors.every(({ seconds }) => seconds !== undefined);
+    return Math.max(
+      ...this.#sums.map((sum) => weightOf(sumOf([...sum.values()].filter(isLiteral)))),
+    );
+  }
+
+  /** For a script, which takes a negative delay as none. `undefined` if a script cannot name one of its amounts. */
+  written(): Delay<Leaf> | undefined {
+    const sums = this.#sums.filter((sum) => !isAtMost(sum, new Map())).map(writtenSum);
+    const known = sums.filter((each) => each !== undefined);
+    if (known.length < sums.length) return undefined;
+    return known.length > 1 ? { max: known } : (known[0] ?? 0);
+  }
+}
+
+function sumOf<Leaf>(terms: readonly Term<Leaf>[]): Sum<Leaf> {
+  const sum = new Map<string, Term<Leaf>>();
+  for (const { times, factors } of terms) {
+    const key = JSON.stringify(factors.map((factor) => factor.key).toSorted());
+    const total = times + (sum.get(key)?.times ?? 0);
+    if (total === 0) sum.delete(key);
+    else sum.set(key, { times: total, factors });
+  }
+  return sum;
+}
+
+function difference<Leaf>(a: Sum<Leaf>, b: Sum<Leaf>): Sum<Leaf> {
+  return sumOf([
+    ...a.values(),
+    ...[...b.values()].map((each) => ({ ...each, times: -each.times })),
+  ]);
+}
+
+/** Term by term, the larger of both. */
+function envelope<Leaf>(a: Sum<Leaf>, b: Sum<Leaf>): Sum<Leaf> {
+  return sumOf([...a.values(), ...[...difference(b, a).values()].filter(({ times }) => times > 0)]);
+}
+
+/** Term by term, except that a longer duration makes up for a shorter one. */
+function isAtMost<Leaf>(a: Sum<Leaf>, b: Sum<Leaf>): boolean {
+  const secondsOf = ({ factors }: Term<Leaf>): number =>
+    factors.length === 1 ? (factors[0]?.seconds ?? 0) : 0;
+  let spare = 0;
+  return [...difference(b, a).values()]
+    .toSorted((x, y) => secondsOf(y) - secondsOf(x))
+    .every((term) => (secondsOf(term) > 0 ? (spare += term.times) : term.times) >= 0);
+}
+
+function weightOf<Leaf>(sum: Sum<Leaf>): number {
+  return [...sum.values()]
+    .map(({ times, factors }) => factors.reduce((all, { weight }) => all * weight, times))
+    .reduce((total, each) => total + each, 0);
+}
+
+/** The weight of the positive terms. */
+function excessOf<Leaf>(sum: Sum<Leaf>): number {
+  return isAtMost(sum, new Map()) ? 0 : weightOf(envelope(sum, new Map()));
+}
+
+function writtenSum<Leaf>(sum: Sum<Leaf>): Delay<Leaf> | undefined {
+  const terms: Delay<Leaf>[] = [];
+  for (const { times, factors } of sum.values()) {
+    const named = factors.map(({ written }) => written).filter((each) => each !== undefined);
+    if (named.length < factors.length && times > 0) return undefined;
+    if (named.length < factors.length) continue;
+    const product = times === 1 && named.length > 0 ? named : [times, ...named];
+    terms.push(product.length > 1 ? { product } : (product[0] ?? 0));
+  }
+  return terms.length > 1 ? { sum: terms } : (terms[0] ?? 0);
+}

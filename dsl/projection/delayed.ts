@@ -1,0 +1,55 @@
+/** Lengthens the waits that take the head's `within` by their delays. It follows merging, which it must not affect. */
+import { delaysIn } from "../delay/delays.ts";
+import type { StepDelay } from "../delay/delays.ts";
+import type { GlobalType } from "../global.ts";
+import type { ProjectedBody, ProjectedNode } from "./local.ts";
+import { recursionsOf } from "./turns.ts";
+
+export function withDelays<Code>(
+  global: GlobalType<Code>,
+  role: string,
+  body: ProjectedBody<Code>,
+): ProjectedBody<Code> {
+  const delays = delaysIn(global).all.filter((delay) => delay.role === role);
+  if (delays.length === 0) return body;
+  const recursions = recursionsOf(global, body);
+  const writtenOf = ({ path: [label = ""], span }: StepDelay<Code>) => {
+    const innermost = recursions.findLast(({ steps }) => steps.includes(label));
+    // A role that is not told of every iteration cannot evaluate an amount for the current one.
+    const isCounted = innermost === undefined || innermost.atMost !== undefined;
+    return (isCounted ? span : span.elsewhere()).written() ?? 0;
+  };
+  const delaysAt = (label: string, isCall: boolean) =>
+    delays
+      .filter(({ path }) => path[0] === label && path.length > 1 === isCall)
+      .map((delay) => [delay.path.slice(1).join(" "), writtenOf(delay)] as const)
+      .filter(([, written]) => written !== 0);
+  const inEach = (parts: Readonly<Record<string, ProjectedBody<Code>>>) =>
+    Object.fromEntries(Object.entries(parts).map(([name, part]) => [name, part.map(delayed)]));
+  const delayed = (node: ProjectedNode<Code>): ProjectedNode<Code> => {
+    switch (node.instruction) {
+      case "Branch":
+        return { ...node, branches: inEach(node.branches) };
+      case "Loop":
+        return { ...node, steps: node.steps.map(delayed) };
+      case "Fork":
+        return { ...node, blocks: inEach(node.blocks) };
+      case "RunSubProtocol": {
+        const inside = delaysAt(node.label, true);
+        return inside.length === 0 ? node : { ...node, delays: Object.fromEntries(inside) };
+      }
+      case "WriteToLedger":
+      case "AwaitEvent":
+      case "AwaitThreshold":
+      case "AwaitAbort": {
+        // Only with `only` do the members of the author's family wait at the write.
+        const isWait = node.instruction !== "WriteToLedger" || node.only !== undefined;
+        const delay = delaysAt(node.label, false)[0]?.[1];
+        return isWait && delay !== undefined ? { ...node, delay } : node;
+      }
+      default:
+        return node;
+    }
+  };
+  return body.map(delayed);
+}

@@ -1,0 +1,28 @@
+/** Evaluates the delay that projection adds to a wait which takes the head's `within`. */
+import type { AnyAmount, Delay } from "../../dsl/amount.ts";
+
+/** Keeps a deadline a whole number that can still be added to. */
+const MAX_DELAY = 2 ** 48;
+
+/**
+ * An invalid amount counts as none here: the role whose step has it reports it.
+ *
+ * @param valueOf an amount in epochs, in an iteration
+ */
+export function epochsOfDelay(
+  delay: Delay<AnyAmount>,
+  turn: number,
+  valueOf: (amount: AnyAmount, turn: number) => number | undefined,
+): number {
+  const of = (part: Delay<AnyAmount>, at: number = turn): number => {
+    if (typeof part !== "object") return valueOf(part, at) || 0;
+    if ("sum" in part) return part.sum.reduce<number>((all, each) => all + of(each), 0);
+    if ("product" in part) return part.product.reduce<number>((all, each) => all * of(each), 1);
+    if ("max" in part) return Math.max(...part.max.map((each) => of(each)));
+    let largest = 0;
+    const turns = typeof part.largest === "function" ? of(part.turns) : 1;
+    for (let each = 0; each < turns; each += 1) largest = Math.max(largest, of(part.largest, each));
+    return largest;
+  };
+  return Math.min(Math.max(Math.ceil(of(delay)) || 0, 0), MAX_DELAY);
+}

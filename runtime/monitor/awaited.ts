@@ -1,0 +1,29 @@
+/** Whom a role is waiting for. */
+import type { Participants } from "../../dsl/role.ts";
+import { authorsOf } from "../interpreter/wait-rule.ts";
+import { singles } from "./explain.ts";
+import { reach } from "./local-state.ts";
+import type { LocalState } from "./local-state.ts";
+import type { SeenWorld } from "./seen-world.ts";
+
+/** The devices whose events the role lacks. None if it may be able to write, or there are too many ways to tell. */
+export function awaitedIn(
+  from: readonly LocalState[],
+  world: SeenWorld,
+  participants: Participants,
+): readonly string[] {
+  const { states, isCut } = reach(from, world);
+  const instructions = singles(states).map(({ step }) => step.instruction);
+  if (isCut || instructions.some(({ kind }) => kind === "WriteToLedger" || kind === "Abort"))
+    return [];
+  return instructions.flatMap((wait) => {
+    if (wait.kind === "AwaitBranch")
+      return world.branches(wait).length === 0 ? authorsOf(wait, participants) : [];
+    if (!("wanted" in wait) || wait.kind === "CheckForEvent" || world.awaited(wait) !== "missing")
+      return [];
+    const { wanted } = wait;
+    return authorsOf(wanted, participants).filter(
+      (only) => world.tally({ ...wanted, only }).have === 0,
+    );
+  });
+}
