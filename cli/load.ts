@@ -5,6 +5,7 @@ import { dirname, join, relative, resolve } from "node:path";
 import { pathToFileURL } from "node:url";
 import * as v from "valibot";
 import { isTypeScript } from "../codegen/generated.ts";
+import { isRoleModule } from "../codegen/script-names.ts";
 import { isFileError, lookUp } from "../codegen/text-file.ts";
 import { fileError } from "../dsl/file-error.ts";
 import { ProtocolError } from "../dsl/index.ts";
@@ -76,7 +77,9 @@ export async function loadProtocol(
   const protocols = exported.filter(isProtocol);
   const generated = join(isFolder ? place : dirname(place), "generated");
   const files = existsSync(generated)
-    ? readdirSync(generated).filter((file) => /\.protocol\.[cm]?ts$/.test(file))
+    ? readdirSync(generated).filter(
+        (file) => /\.protocol\.[cm]?ts$/.test(file) && !isRoleModule(file),
+      )
     : [];
   for (const file of files) {
     const found = Object.values(await importFile(join(generated, file), cwd)).filter(isProtocol);
@@ -118,7 +121,7 @@ function isChoreography(value: unknown): boolean {
 /** The scripts in `generated/`, by role. */
 async function generatedScripts(folder: string, cwd: string): Promise<FoundTrial> {
   const place = join(folder, "generated");
-  const all = existsSync(place) ? readdirSync(place) : [];
+  const all = existsSync(place) ? readdirSync(place).filter((name) => !isRoleModule(name)) : [];
   const sources = all.filter(isTypeScript);
   // What they were compiled to, beside them, can be older.
   const files = sources.length > 0 ? sources : all.filter((name) => name.endsWith(".js"));

@@ -1,10 +1,12 @@
 /** Recognises the scripts that version 0.1 generated. They still run, and regenerating them changes their digest. */
 import { existsSync } from "node:fs";
+import { basename } from "node:path";
 import { projection } from "../dsl/projection/project.ts";
 import { openProject } from "./compile.ts";
 import { hasLegacyScripts } from "./digest/legacy.ts";
 import { filesOf, generatedFrom } from "./generate.ts";
 import { readChoreographies } from "./read/choreography.ts";
+import { isRoleModule } from "./script-names.ts";
 import { onDisk, readSource } from "./text-file.ts";
 
 /**
@@ -22,7 +24,9 @@ export function hasCurrentFormat1Scripts(path: string): boolean {
     }),
   );
   const wanted = new Map(filesOf(path, locals, 1));
-  return [...wanted.keys(), ...generatedFrom(path)].every(
+  // A caller that was generated later adds the modules of roles.
+  const present = generatedFrom(path).filter((file) => !isRoleModule(basename(file)));
+  return [...wanted.keys(), ...present].every(
     (file) => existsSync(file) && readSource(file) === wanted.get(file),
   );
 }

@@ -3,6 +3,7 @@ import { existsSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, extname, join, relative, resolve, sep } from "node:path";
 import type { SourceFile } from "ts-morph";
 import { ProtocolError } from "../dsl/index.ts";
+import { leakWarnings } from "./check-leaks.ts";
 import { compile, openProject } from "./compile.ts";
 import type { Compilation } from "./compile.ts";
 import {
@@ -19,6 +20,7 @@ import { frozenManifest, skippedFolders } from "./project-files.ts";
 import { ownModules } from "./read/reach.ts";
 import { generatedFolder } from "./read/source.ts";
 import type { SourceChoreography } from "./read/choreography.ts";
+import { roleModulesOf } from "./role-modules.ts";
 import { explainedFileError, lookUp, makeFolder, onDisk, readSource } from "./text-file.ts";
 import { warningsIn } from "./warnings.ts";
 import { printEvents } from "./write/events.ts";
@@ -107,7 +109,11 @@ export function generateAll({ paths, folders, isNamed, cwd, check }: Generating)
   });
   const named = (path: string) => relative(cwd, path);
   const accepted = compiled.filter(({ problems }) => problems.length === 0);
-  const wanted = new Map(accepted.flatMap(({ path, locals }) => filesOf(path, locals)));
+  const roles = accepted.flatMap(({ locals }) => locals);
+  const wanted = new Map([
+    ...accepted.flatMap(({ path, locals }) => filesOf(path, locals)),
+    ...roleModulesOf(roles, check),
+  ]);
   if (!check) for (const path of wanted.keys()) refuseHandWritten(path, cwd);
   const failed = new Set(
     compiled.flatMap(({ path, problems }) => (problems.length > 0 ? resolve(path, "..") : [])),
@@ -120,10 +126,13 @@ export function generateAll({ paths, folders, isNamed, cwd, check }: Generating)
   const removed = [...stale]
     .filter((path) => !wanted.has(path))
     .map((path) => removeStray(path, cwd, check));
-  const warnings = warningsIn(
-    accepted.flatMap(({ choreographies }) => choreographies),
-    named,
-  );
+  const warnings = [
+    ...warningsIn(
+      accepted.flatMap(({ choreographies }) => choreographies),
+      named,
+    ),
+    ...leakWarnings(roles, wanted, named),
+  ];
   return {
     outcomes: [
       ...[...wanted].map(([path, text]) => updateFile(path, text, cwd, check)),
@@ -132,7 +141,7 @@ export function generateAll({ paths, folders, isNamed, cwd, check }: Generating)
     problems: compiled.flatMap(({ problems }) => problems),
     warnings,
     sources,
-    locals: accepted.flatMap(({ locals }) => locals),
+    locals: roles,
   };
 }
 

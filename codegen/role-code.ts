@@ -13,7 +13,7 @@ import { runsOf } from "./write/instructions.ts";
 export type Role = ProjectedRole<SourceChoreography>;
 
 /** The fields of an instruction that hold what a role does, or checks. */
-const actionFields: ReadonlySet<string> = new Set(["payload", "decide", "action", "accept"]);
+export const actionFields: ReadonlySet<string> = new Set(["payload", "decide", "action", "accept"]);
 
 export function sourceFileOf({ global }: SourceChoreography): SourceFile {
   const source = expressionOf(global.abort)?.getSourceFile();
@@ -24,7 +24,7 @@ export function sourceFileOf({ global }: SourceChoreography): SourceFile {
 const callees = new WeakMap<CalleeScripts, readonly Role[]>();
 
 /** The roles of a choreography that `caller` calls. None of a built-in one, whose code is public. */
-function calleeRoles(caller: SourceChoreography, scripts: CalleeScripts): readonly Role[] {
+export function calleeRoles(caller: SourceChoreography, scripts: CalleeScripts): readonly Role[] {
   if (isBuiltIn(scripts.file)) return [];
   const known = callees.get(scripts);
   if (known !== undefined) return known;
@@ -36,7 +36,7 @@ function calleeRoles(caller: SourceChoreography, scripts: CalleeScripts): readon
 }
 
 /** `role`, and the roles that it plays in nested choreographies, at any depth. */
-function rolesWithin(role: Role): readonly Role[] {
+export function rolesWithin(role: Role): readonly Role[] {
   const found = new Map([[keyOf(role), role]]);
   for (const { choreography, body } of found.values()) {
     for (const { scripts, role: played } of runsOf(body)) {
@@ -76,4 +76,20 @@ export function actionsOnlyOf(
 ): readonly InlineAction[] {
   const shared = new Set(others.flatMap(actionsOf).map(({ node }) => node));
   return roles.flatMap(actionsOf).filter(({ node }) => !shared.has(node));
+}
+
+/** Whether any of `roles` has an inline action or check, as opposed to what everyone computes. */
+export function hasPrivateCode(roles: readonly Role[]): boolean {
+  return roles
+    .flatMap(rolesWithin)
+    .flatMap(({ body }) => allNodes(body))
+    .some((node) =>
+      Object.entries<unknown>({ ...node }).some(
+        ([field, value]) =>
+          actionFields.has(field) &&
+          (field === "accept" || !("given" in node)) &&
+          isCode(value) &&
+          expressionOf(value) !== undefined,
+      ),
+    );
 }

@@ -23,3 +23,13 @@ export function scriptBinding(role: string, taken: readonly string[] = []): stri
 export function roleProtocolFile(protocol: string, role: string, roles: readonly string[]): string {
   return `${scriptFile(protocol, role, roles)}.protocol`;
 }
+
+/** The file, without its extension, of the outlines of all roles. No role has a hyphen. */
+export function outlinesFile(protocol: string): string {
+  return `${protocol}.role-outlines`;
+}
+
+/** Whether a generated file is a role's protocol or holds outlines. Version 0.2 wrote neither. */
+export function isRoleModule(fileName: string): boolean {
+  return /^[^.]+\.(?:[^.]+\.protocol|role-outlines)\.[cm]?[jt]s$/.test(fileName);
+}

@@ -29,6 +29,7 @@ export type { LocalScript, Project } from "./types.ts";
 // What generated files are written with, and judged by.
 export { passedAction } from "./contract.ts";
 export { Pinned } from "./pinned.ts";
+export type { AmountsOf, Outlines, RoleProtocolOf } from "./protocol.ts";
 export type { ActionsOf, ChangeIn, ProtocolOf, ScriptOf, Unchanged } from "./types.ts";
 
 export * from "./deprecated.ts";

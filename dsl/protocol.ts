@@ -3,6 +3,7 @@
  * `aura generate` writes it beside the scripts of the roles.
  */
 import type { Collected } from "./action.ts";
+import type { AmountFunction } from "./amount.ts";
 import type { AnyEvent, PayloadOf, PayloadSchema } from "./event.ts";
 import type { ChoreographyType } from "./global-type.ts";
 import type { ActionsIn } from "./projection/actions-type.ts";
@@ -48,6 +49,41 @@ export type ProtocolOf<G, Uncounted extends string = never> = ProtocolWith<
   G,
   ActionsIn<G, Uncounted>
 >;
+
+/** Type level: marks a protocol that has the code of one role only. */
+export interface OnlyFor<Role> {
+  readonly "~role"?: Role;
+}
+
+/** The type of the protocol that `aura generate` writes for one role of `G`. */
+export type RoleProtocolOf<
+  G,
+  Role extends string,
+  Uncounted extends string = never,
+> = OnlyFor<Role> & ProtocolWith<G, OfRoles<ActionsIn<G, Uncounted>, Role>>;
+
+/** Used by generated outlines: the scripts of a protocol's roles, without their code. */
+export type Outlines<Name extends string, Roles extends string> = {
+  readonly [Role in Roles]: ScriptIn<Name, Role>;
+};
+
+/** Used by generated outlines: gives the functions that compute a deadline or a count their parameter type. */
+export type AmountsOf<G> =
+  G extends ChoreographyType<infer H, unknown, unknown, unknown, string>
+    ? Readonly<Record<string, WithAmounts<number | string | AmountFunction<H["params"]>>>>
+    : never;
+
+interface WithAmounts<Amount> {
+  readonly [field: string]: unknown;
+  readonly within?: Amount;
+  readonly epochs?: Amount;
+  readonly atLeast?: Amount;
+  readonly atMost?: Amount;
+  readonly steps?: readonly (WithAmounts<Amount> | string)[];
+  readonly recursions?: readonly WithAmounts<Amount>[];
+  readonly branches?: Readonly<Record<string, readonly WithAmounts<Amount>[]>>;
+  readonly blocks?: Readonly<Record<string, readonly WithAmounts<Amount>[]>>;
+}
 
 type ProtocolWith<G, Actions> =
   G extends ChoreographyType<infer H, unknown, unknown, infer Declared, infer Result>

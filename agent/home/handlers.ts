@@ -133,6 +133,9 @@ export class Handlers {
           where: { device: this.#open.device.id },
         });
       }
+      const foreign = invitation.roles.find((role) => invitation.protocol.scripts[role]?.outline);
+      if (foreign !== undefined && resumed !== true)
+        return agent.decline(invitation, `it has no actions for the role ${foreign}`);
       const players = playersOf(session.participants, (id) => identify(id, agent, invitation));
       const asked = await askUntilEnd(agent, session, signal, (asking) =>
         handler({ ...invitation, players }, asking),

@@ -13,6 +13,7 @@ import { Resolver } from "../reach/resolve.ts";
 import type { SourceChoreography } from "../read/choreography.ts";
 import { moduleExtension } from "../read/extension.ts";
 import { generatedFolder } from "../read/source.ts";
+import { roleProtocolFile } from "../script-names.ts";
 import { makeFolder, onDisk } from "../text-file.ts";
 import { requireReadableImports } from "../warnings.ts";
 import { Copies } from "./copy.ts";
@@ -72,19 +73,20 @@ export function freeze({ file, version, share, cwd: given }: FreezeOptions): Fro
     );
   }
   const resolver = new Resolver();
-  const sources = sourcesFrom(entries, resolver, isShared);
+  const ofRoles = choreographies.flatMap(roleProtocolsOf);
+  const sources = sourcesFrom([...entries, ...ofRoles], resolver, isShared);
   for (const callee of choreographyFilesOf(sources))
     if (callee !== path) currentChoreographies(callee, cwd);
   const entry = posix.join(folder, "index.ts");
   for (const source of sources) requireImports(source, entry, resolver, named);
   const copies = new Copies(sources, posix.join(folder, "src"), moduleExtension(path));
-  const exports = entries.map(
-    (each) => `export * from ${JSON.stringify(copies.specifier(entry, each))};\n`,
-  );
+  const exportOf = (each: string) =>
+    `export * from ${JSON.stringify(copies.specifier(entry, each))};\n`;
   const manifest = `${JSON.stringify({ source: posix.relative(folder, path), version }, null, 2)}\n`;
   const files = new Map([
     [posix.join(folder, frozenManifest), manifest],
-    [entry, exports.join("")],
+    [entry, entries.map(exportOf).join("")],
+    ...ofRoles.map((each) => [posix.join(folder, posix.basename(each)), exportOf(each)] as const),
     ...copies.files(),
   ]);
   onDisk(named(folder), () => writeAtomically(folder, files));
@@ -95,6 +97,13 @@ export function freeze({ file, version, share, cwd: given }: FreezeOptions): Fro
       warningsOf(each).map((text) => `${named(each.path)} ${text}`),
     ),
   };
+}
+
+function roleProtocolsOf({ file, global: { name, roles } }: SourceChoreography): readonly string[] {
+  return Object.keys(roles)
+    .map((role, _, all) => `${roleProtocolFile(name, role, all)}.ts`)
+    .map((each) => posix.join(file, "..", generatedFolder, each))
+    .filter((path) => existsSync(path));
 }
 
 /** Stale scripts would freeze new code under an old digest. */

@@ -24,7 +24,10 @@ type Implied = NonNullable<SourceCode["implied"]>;
 /** The constant of the events file that holds the implied events, by label. */
 export const impliedName = "stepEvents";
 
-export function passedCode(place: SourceLocation, { module }: Language): SourceCode {
+export function passedCode(
+  place: SourceLocation,
+  { module }: Pick<Language, "module">,
+): SourceCode {
   return { text: "passedAction", names: [named("passedAction", module)], place, isPassed: true };
 }
 

@@ -144,7 +144,12 @@ export function identifiersIn(expression: Node): readonly Identifier[] {
   return Node.isIdentifier(expression) ? [expression, ...below] : below;
 }
 
-function importedName(identifier: Identifier, within: Expression): ImportedName | undefined {
+/** @param nameOfOwn the name under which another module imports a declaration of this file */
+export function importedName(
+  identifier: Identifier,
+  within: Node,
+  nameOfOwn = reachableName,
+): ImportedName | undefined {
   const declaration = declarationOf(identifier);
   if (declaration === undefined || isInside(declaration, within)) return undefined;
   if (declaration.getSourceFile() !== within.getSourceFile()) return undefined;
@@ -155,7 +160,7 @@ function importedName(identifier: Identifier, within: Expression): ImportedName 
     return { local, typeOnly, ...importOf(statement, declaration) };
   }
   const typeOnly = isTypePosition(identifier);
-  const imported = reachableName(declaration, identifier);
+  const imported = nameOfOwn(declaration, identifier);
   return { local, typeOnly, imported, module: "", attributes: "" };
 }
 
@@ -246,7 +251,7 @@ function refuseOwnPlace(node: Node): void {
   throw refuse(tied, what, "Put the function in a module, and import it here");
 }
 
-function isOwnPlace(node: Node): boolean {
+export function isOwnPlace(node: Node): boolean {
   if (Node.isMetaProperty(node)) return node.getKeywordToken() === SyntaxKind.ImportKeyword;
   if (Node.isCallExpression(node) && Node.isImportExpression(node.getExpression())) {
     const [module] = node.getArguments();

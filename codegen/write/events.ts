@@ -4,16 +4,22 @@ import type { SourceChoreography } from "../read/choreography.ts";
 import { impliedEvents, impliedName } from "../read/contract.ts";
 import { ownEvents } from "../read/own-events.ts";
 import type { SourceCode } from "../read/source.ts";
+import { withCopies } from "./copies.ts";
 import { ownModule, printNames, relocate } from "./imports.ts";
 import { fitsLine, indented } from "./layout.ts";
 import { generatedMark } from "./script.ts";
 
 /** Nothing where all events are in modules of their own. */
-export function printEvents({ file, global }: SourceChoreography): string | undefined {
+export function printEvents(choreography: SourceChoreography): string | undefined {
+  const { file, global } = choreography;
   const events = [...ownEvents(global)];
   const implied = impliedEvents(global);
   if (events.length + implied.length === 0) return undefined;
-  const names = [...events.map(([, code]) => code), ...implied].flatMap((code) => code.names);
+  const used = [...events.map(([, code]) => code), ...implied].flatMap((code) => code.names);
+  const copies = withCopies(used, choreography, [impliedName, "stepEvent"]);
+  const names = copies.names.filter(
+    ({ module, local }) => module !== "" || !ownEvents(global).has(local),
+  );
   const placed = (module: string): string => (module === "" ? ownModule(file) : relocate(module));
   const fields = implied.map(printImplied);
   return [
@@ -21,6 +27,7 @@ export function printEvents({ file, global }: SourceChoreography): string | unde
     printNames(names.map((name) => ({ ...name, module: placed(name.module) }))),
     "",
     ...events.map(([name, { text }]) => `export const ${name} = ${text};`),
+    ...copies.lines,
     ...(fields.length === 0 ? [] : [`export const ${impliedName} = {`, ...fields, "};"]),
     "",
   ].join("\n");

@@ -15,7 +15,7 @@ import { fitsLine } from "./layout.ts";
 import { commonJsNames, scriptFile } from "../script-names.ts";
 
 /** The names that every generated script imports from the language. */
-const scriptTypes = ["ActionsOf", "ChangeIn", "ScriptOf", "Unchanged"] as const;
+export const scriptTypes = ["ActionsOf", "ChangeIn", "ScriptOf", "Unchanged"] as const;
 
 /** What the script should be, and whether it is: two types of every script. */
 export const [expected, verdict] = ["ScriptOfToday", "ScriptIsOfToday"] as const;
@@ -28,7 +28,20 @@ export function printImports(
   names: readonly ImportedName[],
   choreography: SourceChoreography,
 ): string {
-  const { file, global, exportName, languageModule } = choreography;
+  const { exportName, languageModule } = choreography;
+  const types = new Map([
+    [JSON.stringify(relocate(languageModule)), new Set<string>(scriptTypes)],
+    [JSON.stringify(ownModule(choreography.file)), new Set([exportName])],
+  ]);
+  return printPlaced(names, choreography, types);
+}
+
+/** Import statements for `names`, whose modules are as the choreography's file names them. */
+export function printPlaced(
+  names: readonly ImportedName[],
+  { file, global }: SourceChoreography,
+  types?: Map<string, Set<string>>,
+): string {
   const own = ownModule(file);
   const events = ownEvents(global);
   const beside = `./${global.name}.events${moduleExtension(file)}`;
@@ -36,11 +49,11 @@ export function printImports(
     if (name.module !== "") return { ...name, module: relocate(name.module) };
     return { ...name, module: !name.typeOnly && events.has(name.imported) ? beside : own };
   });
-  const types = new Map([
-    [JSON.stringify(relocate(languageModule)), new Set<string>(scriptTypes)],
-    [JSON.stringify(own), new Set([exportName])],
-  ]);
   return printNames(placed, types);
+}
+
+export function typeName(imported: string, module: string, local = imported): ImportedName {
+  return { local, imported, module, attributes: "", typeOnly: true };
 }
 
 /** The same for `names` alone, whose modules are as this file names them, beside the `types` of each. */
@@ -211,7 +224,7 @@ export function nameScripts(
   };
 }
 
-function moduleOf(
+export function moduleOf(
   { folder, name, roles, extension, protocol }: CalleeScripts,
   role: string,
 ): string {
@@ -220,7 +233,7 @@ function moduleOf(
   return module.startsWith(".") ? module : `./${module}`;
 }
 
-function freeName(choreography: string, role: string, used: ReadonlySet<string>): string {
+export function freeName(choreography: string, role: string, used: ReadonlySet<string>): string {
   if (!used.has(role)) return role;
   const words = [...choreography.split(/[-_]/), role].map(capitalized).join("");
   const whole = words.charAt(0).toLowerCase() + words.slice(1);

@@ -17,7 +17,7 @@ export type Written =
   | { readonly items: readonly WrittenItem[] };
 
 export interface WrittenItem {
-  readonly comment: string;
+  readonly comment?: string;
   readonly value: Written;
 }
 
@@ -40,7 +40,7 @@ export function printValue(value: Written, indent: string, taken: number): strin
   }
   if ("items" in value) {
     const lines = value.items.flatMap((item) => [
-      `${inner}// ${item.comment}`,
+      ...(item.comment === undefined ? [] : [`${inner}// ${item.comment}`]),
       `${inner}${printValue(item.value, inner, 1)},`,
     ]);
     return ["[", ...lines, `${indent}]`].join("\n");
@@ -62,7 +62,13 @@ function onOneLine(value: Written): string | undefined {
     const lines = value.values.map(onOneLine);
     return lines.includes(undefined) ? undefined : `[${lines.join(", ")}]`;
   }
-  if ("items" in value) return value.items.length === 0 ? "[]" : undefined;
+  if ("items" in value) {
+    const [only, other] = value.items;
+    if (only === undefined) return "[]";
+    const line =
+      other === undefined && only.comment === undefined ? onOneLine(only.value) : undefined;
+    return line === undefined ? undefined : `[${line}]`;
+  }
   if (value.fields.length === 0) return "{}";
   const properties: string[] = [];
   for (const [name, each] of value.fields) {

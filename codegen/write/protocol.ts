@@ -11,8 +11,7 @@ import { uncountedLoops } from "./uncounted.ts";
 
 export function printProtocol(choreography: SourceChoreography): string {
   const { file, global, exportName, languageModule, params } = choreography;
-  const roles = Object.entries(global.roles);
-  const names = roles.map(([role]) => role);
+  const names = Object.keys(global.roles);
   // Roles begin with a small letter.
   const type = capitalized(`${exportName}Choreography`);
   const scriptOf = (role: string) =>
@@ -37,11 +36,7 @@ export function printProtocol(choreography: SourceChoreography): string {
     `export const ${exportName}: ProtocolOf<${[`typeof ${type}`, ...uncountedLoops(global)].join(", ")}> = {`,
     `  name: "${global.name}",`,
     `  digest: ${bound(names[0] ?? "")}.digest,`,
-    ...printRecord(
-      "roles",
-      // A key such as `constructor` gets no contextual type from an index signature.
-      roles.map(([role, kind]) => `${role}: "${kind}"${role in {} ? " as const" : ""}`),
-    ),
+    ...printRoles(global.roles),
     ...printRecord(
       "scripts",
       names.map((role) => renamed(role, ": ")),
@@ -62,7 +57,17 @@ function printSchemaNames({ names }: SourceCode, file: string): string {
   );
 }
 
-function printRecord(name: string, fields: readonly string[]): readonly string[] {
+export function printRoles(roles: Readonly<Record<string, string>>): readonly string[] {
+  return printRecord(
+    "roles",
+    // A key such as `constructor` gets no contextual type from an index signature.
+    Object.entries(roles).map(
+      ([role, kind]) => `${role}: "${kind}"${role in {} ? " as const" : ""}`,
+    ),
+  );
+}
+
+export function printRecord(name: string, fields: readonly string[]): readonly string[] {
   const line = `  ${name}: { ${fields.join(", ")} },`;
   return fitsLine(line)
     ? [line]

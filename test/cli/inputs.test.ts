@@ -6,7 +6,7 @@ import manifest from "../../package.json" with { type: "json" };
 import { openSession } from "../../runtime/origin/new-session.ts";
 import { readOrigin } from "../../runtime/event/session.ts";
 import { ROSTER } from "../runtime/ledger/fixtures.ts";
-import { rightSource, workbench } from "../codegen/workbench.ts";
+import { rightSource, workbench, generatedFiles } from "../codegen/workbench.ts";
 import type { Workbench } from "../codegen/workbench.ts";
 
 let bench: Workbench;
@@ -82,18 +82,8 @@ it.each([
 });
 
 it.each([
-  [
-    "renamed",
-    "survey.ts",
-    rightSource.replace('"poll"', '"survey"'),
-    ["survey.chair.ts", "survey.protocol.ts", "survey.voter.ts"],
-  ],
-  [
-    "renamed to .mts",
-    "vote.mts",
-    rightSource.replace('"poll"', '"vote"'),
-    ["vote.chair.ts", "vote.protocol.ts", "vote.voter.ts"],
-  ],
+  ["renamed", "survey.ts", rightSource.replace('"poll"', '"survey"'), generatedFiles("survey")],
+  ["renamed to .mts", "vote.mts", rightSource.replace('"poll"', '"vote"'), generatedFiles("vote")],
   ["deleted", "other.ts", "", []],
   ["emptied", "poll.ts", "", []],
 ])("scripts of a source that was %s fail --check and are removed", async (_, file, text, left) => {

@@ -1,12 +1,15 @@
 /** Keeping generated scripts current: what a run writes, removes, reports and leaves alone. */
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { expectCurrent } from "../../cli/current.ts";
-import { edited, rightSource, workbench } from "./workbench.ts";
+import { edited, rightSource, workbench, generatedFiles, roleModules } from "./workbench.ts";
 import type { Workbench } from "./workbench.ts";
 
 const chair = "generated/poll.chair.ts";
 const voter = "generated/poll.voter.ts";
 const protocol = "generated/poll.protocol.ts";
+const outlines = "generated/poll.role-outlines.ts";
+const ofRoles = roleModules().map((name) => `generated/${name}`);
+const currentOfRoles = ofRoles.map((path) => `current ${path}`);
 
 let bench: Workbench;
 beforeEach(async () => {
@@ -24,7 +27,7 @@ describe("a current script", () => {
   it("is not written again", async () => {
     bench.age(chair);
     const before = bench.written(chair);
-    const current = [chair, voter, protocol].map((path) => `current ${path}`);
+    const current = [chair, voter, protocol, ...ofRoles].map((path) => `current ${path}`);
     expect((await bench.aura("generate")).out).toEqual(current);
     expect(bench.written(chair)).toBe(before);
   });
@@ -84,10 +87,17 @@ describe("an edit of the choreography", () => {
       errors: [
         `${chair} is outdated: run "aura generate".`,
         `${voter} is outdated: run "aura generate".`,
+        `${outlines} is outdated: run "aura generate".`,
       ],
     });
     expect(bench.read(chair)).toBe(before);
-    const written = [`written ${chair}`, `written ${voter}`, `current ${protocol}`];
+    const written = [
+      `written ${chair}`,
+      `written ${voter}`,
+      `current ${protocol}`,
+      ...currentOfRoles.slice(0, -1),
+      `written ${outlines}`,
+    ];
     expect((await bench.aura("generate")).out).toEqual(written);
     expect((await bench.aura("generate", "--check")).code).toBe(0);
   });
@@ -115,7 +125,12 @@ describe("a script that was edited by hand", () => {
     expect((await bench.aura("generate", "--check")).errors).toEqual([
       `${voter} is outdated: run "aura generate".`,
     ]);
-    const written = [`current ${chair}`, `written ${voter}`, `current ${protocol}`];
+    const written = [
+      `current ${chair}`,
+      `written ${voter}`,
+      `current ${protocol}`,
+      ...currentOfRoles,
+    ];
     expect((await bench.aura("generate")).out).toEqual(written);
     expect(bench.read(voter)).toBe(right);
   });
@@ -123,12 +138,15 @@ describe("a script that was edited by hand", () => {
   it("is outdated where it is missing", async () => {
     bench.remove(voter);
     expect((await bench.aura("generate", "--check")).code).toBe(1);
-    expect(bench.list("generated")).toEqual(["poll.chair.ts", "poll.protocol.ts"]);
+    expect(bench.list("generated")).toEqual(
+      generatedFiles().filter((name) => name !== "poll.voter.ts"),
+    );
   });
 });
 
 describe("a script of a role that is no more", () => {
   const renamed = edited(["voter: many", "member: many"], ['by: "voter"', 'by: "member"']);
+  const ofMembers = roleModules("poll", ["chair", "member"]).map((name) => `generated/${name}`);
 
   it("is reported by the check, and stays", async () => {
     bench.write("choreography.ts", renamed);
@@ -136,9 +154,11 @@ describe("a script of a role that is no more", () => {
       `${chair} is outdated: run "aura generate".`,
       `generated/poll.member.ts is outdated: run "aura generate".`,
       `${protocol} is outdated: run "aura generate".`,
+      ...ofMembers.map((path) => `${path} is outdated: run "aura generate".`),
+      'generated/poll.voter.protocol.ts is stray: run "aura generate".',
       `${voter} is stray: run "aura generate".`,
     ]);
-    expect(bench.list("generated")).toEqual(["poll.chair.ts", "poll.protocol.ts", "poll.voter.ts"]);
+    expect(bench.list("generated")).toEqual(generatedFiles());
   });
 
   it("is removed by generate", async () => {
@@ -147,9 +167,11 @@ describe("a script of a role that is no more", () => {
       `written ${chair}`,
       "written generated/poll.member.ts",
       `written ${protocol}`,
+      ...ofMembers.map((path) => `written ${path}`),
+      "removed generated/poll.voter.protocol.ts",
       `removed ${voter}`,
     ]);
-    const left = ["poll.chair.ts", "poll.member.ts", "poll.protocol.ts"];
+    const left = generatedFiles("poll", ["chair", "member"]);
     expect(bench.list("generated")).toEqual(left);
   });
 
@@ -163,12 +185,8 @@ describe("a script of a role that is no more", () => {
     expect(bench.list("generated")).toEqual([
       "folder",
       "notes.ts",
-      "other.chair.ts",
-      "other.protocol.ts",
-      "other.voter.ts",
-      "poll.chair.ts",
-      "poll.protocol.ts",
-      "poll.voter.ts",
+      ...generatedFiles("other"),
+      ...generatedFiles(),
     ]);
   });
 });
@@ -215,6 +233,8 @@ describe("without file names", () => {
       `current ${chair}`,
       `current ${voter}`,
       `current ${protocol}`,
+      ...["a/b", "c"].flatMap((folder) => ofRoles.map((path) => `written ${folder}/${path}`)),
+      ...currentOfRoles,
     ]);
   });
 
@@ -236,6 +256,7 @@ describe("without file names", () => {
       `current ${chair}`,
       `current ${voter}`,
       `current ${protocol}`,
+      ...currentOfRoles,
     ]);
   });
 });

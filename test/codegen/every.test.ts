@@ -7,7 +7,7 @@ import type { GlobalStep } from "../../dsl/global.ts";
 import type { SourceCode } from "../../codegen/read/source.ts";
 import { root } from "../tidy/source.ts";
 import { fixture, lockingPath, readIn, tripPath, tripSource, writeTrip } from "./every.ts";
-import { workbench } from "./workbench.ts";
+import { workbench, roleModules } from "./workbench.ts";
 import type { Workbench } from "./workbench.ts";
 
 const run = promisify(execFile);
@@ -178,7 +178,11 @@ describe("writing", () => {
     writeTrip(bench);
     expect(await bench.aura("generate", tripPath)).toEqual({
       code: 0,
-      out: [...roles, "protocol"].map((each) => `written trip/generated/trip.${each}.ts`),
+      out: [
+        ...[...roles, "protocol"].map((each) => `written trip/generated/trip.${each}.ts`),
+        ...roleModules("op-locking", ["member"]).map((name) => `written locking/generated/${name}`),
+        ...roleModules("trip", [...roles]).map((name) => `written trip/generated/${name}`),
+      ],
       errors: [],
     });
     expect(bench.read(`trip/generated/trip.${role}.ts`)).toBe(

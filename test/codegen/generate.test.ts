@@ -10,7 +10,7 @@ import { describe, expect, it } from "vitest";
 import { generate } from "../../codegen/index.ts";
 import { readme, readmeSource } from "../messages/readme.ts";
 import { root } from "../tidy/source.ts";
-import { aura, edited, rightSource, workbench } from "./workbench.ts";
+import { aura, edited, rightSource, workbench, roleModules } from "./workbench.ts";
 
 const run = promisify(execFile);
 
@@ -37,9 +37,15 @@ describe("the generated scripts", () => {
       "poll.ts",
       readmeSource().replaceAll(/(?:\.\.\/){3}(.+?)(?:\/index)?\.ts/g, "aura-choreography/$1"),
     );
-    const out = ["host", "voter", "protocol", "events"].map(
-      (part) => `written generated/poll.${part}.ts`,
-    );
+    const out = [
+      "host",
+      "voter",
+      "protocol",
+      "events",
+      "host.protocol",
+      "voter.protocol",
+      "role-outlines",
+    ].map((part) => `written generated/poll.${part}.ts`);
     expect(await bench.aura("generate", "poll.ts")).toEqual({ code: 0, out, errors: [] });
     const steps = /steps: \[\n((?:.*\n){4})/.exec(bench.read("generated/poll.voter.ts"))?.[1];
     expect(readme).toContain(`js\n${steps?.replaceAll(/^ +/gm, "")}\`\`\``);
@@ -132,6 +138,10 @@ describe("the generated scripts", () => {
         { path: "test/codegen/fixtures/generated/poll.chair.ts", status: "current" },
         { path: "test/codegen/fixtures/generated/poll.voter.ts", status: "current" },
         { path: "test/codegen/fixtures/generated/poll.protocol.ts", status: "current" },
+        ...roleModules().map((name) => ({
+          path: `test/codegen/fixtures/generated/${name}`,
+          status: "current",
+        })),
       ],
       refused: [],
     });

@@ -1,6 +1,6 @@
 /** The names of a choreography's file: however it has them, its scripts have them too. */
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import { edited, rightSource, workbench } from "./workbench.ts";
+import { edited, rightSource, workbench, roleModules } from "./workbench.ts";
 import type { Workbench } from "./workbench.ts";
 
 let bench: Workbench;
@@ -246,7 +246,10 @@ describe("two choreographies in one file", () => {
       out: [
         ...["poll.chair", "poll.voter", "second.chair", "second.voter"],
         ...["poll.protocol", "second.protocol"],
-      ].map((name) => `written generated/${name}.ts`),
+      ]
+        .map((name) => `${name}.ts`)
+        .concat(roleModules(), roleModules("second"))
+        .map((name) => `written generated/${name}`),
       errors: [],
     });
     expect(bench.read("generated/second.voter.ts")).toContain(

@@ -2,7 +2,7 @@
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { unlawful } from "./unlawful.ts";
 import { unreadable } from "./unreadable.ts";
-import { edited, rightSource, workbench } from "./workbench.ts";
+import { edited, rightSource, workbench, generatedFiles, roleModules } from "./workbench.ts";
 import type { Workbench } from "./workbench.ts";
 
 let bench: Workbench;
@@ -11,12 +11,14 @@ beforeEach(() => {
 });
 afterEach(() => bench.close());
 
+const files = ["poll.chair.ts", "poll.voter.ts", "poll.protocol.ts", ...roleModules()];
+
 describe("aura generate", () => {
   it("accepts the choreography that the wrong ones are made from", async () => {
     bench.write("poll.ts", rightSource);
     expect(await bench.aura("generate", "poll.ts")).toEqual({
       code: 0,
-      out: ["chair", "voter", "protocol"].map((part) => `written generated/poll.${part}.ts`),
+      out: files.map((name) => `written generated/${name}`),
       errors: [],
     });
   });
@@ -35,7 +37,7 @@ describe("aura generate", () => {
     const before = bench.read("generated/poll.voter.ts");
     bench.write("poll.ts", edited(["voter: many", "member: many"]));
     expect((await bench.aura("generate", "poll.ts")).code).toBe(1);
-    expect(bench.list("generated")).toEqual(["poll.chair.ts", "poll.protocol.ts", "poll.voter.ts"]);
+    expect(bench.list("generated")).toEqual(generatedFiles());
     expect(bench.read("generated/poll.voter.ts")).toBe(before);
   });
 });
@@ -72,9 +74,7 @@ describe("one run", () => {
     bench.write("c/choreography.ts", edited(["Answer*", "Answer"]));
     const { code, out, errors } = await bench.aura("generate");
     expect(code).toBe(1);
-    const written = ["chair", "voter", "protocol"].map(
-      (part) => `written b/generated/poll.${part}.ts`,
-    );
+    const written = files.map((name) => `written b/generated/${name}`);
     expect(out).toEqual(written);
     expect(errors.map((line) => line.split(" ")[0])).toEqual([
       "a/choreography.ts:5:31:",

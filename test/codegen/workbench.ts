@@ -127,3 +127,17 @@ export function edited(...edits: readonly (readonly [from: string, to: string])[
     return text.replace(from, () => to);
   }, rightSource);
 }
+
+/** The files that give each role a protocol of its own, in the order in which they are written. */
+export function roleModules(protocol = "poll", roles = ["chair", "voter"]): readonly string[] {
+  return [
+    ...roles.map((role) => `${protocol}.${role}.protocol.ts`),
+    `${protocol}.role-outlines.ts`,
+  ];
+}
+
+/** All generated files of a choreography whose actions are inline and whose events are elsewhere, sorted. */
+export function generatedFiles(protocol = "poll", roles = ["chair", "voter"]): readonly string[] {
+  const scripts = [...roles, "protocol"].map((part) => `${protocol}.${part}.ts`);
+  return [...scripts, ...roleModules(protocol, roles)].toSorted();
+}

@@ -57,7 +57,7 @@ it.each(["module", "commonjs"])("names yield code that runs in a %s project", as
   const protocols = cases.map((_, at) => {
     const files = bench.list(`${at}/generated`);
     expect(new Set(files.map((file) => file.toLowerCase())).size).toBe(files.length);
-    return `./${at}/generated/${files.find((file) => file.endsWith(".protocol.ts"))?.replace(/ts$/, "js")}`;
+    return `./${at}/generated/${files.find((file) => /^[^.]+\.protocol\.ts$/.test(file))?.replace(/ts$/, "js")}`;
   });
   expect(tsc("typescript", bench.folder)).toBe("");
   bench.write("all.mjs", program(protocols));

@@ -3,6 +3,10 @@ import type { Server } from "node:http";
 import { expectError, expectType } from "tsd";
 import { connect } from "../../agent/parties/web/client.ts";
 import { serve } from "../../agent/parties/web/server.ts";
+import type { RoleActions } from "../../dsl/index.ts";
+import { sale as saleForCustomer } from "../contracts/shop/generated/sale.customer.protocol.ts";
+import type { sale } from "../contracts/shop/generated/sale.protocol.ts";
+import { checkout as forCustomer } from "../fixtures/protocols/checkout/generated/checkout.customer.protocol.ts";
 import { checkout } from "../fixtures/protocols/checkout/generated/checkout.protocol.ts";
 
 declare const server: Server;
@@ -28,3 +32,17 @@ expectError(serve(checkout, { ...shop, inputs: { cents: "1" } }));
 expectError(serve(checkout, { ...shop, inputs: () => ({ cents: "1" }) }));
 expectError(serve(checkout, { server, role: "shop", inputs: {} }));
 expectError(connect(checkout, { ...client, handshakeTimeout: "soon" }));
+
+expectType<string>((await connect(forCustomer, client).result).order);
+expectError(connect(forCustomer, { ...client, role: "shop" }));
+expectError(connect(forCustomer, { ...client, role: ["customer", "shop"] }));
+expectError(serve(forCustomer, { ...shop, inputs: {} }));
+
+// A role's protocol has that role's passed actions, with their types.
+declare const actions: RoleActions<typeof sale, "customer">;
+const buyer = { url: "", role: "customer", params: { item: "tea" } } as const;
+connect(saleForCustomer, { ...buyer, actions: { customer: actions } });
+expectError(connect(saleForCustomer, buyer));
+expectError(
+  connect(saleForCustomer, { ...buyer, actions: { customer: { ...actions, Order: () => 1 } } }),
+);

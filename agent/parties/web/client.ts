@@ -1,7 +1,7 @@
 /** The client's side of a session with a server. It needs no account, relay or storage. */
 import type { Awaitable } from "../../../dsl/action.ts";
 import type { Duration } from "../../../dsl/duration.ts";
-import type { GivenParams, OfRoles, Passing, Protocol } from "../../../dsl/protocol.ts";
+import type { GivenParams, OfRoles, OnlyFor, Passing, Protocol } from "../../../dsl/protocol.ts";
 import type { Participants } from "../../../dsl/role.ts";
 import type { Receipt } from "../../../runtime/receipt/receipt.ts";
 import { requireParams } from "../../../runtime/session/open/arguments.ts";
@@ -83,9 +83,10 @@ export function connect<
   Result,
   Input = unknown,
   Actions = unknown,
-  Role extends string = string,
+  Own extends string = string,
+  Role extends Own = Own,
 >(
-  protocol: Protocol<Params, Who, Inputs, Result, Input, Actions>,
+  protocol: Protocol<Params, Who, Inputs, Result, Input, Actions> & OnlyFor<Own>,
   options: NoInfer<
     ConnectOptions<GivenParams<Params, Input>, Who, Inputs, OfRoles<Actions, Role>>
   > &

@@ -2,7 +2,7 @@
 import type { IncomingMessage } from "node:http";
 import type { WebSocket } from "ws";
 import { ProtocolError } from "../../../dsl/errors.ts";
-import type { OfRoles, Protocol } from "../../../dsl/protocol.ts";
+import type { OfRoles, OnlyFor, Protocol } from "../../../dsl/protocol.ts";
 import type { Participants } from "../../../dsl/role.ts";
 import { sha256Hex, toHex } from "../../../runtime/crypto/hash.ts";
 import { sealingKeyOf } from "../../../runtime/crypto/hpke.ts";
@@ -56,10 +56,11 @@ export function serve<
   Result,
   User,
   Actions = unknown,
-  Role extends string = string,
+  Own extends string = string,
+  Role extends Own = Own,
   Written = unknown,
 >(
-  protocol: Protocol<Params, Who, Inputs, Result, unknown, Actions>,
+  protocol: Protocol<Params, Who, Inputs, Result, unknown, Actions> & OnlyFor<Own>,
   options: ServeOptions<
     NoInfer<Params>,
     NoInfer<Who>,

@@ -1,0 +1,73 @@
+/** Which files give each role a protocol of its own. A choreography without inline actions needs none. */
+import { existsSync } from "node:fs";
+import { resolve } from "node:path";
+import { isBuiltIn } from "./reach/resolve.ts";
+import type { SourceChoreography } from "./read/choreography.ts";
+import { generatedFolder } from "./read/source.ts";
+import { calleeRoles, hasPrivateCode } from "./role-code.ts";
+import type { Role } from "./role-code.ts";
+import { outlinesFile, roleProtocolFile } from "./script-names.ts";
+import { runsOf } from "./write/instructions.ts";
+import { printOutlines } from "./write/outlines.ts";
+import { printRoleProtocol } from "./write/role-protocol.ts";
+
+type File = readonly [path: string, text: string];
+
+export function roleProtocolPath({ choreography, role }: Role): string {
+  const { name, roles } = choreography.global;
+  return pathOf(choreography, roleProtocolFile(name, role, Object.keys(roles)));
+}
+
+function pathOf({ file }: SourceChoreography, name: string): string {
+  return resolve(file, "..", generatedFolder, `${name}.ts`);
+}
+
+/** The roles of each choreography that gets such files. */
+export function withRoleModules(locals: readonly Role[]): readonly (readonly Role[])[] {
+  return [...new Set(locals.map(({ choreography }) => choreography))]
+    .filter(({ file }) => !isBuiltIn(file))
+    .map((one) => locals.filter(({ choreography }) => choreography === one))
+    .filter(hasPrivateCode);
+}
+
+/**
+ * The files of these roles' protocols, and the absent ones of the choreographies that they call.
+ *
+ * @param check leaves out a choreography that has none of its files, because version 0.2 did not write them
+ */
+export function roleModulesOf(
+  locals: readonly Role[],
+  check: boolean,
+): ReadonlyMap<string, string> {
+  const groups = withRoleModules(locals).filter(
+    (roles) => !check || roles.flatMap(pathsOf).some((path) => existsSync(path)),
+  );
+  const called = groups
+    .flatMap(calleesOf)
+    .filter((roles) => !roles.flatMap(pathsOf).every(existsSync));
+  return new Map([...called.flatMap(filesOf), ...groups.flatMap(filesOf)]);
+}
+
+function pathsOf(role: Role): readonly string[] {
+  const { choreography } = role;
+  return [roleProtocolPath(role), pathOf(choreography, outlinesFile(choreography.global.name))];
+}
+
+function filesOf(roles: readonly Role[]): readonly File[] {
+  const choreography = roles[0]?.choreography;
+  if (choreography === undefined) return [];
+  return [
+    ...roles.map((role): File => [roleProtocolPath(role), printRoleProtocol(role)]),
+    [
+      pathOf(choreography, outlinesFile(choreography.global.name)),
+      printOutlines(choreography, roles),
+    ],
+  ];
+}
+
+function calleesOf(roles: readonly Role[]): readonly (readonly Role[])[] {
+  const called = roles.flatMap(({ choreography, body }) =>
+    runsOf(body).map(({ scripts }) => calleeRoles(choreography, scripts)),
+  );
+  return [...new Set(called)].filter(hasPrivateCode).flatMap((each) => [each, ...calleesOf(each)]);
+}

@@ -1,0 +1,136 @@
+/**
+ * Copies of the schemas, functions and constants that are declared beside a choreography. A module that imported them
+ * would get the whole file, with every role's actions.
+ */
+import { Node, VariableDeclarationKind, ts } from "ts-morph";
+import type { SourceFile } from "ts-morph";
+import { graphOf } from "../reach/graph.ts";
+import { bindingsOf } from "../reach/scope.ts";
+import { childrenOf, isReference, unwrapped } from "../reach/syntax.ts";
+import { calleeName, targetsOf, valueOf } from "../reach/targets.ts";
+import type { SourceChoreography } from "../read/choreography.ts";
+import { ownEvents } from "../read/own-events.ts";
+import { exportNameOf, identifiersIn, importedName, isOwnPlace } from "../read/source.ts";
+import type { ImportedName } from "../read/source.ts";
+import { sourceFileOf } from "../role-code.ts";
+
+export interface Copies {
+  /** What is still imported, by the copies too. */
+  readonly names: readonly ImportedName[];
+  /** The declarations, in their order in the source, with an empty line after the last. */
+  readonly lines: readonly string[];
+}
+
+/**
+ * Copies all that `names` take from the choreography's file, or nothing if one declaration cannot be copied.
+ *
+ * @param taken the names that the generated module declares
+ */
+export function withCopies(
+  names: readonly ImportedName[],
+  choreography: SourceChoreography,
+  taken: readonly string[],
+): Copies {
+  const [file, events] = [sourceFileOf(choreography), ownEvents(choreography.global)];
+  const isCopied = ({ module, typeOnly, imported }: ImportedName): boolean =>
+    module === "" && (typeOnly ? imported === "" : !events.has(imported));
+  const all = [...names];
+  const copies = new Map<Node, string>();
+  for (const name of all) {
+    if (!isCopied(name)) continue;
+    const declarations = topLevel(file, name.local);
+    if (declarations.length === 0) return { names, lines: [] };
+    for (const declaration of declarations.filter((each) => !copies.has(each))) {
+      const text = copyOf(declaration);
+      const used = identifiersIn(declaration).flatMap(
+        (use) => importedName(use, declaration, (own) => exportNameOf(own) ?? "") ?? [],
+      );
+      if (text === undefined || used.some(({ local }) => taken.includes(local)))
+        return { names, lines: [] };
+      copies.set(declaration, text);
+      all.push(...used);
+    }
+  }
+  const lines = [...copies]
+    .toSorted(([a], [b]) => a.getStart() - b.getStart())
+    .map(([, text]) => text);
+  const declared = new Set(all.filter(isCopied).map(({ local }) => local));
+  return {
+    names: all.filter(({ local }) => !declared.has(local)),
+    lines: lines.length === 0 ? [] : [...lines, ""],
+  };
+}
+
+/** A name can have several declarations: overloads, or a value and a type. */
+function topLevel(file: SourceFile, name: string): readonly Node[] {
+  const variables = file
+    .getVariableDeclarations()
+    .filter(
+      (each) => bindingsOf(file.compilerNode).get(name)?.includes(each.compilerNode) === true,
+    );
+  const functions = file.getFunctions().flatMap((each) => [each, ...each.getOverloads()]);
+  const named = [...functions, ...file.getTypeAliases(), ...file.getInterfaces()];
+  return [...variables, ...named.filter((each) => each.getName() === name)];
+}
+
+/** `undefined` if a second instance could behave differently from the first. */
+function copyOf(declaration: Node): string | undefined {
+  if (declaration.getDescendants().some(isOwnPlace)) return undefined;
+  const text = declaration
+    .getText()
+    .replace(/^export\s+(?:default\s+)?/, "")
+    .replaceAll("\r\n", "\n");
+  if (Node.isFunctionDeclaration(declaration)) return text;
+  if (Node.isTypeAliasDeclaration(declaration) || Node.isInterfaceDeclaration(declaration))
+    return text;
+  if (!Node.isVariableDeclaration(declaration)) return undefined;
+  const isConstant =
+    declaration.getVariableStatement()?.getDeclarationKind() === VariableDeclarationKind.Const;
+  const value = declaration.getInitializer()?.compilerNode;
+  const isCopiable = isConstant && value && isStateless(value, declaration.getSourceFile(), false);
+  return isCopiable === true ? `const ${text};` : undefined;
+}
+
+/** @param isFixed nothing changes an object or an array at this place */
+function isStateless(node: ts.Node, file: SourceFile, isFixed: boolean): boolean {
+  const inner = (fixed: boolean) =>
+    childrenOf(node).every((each) => isStateless(each, file, fixed));
+  if (ts.isFunctionLike(node)) return true;
+  if (ts.isAsExpression(node) && ts.isConstTypeReference(node.type)) return inner(true);
+  if (ts.isCallExpression(node))
+    return (calleeName(node) === "Object.freeze" || isSchema(node, file, [])) && inner(true);
+  if (ts.isObjectLiteralExpression(node) && !isFixed) {
+    // The fields of a schema, or a table of functions.
+    const isCode = (value: ts.Node) => ts.isFunctionLike(value) || isSchema(value, file, []);
+    const { properties } = node;
+    return (
+      properties.length > 0 &&
+      properties.every((each) => isCode(valueOf(each) ?? each)) &&
+      inner(true)
+    );
+  }
+  if (ts.isArrayLiteralExpression(node)) return isFixed && inner(true);
+  const makesState =
+    ts.isNewExpression(node) ||
+    ts.isAwaitExpression(node) ||
+    ts.isClassExpression(node) ||
+    ts.isTaggedTemplateExpression(node);
+  return !makesState && inner(isFixed);
+}
+
+const schemaLibraries = /^(?:aura-choreography|zod|valibot|arktype|@valibot)(?:\/|$)/;
+
+/** Whether `node` is a chain of calls that begins in a library of schemas. */
+function isSchema(node: ts.Node, file: SourceFile, open: readonly ts.Node[]): boolean {
+  const value = unwrapped(node);
+  if (open.includes(value)) return false;
+  if (ts.isCallExpression(value) || ts.isPropertyAccessExpression(value))
+    return isSchema(value.expression, file, open);
+  if (ts.isArrowFunction(value)) return isSchema(value.body, file, open);
+  if (!isReference(value)) return false;
+  return targetsOf(value, graphOf(file)).some((target) => {
+    if (target.kind === "library") return schemaLibraries.test(target.module);
+    const declared = valueOf(target.part);
+    return declared !== undefined && isSchema(declared, file, [...open, value]);
+  });
+}

@@ -1,0 +1,134 @@
+/** The scripts of all roles without their functions: a device follows the other roles' steps by them. */
+import { posix } from "node:path";
+import type { ProjectedBody, ProjectedNode } from "../../dsl/projection/local.ts";
+import { recursionsOf } from "../../dsl/projection/turns.ts";
+import type { SourceChoreography } from "../read/choreography.ts";
+import { passedCode } from "../read/contract.ts";
+import type { CalleeScripts, ImportedName, SourceCode } from "../read/source.ts";
+import { actionFields, calleeRoles, hasPrivateCode } from "../role-code.ts";
+import type { Role } from "../role-code.ts";
+import { outlinesFile } from "../script-names.ts";
+import { quoted } from "../source-text.ts";
+import { withCopies } from "./copies.ts";
+import { stepsByLabel } from "./describe.ts";
+import { capitalized, freeName, nameScripts, ownNames, printPlaced, typeName } from "./imports.ts";
+import { runsOf, writeBody } from "./instructions.ts";
+import type { NameOfScript } from "./instructions.ts";
+import { indented, printValue } from "./layout.ts";
+import type { Written } from "./layout.ts";
+import { writeRecursions } from "./recursions.ts";
+import { firstLine, versionLines } from "./script.ts";
+
+/** A device calls these functions of its own script only. Of other scripts it reads events, deadlines and counts. */
+const functionFields: ReadonlySet<string> = new Set([...actionFields, "only", "params"]);
+
+export function printOutlines(choreography: SourceChoreography, roles: readonly Role[]): string {
+  const { global, exportName, languageModule, params } = choreography;
+  const source = capitalized(`${exportName}Choreography`);
+  const outlined = roles.map((role) => ({ ...role, body: outlineOf(role.body, choreography) }));
+  const own = outlined.flatMap((role) => ownNames(role, params));
+  const used = new Set(own.map(({ local }) => local));
+  const [head, all] = [freeName("shared", "head", used), freeName("role", "outlines", used)];
+  const callees = nameCallees(choreography, outlined, [...used, head, all]);
+  const fields = outlined.map(
+    (role) => [role.role, writeOutline(role, head, callees.nameOf)] as const,
+  );
+  const type = `Outlines<${quoted(global.name)}, ${roles.map(({ role }) => quoted(role)).join(" | ")}>`;
+  const value = printValue({ fields }, "", 0);
+  const hasFunction = /=>|\bfunction\b/.test(value);
+  const imports = [
+    ...callees.names,
+    typeName("Outlines", languageModule),
+    ...(hasFunction
+      ? [typeName("AmountsOf", languageModule), typeName(exportName, "", source)]
+      : []),
+  ];
+  const copies = withCopies(own, choreography, [head, all, ...imports.map(({ local }) => local)]);
+  const typed = hasFunction ? `${value} as const satisfies AmountsOf<typeof ${source}>` : value;
+  return [
+    firstLine(choreography),
+    printPlaced([...copies.names, ...imports], choreography),
+    "",
+    ...copies.lines,
+    `const ${head} = {`,
+    `  protocol: "${global.name}",`,
+    ...versionLines(choreography),
+    ...(params === undefined ? [] : [`  params: ${indented(params.text, "  ")},`]),
+    `  abort: ${indented(global.abort.text, "  ")},`,
+    "  outline: true,",
+    "} as const;",
+    "",
+    `/** The steps of each role of ${global.name}, without its code. No device can play an outline. */`,
+    `${all === "outlines" ? "export " : ""}const ${all}: ${type} = ${typed};`,
+    ...(all === "outlines" ? [] : [`export { ${all} as outlines };`]),
+    "",
+  ].join("\n");
+}
+
+/** @param head the constant with the fields that all roles share */
+function writeOutline(
+  { choreography: { global }, role, body }: Role,
+  head: string,
+  nameOf: NameOfScript,
+): Written {
+  const recursions = writeRecursions(recursionsOf(global, body));
+  return withoutComments({
+    fields: [
+      [`...${head}`, `...${head}`],
+      ["role", quoted(role)],
+      ["steps", writeBody(body, stepsByLabel(global.steps), nameOf)],
+      ...(recursions.items.length === 0 ? [] : [["recursions", recursions] as const]),
+    ],
+  });
+}
+
+function outlineOf(
+  body: ProjectedBody<SourceCode>,
+  choreography: SourceChoreography,
+): ProjectedBody<SourceCode> {
+  const standIn = passedCode(choreography.headPlace, { module: choreography.languageModule });
+  const inner = (steps: ProjectedBody<SourceCode>) => outlineOf(steps, choreography);
+  const each = (parts: Readonly<Record<string, ProjectedBody<SourceCode>>>) =>
+    Object.fromEntries(Object.entries(parts).map(([label, steps]) => [label, inner(steps)]));
+  return body.map((whole): ProjectedNode<SourceCode> => {
+    const removed = Object.keys(whole).filter((field) => functionFields.has(field));
+    const standIns = Object.fromEntries(removed.map((field) => [field, standIn]));
+    const node = { ...whole, ...standIns };
+    if (node.instruction === "Branch") return { ...node, branches: each(node.branches) };
+    if (node.instruction === "Fork") return { ...node, blocks: each(node.blocks) };
+    return node.instruction === "Loop" ? { ...node, steps: inner(node.steps) } : node;
+  });
+}
+
+function withoutComments(value: Written): Written {
+  if (typeof value === "string" || "names" in value || "values" in value) return value;
+  if ("items" in value)
+    return { items: value.items.map((item) => ({ value: withoutComments(item.value) })) };
+  return { fields: value.fields.map(([name, inner]) => [name, withoutComments(inner)]) };
+}
+
+/** A nested choreography's outlines, or its scripts if they hold no role's code. */
+function nameCallees(caller: SourceChoreography, roles: readonly Role[], taken: readonly string[]) {
+  const runs = roles.flatMap(({ body }) => runsOf(body));
+  const isOutlined = (scripts: CalleeScripts) => hasPrivateCode(calleeRoles(caller, scripts));
+  const whole = nameScripts(
+    runs.filter(({ scripts }) => !isOutlined(scripts)),
+    taken,
+  );
+  const used = new Set([...taken, ...whole.names.map(({ local }) => local)]);
+  const outlines = new Map<string, ImportedName>();
+  const moduleOf = ({ folder, name, extension }: CalleeScripts): string =>
+    `./${posix.join(folder, outlinesFile(name))}${extension}`;
+  for (const { scripts } of runs) {
+    const module = moduleOf(scripts);
+    if (!isOutlined(scripts) || outlines.has(module)) continue;
+    const local = freeName(scripts.name, "outlines", used.add("outlines"));
+    used.add(local);
+    outlines.set(module, { local, imported: "outlines", module, attributes: "", typeOnly: false });
+  }
+  const nameOf: NameOfScript = (scripts, role) => {
+    const name = outlines.get(moduleOf(scripts));
+    return name === undefined ? whole.nameOf(scripts, role) : `${name.local}.${role}`;
+  };
+  return { names: [...whole.names, ...outlines.values()], nameOf };
+}

@@ -1,0 +1,99 @@
+/** The protocol for a device that plays one role: that role's script, and outlines of the others. */
+import { posix } from "node:path";
+import type { ImportedName } from "../read/source.ts";
+import { generatedFolder } from "../read/source.ts";
+import { moduleExtension } from "../read/extension.ts";
+import { calleeRoles, hasPrivateCode } from "../role-code.ts";
+import type { Role } from "../role-code.ts";
+import { outlinesFile, roleProtocolFile, scriptBinding, scriptFile } from "../script-names.ts";
+import { withCopies } from "./copies.ts";
+import type { Copies } from "./copies.ts";
+import {
+  capitalized,
+  freeName,
+  moduleOf,
+  printPlaced,
+  scriptTypes,
+  typeName,
+  typesOfScript,
+} from "./imports.ts";
+import { runsOf } from "./instructions.ts";
+import { printRecord, printRoles } from "./protocol.ts";
+import { firstLine, scriptParts } from "./script.ts";
+import { uncountedLoops } from "./uncounted.ts";
+
+export function printRoleProtocol(local: Role): string {
+  const { choreography, role } = local;
+  const { file, global, exportName, languageModule, params } = choreography;
+  const script = scriptBinding(role);
+  const beside = (name: string, imported: string, as: string): ImportedName => ({
+    ...typeName(imported, `./${generatedFolder}/${name}${moduleExtension(file)}`, as),
+    typeOnly: false,
+  });
+  const own = ownScript(local) ?? {
+    names: [beside(scriptFile(global.name, role, Object.keys(global.roles)), role, script)],
+    lines: [],
+  };
+  const used = new Set([exportName, script, ...own.names.map((name) => name.local)]);
+  const outlines = own.lines.length > 0 ? "role_outlines" : freeName("role", "outlines", used);
+  // The script needs the choreography's name for its type.
+  const [source, protocol] =
+    own.lines.length > 0
+      ? [exportName, "role_protocol"]
+      : [capitalized(`${exportName}Choreography`), exportName];
+  const names = [
+    ...own.names,
+    beside(outlinesFile(global.name), "outlines", outlines),
+    typeName("RoleProtocolOf", languageModule),
+    typeName(exportName, "", source),
+  ];
+  const type = `RoleProtocolOf<${[`typeof ${source}`, `"${role}"`, ...uncountedLoops(global)].join(", ")}>`;
+  return [
+    firstLine(choreography),
+    printPlaced(names, choreography),
+    "",
+    ...own.lines,
+    `/** ${global.name} for a device that plays only ${role}. It has outlines of the other roles. */`,
+    `${protocol === exportName ? "export " : ""}const ${protocol}: ${type} = {`,
+    `  name: "${global.name}",`,
+    `  digest: ${script}.digest,`,
+    ...printRoles(global.roles),
+    ...printRecord("scripts", [`...${outlines}`, script === role ? role : `${role}: ${script}`]),
+    ...(params === undefined ? [] : [`  params: ${script}.params,`]),
+    "};",
+    ...(protocol === exportName ? [] : [`export { ${protocol} as ${exportName} };`]),
+    "",
+  ].join("\n");
+}
+
+/**
+ * The role's script again, with copies of what the script's own module imports from a choreography's file;
+ * `undefined` if that module imports nothing that can be copied.
+ */
+function ownScript(local: Role): Copies | undefined {
+  const { choreography, role, body } = local;
+  const { names, lines } = scriptParts(local, 2);
+  const copied = new Map(
+    runsOf(body).flatMap(({ scripts, role: played }) => {
+      const roles = calleeRoles(choreography, scripts);
+      const callee = roles.find((each) => each.role === played);
+      if (callee === undefined || !hasPrivateCode(roles) || ownScript(callee) === undefined)
+        return [];
+      const file = posix.join(
+        scripts.folder,
+        roleProtocolFile(scripts.name, played, scripts.roles),
+      );
+      return [[moduleOf(scripts, played), `./${file}${scripts.extension}`] as const];
+    }),
+  );
+  const taken = [role, choreography.exportName, "RoleProtocolOf", ...typesOfScript];
+  const copies = withCopies(names, choreography, taken);
+  if (copies.lines.length === 0 && copied.size === 0) return undefined;
+  return {
+    names: [
+      ...copies.names.map((name) => ({ ...name, module: copied.get(name.module) ?? name.module })),
+      ...scriptTypes.map((name) => typeName(name, choreography.languageModule)),
+    ],
+    lines: [...copies.lines, ...lines, ""],
+  };
+}
