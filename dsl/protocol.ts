@@ -3,7 +3,7 @@
  * `aura generate` writes it beside the scripts of the roles.
  */
 import type { Collected } from "./action.ts";
-import type { AmountFunction } from "./amount.ts";
+import type { AmountFunction, Delay } from "./amount.ts";
 import type { AnyEvent, PayloadOf, PayloadSchema } from "./event.ts";
 import type { ChoreographyType } from "./global-type.ts";
 import type { ActionsIn } from "./projection/actions-type.ts";
@@ -76,6 +76,8 @@ export type AmountsOf<G> =
 interface WithAmounts<Amount> {
   readonly [field: string]: unknown;
   readonly within?: Amount;
+  readonly delay?: Delay<Amount>;
+  readonly delays?: Readonly<Record<string, Delay<Amount>>>;
   readonly epochs?: Amount;
   readonly atLeast?: Amount;
   readonly atMost?: Amount;
