@@ -1,38 +1,21 @@
-/** A checkout between a customer's browser and a shop's server, with deadlines in time units. */
-import { choreography, one, type } from "aura-choreography/dsl";
-import { AbortCheckout, Basket, Confirm, Order, Quote } from "./events.ts";
-
-export interface Terms {
-  readonly cents?: number;
-  readonly address?: string;
-}
+/** A checkout between a customer's browser and a shop's server. */
+import { choreography, one, type } from "aura-choreography";
+import { z } from "zod";
 
 export const checkout = choreography("checkout", {
   roles: { customer: one, shop: one },
-  session: "Quote{shop} . Order{customer} . Confirm{shop}",
-  params: Basket,
-  device: type<Terms>(),
-  abort: AbortCheckout,
+  session: "Quote . Order . Charge . Confirm",
+  params: z.object({ item: z.enum(["tea", "coffee"]) }),
+  within: "30s",
 })
-  .send("Quote", {
-    by: "shop",
-    to: "customer",
-    event: Quote,
-    payload: ({ device }) => ({ cents: device.cents ?? 0 }),
-    within: "30s",
-  })
+  .send("Quote", { by: "shop", to: "customer", schema: z.object({ cents: z.int() }) })
   .send("Order", {
     by: "customer",
     to: "shop",
-    event: Order,
-    payload: ({ device }) => ({ address: device.address ?? "the counter" }),
+    schema: z.object({ address: z.string().min(1) }),
     within: "10m",
   })
-  .send("Confirm", {
-    by: "shop",
-    to: "customer",
-    event: Confirm,
-    payload: ({ params, Order: { address } }) => ({ order: `${params.item} to ${address}` }),
-    within: "30s",
-  })
+  // Only the shop learns this value. `once` marks a side effect.
+  .local("Charge", { at: "shop", result: type<string>(), once: true })
+  .send("Confirm", { by: "shop", to: "customer", schema: z.object({ order: z.string() }) })
   .returns("Confirm");

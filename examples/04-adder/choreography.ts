@@ -1,67 +1,27 @@
-/**
- * The adder, a server that adds two numbers as often as its client likes (the first example of the
- * Scribble tutorial; Hu, Yoshida: "Hybrid session verification through endpoint API generation",
- * FASE 2016).
- */
-import { choreography, one, type } from "aura-choreography/dsl";
-import { addOrBye, addsUp, numbers } from "./client.ts";
-import type { Client } from "./client.ts";
-import { AbortAdding, AddNumbers, SayBye, TellSum } from "./events.ts";
-import { sum } from "./server.ts";
+/** A loop. Each iteration's values end with it, except those named in `last`, which the next one can read. */
+import { choreography, one, type } from "aura-choreography";
+import { z } from "zod";
 
 export const adder = choreography("adder", {
   roles: { client: one, server: one },
-  session: `
-    rec Adding {
-        {
-            Add{client → server}(AddNumbers) . Sum{server → client}(TellSum) . Adding
-            | Bye{client → server}(SayBye) . ByeToo{server → client}(SayBye)
-          }
-      }`,
-  params: type<object>(),
-  device: type<Client>(),
-  abort: AbortAdding,
+  session: "rec Next { { Add . Sum . Next | Done . Total } }",
+  within: "30s",
 })
-  .rec("Adding", { atMost: 100 }, (turn) =>
-    turn.choice("Add | Bye", {
+  // Every loop has a bound, so every session ends.
+  .rec("Next", { atMost: 100, last: type<{ Sum: number }>() }, (loop) =>
+    loop.choice("Add | Done", {
       by: "client",
-      decide: addOrBye,
       branches: {
-        Add: (chain) =>
-          chain
-            .send("Add", {
-              by: "client",
-              to: "server",
-              event: AddNumbers,
-              payload: numbers,
-              within: 5,
-            })
-            .send("Sum", {
-              by: "server",
-              to: "client",
-              event: TellSum,
-              payload: sum,
-              accept: addsUp,
-              within: 5,
-            })
-            .again("Adding"),
-        Bye: (chain) =>
-          chain
-            .send("Bye", {
-              by: "client",
-              to: "server",
-              event: SayBye,
-              payload: () => ({}),
-              within: 5,
-            })
-            .send("ByeToo", {
-              by: "server",
-              to: "client",
-              event: SayBye,
-              payload: () => ({}),
-              within: 5,
-            }),
+        Add: (b) =>
+          b
+            .send("Add", { by: "client", to: "server", schema: z.int() })
+            .send("Sum", { by: "server", to: "client", schema: z.int() })
+            .again("Next"),
+        Done: (b) =>
+          b
+            .send("Done", { by: "client", to: "server" })
+            .send("Total", { by: "server", to: "client", schema: z.int() }),
       },
     }),
   )
-  .returns("nothing");
+  .returns("Total");

@@ -1,41 +1,24 @@
-/**
- * An auction whose winner pays: once all bids are there, every device knows who that is, so nobody has to
- * be told, and nobody else can pay in its place.
- */
-import { choreography, everyone, many, one, type } from "aura-choreography/dsl";
-import { award, bid, isEnough, isThePrice, pay } from "./bidder.ts";
-import type { Bidder } from "./bidder.ts";
-import { AbortAuction, BidPrice, OfferItem, PayPrice } from "./events.ts";
-import type { OfferItem as Item } from "./events.ts";
+/** An auction with open bids. `many` makes a role a family, and `*` marks a step of all its members. */
+import { choreography, everyone, many, one } from "aura-choreography";
+import { z } from "zod";
 
 export const auction = choreography("auction", {
   roles: { seller: one, bidder: many },
-  session: "Offer . Bid{all p ∈ bidder} . Sold . Pay",
-  params: type<Item>(),
-  device: type<Bidder>(),
-  abort: AbortAuction,
+  session: "Offer . Bid* . Best . Claim",
+  within: "10m",
 })
-  .broadcast("Offer", {
-    by: "seller",
-    event: OfferItem,
-    payload: ({ params }) => params,
-    within: 5,
+  .broadcast("Offer", { by: "seller", schema: z.object({ lot: z.string() }) })
+  // With a number instead of "all", devices could see different bids, and `Best` would not compile.
+  .collect("Bid", { by: "bidder", schema: z.object({ cents: z.int() }), atLeast: "all" })
+  // Bids are sorted by author, so every device breaks a tie in the same way.
+  .local("Best", {
+    at: everyone,
+    action: ({ Bid }) =>
+      Bid.reduce((best, bid) => (bid.payload.cents > best.payload.cents ? bid : best)),
   })
-  .collect("Bid", {
+  .broadcast("Claim", {
     by: "bidder",
-    event: BidPrice,
-    payload: bid,
-    accept: isEnough,
-    atLeast: "all",
-    within: 20,
+    only: ({ Best }) => Best.author,
+    schema: z.object({ address: z.string() }),
   })
-  .local("Sold", { at: everyone, action: award })
-  .broadcast("Pay", {
-    by: "bidder",
-    only: ({ Sold }) => Sold.winner,
-    event: PayPrice,
-    payload: pay,
-    accept: isThePrice,
-    within: 10,
-  })
-  .returns("Pay");
+  .returns("Claim");

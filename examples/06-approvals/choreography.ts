@@ -1,35 +1,19 @@
-/**
- * Two of three must approve of a payment. A "no" is an answer: it does not count, and blames nobody. Whoever has
- * not answered when two have approved is not asked any more.
- */
-import { choreography, many, one, type } from "aura-choreography/dsl";
-import { answer, isYes } from "./approver.ts";
-import type { Person } from "./approver.ts";
-import { isApproved, release, request } from "./clerk.ts";
-import { AbortPayment, AnswerRequest, ReleasePayment, RequestPayment } from "./events.ts";
-import type { Payment } from "./events.ts";
+/** A payment needs two approvals. A "no" is an honest answer: it does not count, and nobody is blamed for it. */
+import { accepted, choreography, many, one, uncounted } from "aura-choreography";
+import { z } from "zod";
 
 export const approvals = choreography("approvals", {
   roles: { clerk: one, approver: many },
-  session: "Request . Approve* . Release",
-  params: type<Payment>(),
-  device: type<Person>(),
-  abort: AbortPayment,
+  session: "Approve* . Release",
+  params: z.object({ to: z.string(), cents: z.int().positive() }),
+  within: "2d",
 })
-  .broadcast("Request", { by: "clerk", event: RequestPayment, payload: request, within: 10 })
   .collect("Approve", {
     by: "approver",
-    event: AnswerRequest,
-    payload: answer,
-    accept: isYes,
+    schema: z.object({ yes: z.boolean() }),
+    accept: ({ yes }) => (yes ? accepted : uncounted),
     atLeast: 2,
-    within: 48,
   })
-  .broadcast("Release", {
-    by: "clerk",
-    event: ReleasePayment,
-    payload: release,
-    accept: isApproved,
-    within: 60,
-  })
+  // Devices may have counted different approvals, so the result is what the clerk announces.
+  .broadcast("Release", { by: "clerk", schema: z.object({ approvedBy: z.array(z.string()) }) })
   .returns("Release");

@@ -1,51 +1,28 @@
 /**
- * Two-phase commit: a transaction takes effect everywhere or nowhere. A participant that is not
- * heard from in time counts as a "no" (Gray: "Notes on Data Base Operating Systems", 1978).
+ * Two-phase commit (Gray: "Notes on Data Base Operating Systems", 1978). `?` marks a step that the session can
+ * do without: a missing vote leads to a rollback instead of an error.
  */
-import { choreography, many, one, type } from "aura-choreography/dsl";
-import { commit, decide, prepare, rollBack } from "./coordinator.ts";
-import { AbortTransaction, CastVote, CommitAll, Prepare, RollBackAll } from "./events.ts";
-import { vote } from "./participant.ts";
-import type { Resource } from "./participant.ts";
+import { choreography, many, one } from "aura-choreography";
+import { z } from "zod";
 
 export const twoPhaseCommit = choreography("two-phase-commit", {
   roles: { coordinator: one, participant: many },
-  session: `
-    Prepare{coordinator}(Prepare) . Vote{all p ∈ participant}(CastVote)? . {
-        Commit{coordinator}(CommitAll)
-        | RollBack{coordinator}(RollBackAll)
-      }`,
-  params: type<{ readonly transaction: string }>(),
-  device: type<Resource>(),
-  abort: AbortTransaction,
+  session: "Prepare . Vote*? . { Commit | RollBack }",
+  params: z.object({ transaction: z.string() }),
+  within: "5s",
 })
-  .broadcast("Prepare", { by: "coordinator", event: Prepare, payload: prepare, within: 5 })
+  .broadcast("Prepare", { by: "coordinator" })
   .collect("Vote", {
     by: "participant",
-    event: CastVote,
-    payload: vote,
+    schema: z.object({ yes: z.boolean() }),
     atLeast: "all",
-    within: 5,
     onTimeout: "absent",
   })
   .choice("Commit | RollBack", {
     by: "coordinator",
-    decide,
     branches: {
-      Commit: (b) =>
-        b.broadcast("Commit", {
-          by: "coordinator",
-          event: CommitAll,
-          payload: commit,
-          within: 15,
-        }),
-      RollBack: (b) =>
-        b.broadcast("RollBack", {
-          by: "coordinator",
-          event: RollBackAll,
-          payload: rollBack,
-          within: 15,
-        }),
+      Commit: (b) => b.broadcast("Commit", { by: "coordinator" }),
+      RollBack: (b) => b.broadcast("RollBack", { by: "coordinator" }),
     },
   })
   .returns("nothing");

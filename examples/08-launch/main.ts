@@ -1,15 +1,20 @@
-/** The sponsors cannot agree, so their owner is asked. */
-import { localAgents } from "aura-choreography/runtime";
+/** The sponsors disagree, so the owner is asked. The actions of a called protocol nest under the call's label. */
+import { fleet } from "aura-choreography/testing";
 import { launch } from "./generated/launch.protocol.ts";
 
-const [pilot, ...others] = localAgents("pilot", "ann", "ben", "owner");
-const run = pilot.start(launch, {
-  params: { patience: 30 },
-  participants: { pilot: "pilot", sponsor: ["ann", "ben"], owner: "owner" },
-  inputs: { allows: () => true },
+const { result } = await fleet("pia", "ann", "ben", "olga").play(launch, {
+  participants: { pilot: "pia", sponsor: ["ann", "ben"], owner: "olga" },
+  actions: {
+    sponsor: { Fund: { Approve: ({ self }) => self === "ann" } },
+    owner: {
+      Fund: {
+        Decide: ({ params }) => {
+          console.log(`The owner is asked about ${params.purpose}, and agrees.`);
+          return true;
+        },
+      },
+    },
+    pilot: { Launch: ({ Fund }) => ({ go: Fund }) },
+  },
 });
-for (const agent of others) {
-  const allows = () => agent.device.id !== "ben";
-  agent.join(await agent.invitations(launch).next(), { inputs: { allows } });
-}
-console.log(`${(await run.result).go ? "Lift-off" : "The fuel is not paid"}.`);
+console.log(result.go ? "Lift-off." : "The launch is off.");

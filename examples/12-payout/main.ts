@@ -2,7 +2,7 @@
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { Home, accepted, createAccount, joinAccount } from "aura-choreography";
+import { Home, createAccount, joinAccount } from "aura-choreography";
 import { startRelay } from "aura-choreography/relay";
 import { servePayouts } from "./app.ts";
 import { payout as v1 } from "./frozen/payout.v1/index.ts";
@@ -11,7 +11,7 @@ import type { Services } from "./services.ts";
 const root = mkdtempSync(join(tmpdir(), "aura-payout-"));
 const relay = await startRelay({ host: "127.0.0.1", port: 0, folder: join(root, "relay") });
 // This approves every change of the account. A real application asks its user.
-const policy = { change: () => true, reshare: () => accepted, derive: () => accepted };
+const policy = { change: () => true };
 const folderOf = (id: string) => ({ folder: join(root, id) });
 const open = (id: string) => Home.open({ ...folderOf(id), policy, onError: console.error });
 

@@ -8,18 +8,12 @@ import { brotliCompressSync, gzipSync } from "node:zlib";
 import { build } from "esbuild";
 import { expect, it, onTestFinished } from "vitest";
 import { checkPartyReceipt } from "../../agent/parties/contacts/receipt.ts";
-import { localServer } from "../agent/parties/http.ts";
+import { freePort, localServer } from "../agent/parties/http.ts";
 import { relayWith, temporaryFolder } from "../agent/relay/harness.ts";
 import { browserTest as test, openBrowser } from "../browser.ts";
 import { install } from "./project.ts";
 
 const PATIENT = { timeout: 60_000 };
-
-async function freePort(): Promise<string> {
-  const { server, port } = await localServer();
-  await once(server.close(), "close");
-  return String(port);
-}
 
 function party(relay: string, folder = temporaryFolder()) {
   const child = fork("dist/test/agent/parties/escrow-party.js", [folder, relay], { execArgv: [] });
@@ -88,7 +82,7 @@ it("aura run plays a protocol between two terminals", PATIENT, async () => {
 /** A project with the packed package, the checkout, and the manual's server and client. Only the server has this port. */
 function checkoutProject(port: string): string {
   const project = temporaryFolder();
-  install(project);
+  install(project, "zod");
   cpSync("dist/examples/02-checkout", project, { recursive: true });
   const blocks = readFileSync("docs/parties.md", "utf8").split(/```(?:ts)?\n/);
   for (const side of ["server", "client"]) {
@@ -98,10 +92,20 @@ function checkoutProject(port: string): string {
       join(project, `${side}.js`),
       code
         .replace("8080", side === "server" ? port : "8080")
-        .replace(/\.\.\/examples\/02-checkout(.*)\.ts/, ".$1.js"),
+        .replace(/\.\.\/examples\/02-checkout(.*)\.ts/g, ".$1.js"),
     );
   }
   return project;
+}
+
+const clientPage = `<!doctype html>
+<script type="importmap">{ "imports": { "zod": "/zod.js" } }</script>
+<script type="module" src="/client.js"></script>`;
+
+/** The schema library is the application's choice, so it is served apart and not counted. */
+async function zodModule(absWorkingDir: string): Promise<string | undefined> {
+  const options = { entryPoints: ["zod"], bundle: true, absWorkingDir };
+  return (await build({ ...options, format: "esm", write: false })).outputFiles[0]?.text;
 }
 
 test("the manual's client runs in Chromium, in 100 kB", PATIENT, async () => {
@@ -126,14 +130,16 @@ test("the manual's client runs in Chromium, in 100 kB", PATIENT, async () => {
     minify: true,
     write: false,
     format: "esm",
-    external: ["crypto"],
+    external: ["crypto", "zod"],
   });
+  const zod = await zodModule(project);
   const { server, port } = await localServer();
   const size = { brotli: 0, gzip: 0 };
   server.on("request", ({ url }, response) => {
     const script = outputFiles.find(({ path }) => path === url)?.text;
-    if (script === undefined)
-      return void response.end('<!doctype html><script type="module" src="/client.js"></script>');
+    if (url === "/zod.js")
+      return void response.setHeader("content-type", "text/javascript").end(zod);
+    if (script === undefined) return void response.end(clientPage);
     // A chunk's name hashes the checkout's path, and Brotli's result varies by up to 200 bytes with any change.
     const measured = script.replaceAll(/-[A-Z2-7]{8}\.js"/g, '-Q7XK2MZD.js"');
     size.brotli += brotliCompressSync(measured).length;
@@ -150,7 +156,7 @@ test("the manual's client runs in Chromium, in 100 kB", PATIENT, async () => {
     page.waitForEvent("console", PATIENT),
     page.goto(`http://127.0.0.1:${port}`, PATIENT),
   ]);
-  expect(printed.text()).toBe("tea to 12 Elm Street");
+  expect(printed.text()).toBe("tea to 12 Elm Street, invoice A-1");
   console.info(`bundle: a client takes ${size.brotli} bytes with Brotli, ${size.gzip} with gzip`);
   expect(size.brotli).toBeLessThan(100_000);
 });

@@ -6,8 +6,8 @@ import { sparing } from "../messages/compilers.ts";
 import { root } from "../tidy/source.ts";
 import manifest from "../../package.json" with { type: "json" };
 
-/** Packs the built package as it is published, and installs it in `folder` with what it depends on. */
-export function install(folder: string): void {
+/** Packs the built package as it is published, and installs it in `folder` with what it depends on, and `more`. */
+export function install(folder: string, ...more: readonly string[]): void {
   const packed = spawnSync("npm", ["pack", "--ignore-scripts", "--pack-destination", folder], {
     cwd: root,
     encoding: "utf8",
@@ -19,7 +19,7 @@ export function install(folder: string): void {
   if (unpacked.status !== 0) throw new Error(`${packed.stderr}${unpacked.stderr.toString()}`);
   writeFileSync(join(folder, "package.json"), '{ "type": "module" }');
   const ofNode = ["@types/node", "undici-types"];
-  for (const name of [...Object.keys(manifest.dependencies), ...ofNode]) {
+  for (const name of [...Object.keys(manifest.dependencies), ...ofNode, ...more]) {
     const link = join(folder, "node_modules", name);
     mkdirSync(dirname(link), { recursive: true });
     symlinkSync(join(root, "node_modules", name), link);
@@ -38,8 +38,16 @@ export function run(project: string, program: string, ...args: readonly string[]
   return spawnSync(process.execPath, [program, ...args], { cwd: project, encoding: "utf8" });
 }
 
+/** Node's arguments for `npx tsx`, in a project that has installed it. */
+export const tsx = ["--import", "tsx"] as const;
+
 /** `npx aura generate FILE` in a folder of `project`: the command as it is installed there. */
 export function generate(project: string, file: string) {
   const command = join(project, "node_modules", manifest.name, manifest.bin.aura);
   return run(dirname(join(project, file)), command, "generate", basename(file));
+}
+
+/** Code without its line breaks, to compare an excerpt in the manual with a generated file. */
+export function unwrapped(code: string): string {
+  return code.replaceAll(/\s+/g, " ").replaceAll(", }", " }");
 }

@@ -2,6 +2,7 @@
 import { arbiter } from "./escrow.arbiter.ts";
 import { buyer } from "./escrow.buyer.ts";
 import { seller } from "./escrow.seller.ts";
+import { z } from "zod";
 import type { ProtocolOf } from "aura-choreography/dsl";
 import type { escrow as EscrowChoreography } from "../choreography.ts";
 
@@ -11,4 +12,5 @@ export const escrow: ProtocolOf<typeof EscrowChoreography> = {
   digest: buyer.digest,
   roles: { buyer: "one", seller: "one", arbiter: "one" },
   scripts: { buyer, seller, arbiter },
+  params: z.object({ item: z.string() }),
 };

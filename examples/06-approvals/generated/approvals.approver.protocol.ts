@@ -10,4 +10,5 @@ export const approvals: RoleProtocolOf<typeof ApprovalsChoreography, "approver">
   digest: approver.digest,
   roles: { clerk: "one", approver: "many" },
   scripts: { ...outlines, approver },
+  params: approver.params,
 };

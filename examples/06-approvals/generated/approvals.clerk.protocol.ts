@@ -10,4 +10,5 @@ export const approvals: RoleProtocolOf<typeof ApprovalsChoreography, "clerk"> = 
   digest: clerk.digest,
   roles: { clerk: "one", approver: "many" },
   scripts: { ...outlines, clerk },
+  params: clerk.params,
 };

@@ -10,3 +10,9 @@ export async function localServer(): Promise<{ server: Server; port: number; url
   const port = typeof address === "object" && address !== null ? address.port : 0;
   return { server, port, url: `ws://127.0.0.1:${port}` };
 }
+
+export async function freePort(): Promise<string> {
+  const { server, port } = await localServer();
+  await once(server.close(), "close");
+  return String(port);
+}

@@ -10,4 +10,5 @@ export const release: RoleProtocolOf<typeof ReleaseChoreography, "clerk"> = {
   digest: clerk.digest,
   roles: { clerk: "one", keeper: "many", owner: "one" },
   scripts: { ...outlines, clerk },
+  params: clerk.params,
 };

@@ -10,4 +10,5 @@ export const release: RoleProtocolOf<typeof ReleaseChoreography, "keeper"> = {
   digest: keeper.digest,
   roles: { clerk: "one", keeper: "many", owner: "one" },
   scripts: { ...outlines, keeper },
+  params: keeper.params,
 };

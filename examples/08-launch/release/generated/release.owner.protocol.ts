@@ -10,4 +10,5 @@ export const release: RoleProtocolOf<typeof ReleaseChoreography, "owner"> = {
   digest: owner.digest,
   roles: { clerk: "one", keeper: "many", owner: "one" },
   scripts: { ...outlines, owner },
+  params: owner.params,
 };

@@ -2,6 +2,7 @@
 import { clerk } from "./release.clerk.ts";
 import { keeper } from "./release.keeper.ts";
 import { owner } from "./release.owner.ts";
+import { z } from "zod";
 import type { ProtocolOf } from "aura-choreography/dsl";
 import type { release as ReleaseChoreography } from "../choreography.ts";
 
@@ -11,4 +12,5 @@ export const release: ProtocolOf<typeof ReleaseChoreography> = {
   digest: clerk.digest,
   roles: { clerk: "one", keeper: "many", owner: "one" },
   scripts: { clerk, keeper, owner },
+  params: z.object({ purpose: z.string() }),
 };
