@@ -1,4 +1,4 @@
-/** The README's poll among three devices on one ledger in memory: which files it takes. */
+/** A poll among three devices on one ledger in memory: which files it takes. */
 import { Session as Inspector } from "node:inspector/promises";
 import { event } from "../../dsl/event.ts";
 import type { Collected } from "../../dsl/action.ts";

@@ -8,7 +8,6 @@ import { existsSync, readdirSync } from "node:fs";
 import { promisify } from "node:util";
 import { describe, expect, it } from "vitest";
 import { generate } from "../../codegen/index.ts";
-import { readme, readmeSource } from "../messages/readme.ts";
 import { root } from "../tidy/source.ts";
 import { aura, edited, rightSource, workbench, roleModules } from "./workbench.ts";
 
@@ -29,29 +28,6 @@ describe("the generated scripts", () => {
       out: [],
       errors: [],
     });
-  });
-
-  it("of the README's choreography can be made, and match its excerpt and diagram", async () => {
-    const bench = workbench();
-    bench.write(
-      "poll.ts",
-      readmeSource().replaceAll(/(?:\.\.\/){3}(.+?)(?:\/index)?\.ts/g, "aura-choreography/$1"),
-    );
-    const out = [
-      "host",
-      "voter",
-      "protocol",
-      "events",
-      "host.protocol",
-      "voter.protocol",
-      "role-outlines",
-    ].map((part) => `written generated/poll.${part}.ts`);
-    expect(await bench.aura("generate", "poll.ts")).toEqual({ code: 0, out, errors: [] });
-    const steps = /steps: \[\n((?:.*\n){4})/.exec(bench.read("generated/poll.voter.ts"))?.[1];
-    expect(readme).toContain(`js\n${steps?.replaceAll(/^ +/gm, "")}\`\`\``);
-    await bench.aura("draw", "poll.ts");
-    expect(readme).toContain(`mermaid\n${bench.read("diagrams/poll.mmd")}\`\`\``);
-    bench.close();
   });
 
   it("have the schema of the parameters, where there is one, and not the choreography", async () => {

@@ -8,7 +8,7 @@ import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { complaints, versions } from "./compilers.ts";
 import type { Complaint, Version } from "./compilers.ts";
 import { dkdMutants, dkdSource } from "./mutants.ts";
-import { readme, readmeChoreography, readmeMutants, readmeSource } from "./readme.ts";
+import { pollMutants, pollSource } from "./poll.ts";
 
 const folder = "test/messages";
 const cases = `${folder}/cases`;
@@ -29,8 +29,8 @@ beforeAll(() => {
   rmSync(cases, { recursive: true, force: true });
   mkdirSync(cases, { recursive: true });
   writeFileSync(`${cases}/right.ts`, right);
-  writeFileSync(`${cases}/readme-right.ts`, readmeSource());
-  for (const { name, text } of [...mutants, ...readmeMutants()])
+  writeFileSync(`${cases}/poll-right.ts`, pollSource);
+  for (const { name, text } of [...mutants, ...pollMutants()])
     writeFileSync(`${cases}/${name}.ts`, text);
 });
 
@@ -48,15 +48,13 @@ for (const version of Object.keys(versions) as Version[]) {
 
     test("the right program is accepted", () => {
       expect(about("right")).toEqual([]);
-      expect(about("readme-right")).toEqual([]);
+      expect(about("poll-right")).toEqual([]);
     });
 
-    test("the README quotes the compiler", () => {
-      expect(readmeChoreography().length).toBeLessThanOrEqual(15);
-      for (const { name, line } of readmeMutants()) {
+    test("refuses a wrong poll first on the offending line", () => {
+      for (const { name, line } of pollMutants()) {
         const [complaint] = about(name);
         expect(complaint?.line, name).toBe(line);
-        expect(readme).toContain(`\n${complaint?.text.replace(/^[\d:]+ /, "")}\n`);
       }
     });
 

@@ -1,5 +1,5 @@
 /**
- * The first day with the package: a new project, by the README and the tutorial alone. Reads dist/, which
+ * The first day with the package: a new project, by the tutorial and the manual alone. Reads dist/, which
  * `npm run build` makes.
  */
 import { execFile } from "node:child_process";
@@ -11,9 +11,8 @@ import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { startRelay } from "../../agent/relay/server.ts";
 import { aura } from "../codegen/workbench.ts";
 import { sampledVersions, versions } from "../messages/compilers.ts";
-import { readme } from "../messages/readme.ts";
 import { root } from "../tidy/source.ts";
-import { generate, install, run, tsc } from "./project.ts";
+import { generate, install, run, tsc, unwrapped } from "./project.ts";
 
 const lockingPage = readFileSync(join(root, "docs/protocols/locking.md"), "utf8");
 
@@ -71,22 +70,16 @@ console.log(result.token, blamed.length);
 `;
 
 const folder = mkdtempSync(join(tmpdir(), "aura-first-day-"));
-beforeAll(() => install(folder));
+beforeAll(() => install(folder, "zod"));
 afterAll(() => rmSync(folder, { recursive: true, force: true }));
 
 describe("a project as tsc --init makes it", () => {
   it.each(Object.entries(versions))(
-    "compiles and runs the README's poll, a new protocol, and one that calls the package's, on TypeScript %s",
+    "compiles and runs a new protocol, and one that calls the package's, on TypeScript %s",
     { timeout: 120_000 },
     async (version, compiler) => {
       const project = join(folder, version);
       mkdirSync(project);
-      writeFileSync(join(project, "poll.ts"), blockOf("ts"));
-      writeFileSync(join(project, "main.mts"), blockOf("mts"));
-      writeFileSync(
-        join(project, "app.mts"),
-        blockOf("mts", readme.slice(readme.lastIndexOf("```mts"))),
-      );
       writeFileSync(join(project, "results.ts"), results);
       writeFileSync(join(project, "callable.ts"), callable);
       writeFileSync(
@@ -96,10 +89,8 @@ describe("a project as tsc --init makes it", () => {
       writeFileSync(join(project, "renaming.mts"), renaming);
       tsc(compiler, project, ["--init"]);
       expect(generate(folder, join(version, "rename.ts"))).toMatchObject({ status: 0, stderr: "" });
-      expect(await aura(project, ["generate", "poll.ts"])).toMatchObject({ code: 0, errors: [] });
       expect(await aura(project, ["new", "two-buyer"])).toMatchObject({ code: 0, errors: [] });
       expect(tsc(compiler, project)).toBe("");
-      expect(run(project, "main.mjs")).toMatchObject({ stdout: "1\n", stderr: "" });
       expect(run(project, "renaming.mjs")).toMatchObject({ stdout: "1 0\n", stderr: "" });
       const counted = "two-buyer: all devices count 1\n";
       expect(run(project, "two-buyer/test.js")).toMatchObject({ stdout: counted, stderr: "" });
@@ -110,8 +101,8 @@ describe("a project as tsc --init makes it", () => {
   );
 });
 
-/** The first block of `language` in a page, which is the README unless another is given. */
-function blockOf(language: string, page = readme): string {
+/** The first block of `language` in a page. */
+function blockOf(language: string, page: string): string {
   return new RegExp(`\`\`\`${language}\n([\\s\\S]*?)\`\`\``).exec(page)?.[1] ?? "";
 }
 
@@ -163,9 +154,8 @@ it.each(pages)(
           if (file === "dinner.ts") {
             const quoted = blockOf("js", readFileSync(join(root, page), "utf8"));
             expect(quoted).toContain("instruction");
-            expect(readFileSync(join(project, "generated/dinner.friend.ts"), "utf8")).toContain(
-              quoted,
-            );
+            const script = readFileSync(join(project, "generated/dinner.friend.ts"), "utf8");
+            expect(unwrapped(script)).toContain(unwrapped(quoted));
           }
         }
       } else {
