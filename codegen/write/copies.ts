@@ -12,7 +12,7 @@ import type { SourceChoreography } from "../read/choreography.ts";
 import { ownEvents } from "../read/own-events.ts";
 import { exportNameOf, identifiersIn, importedName, isOwnPlace } from "../read/source.ts";
 import type { ImportedName } from "../read/source.ts";
-import { sourceFileOf } from "../role-code.ts";
+import { sourceFileOf } from "./role-code.ts";
 
 export interface Copies {
   /** What is still imported, by the copies too. */

@@ -1,14 +1,14 @@
 /** The author's functions that a role runs, in its own script and in those that it calls. */
 import type { SourceFile, ts } from "ts-morph";
-import { allNodes } from "../dsl/projection/script.ts";
-import { checkChoreography } from "./problem.ts";
-import { isBuiltIn } from "./reach/resolve.ts";
-import { readChoreographies } from "./read/choreography.ts";
-import type { SourceChoreography } from "./read/choreography.ts";
-import { expressionOf } from "./read/source.ts";
-import type { CalleeScripts, ProjectedRole } from "./read/source.ts";
-import { isCode } from "./source-text.ts";
-import { runsOf } from "./write/instructions.ts";
+import { allNodes } from "../../dsl/projection/script.ts";
+import { checkChoreography } from "../problem.ts";
+import { isBuiltIn } from "../reach/resolve.ts";
+import { readChoreographies } from "../read/choreography.ts";
+import type { SourceChoreography } from "../read/choreography.ts";
+import { expressionOf } from "../read/source.ts";
+import type { CalleeScripts, ProjectedRole } from "../read/source.ts";
+import { isCode } from "../source-text.ts";
+import { runsOf } from "./instructions.ts";
 
 export type Role = ProjectedRole<SourceChoreography>;
 
