@@ -1,5 +1,5 @@
 /**
- * Every choreography of protocols/ and examples/, made wrong in every way that the operators know:
+ * Every inline choreography of the repository, made wrong in every way that the operators know:
  * the generator refuses it, or the compiler does, or a proof shows that it is the same protocol.
  *
  * The generator judges all mutants, and TypeScript 7.0 those that it accepts. A sample of all, the
@@ -7,7 +7,7 @@
  * That is the soak run; `npm test` takes a seeded part of the mutants, and 7.0 alone.
  * `SOAK=1 MUTATION_SAMPLE=1 npx vitest run test/mutation` takes all for the sample: it lasts minutes.
  */
-import { existsSync, readdirSync } from "node:fs";
+import { existsSync, readFileSync, readdirSync } from "node:fs";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { findChoreographies } from "../../codegen/generate.ts";
 import type { Version } from "../messages/compilers.ts";
@@ -25,14 +25,14 @@ const programs = "test/mutation/programs";
 const seed = seedOfRun();
 const everyNth = <T>(n: number, items: readonly T[]) =>
   items.filter((_, index) => index % n === seed % n);
+/** A contract whose step has another author is a valid contract: only the roles' actions, in other files, refuse it. */
+const inline = ["protocols", "examples", "test/fixtures/protocols"]
+  .flatMap(findChoreographies)
+  .filter(
+    (path) => !path.startsWith("examples/") || readFileSync(path, "utf8").includes("payload:"),
+  );
 const everySpecimen = specimens(
-  [
-    ...everyNth(
-      sized(8, 1),
-      ["protocols", "examples", "test/fixtures/protocols"].flatMap(findChoreographies),
-    ),
-    ...readdirSync(programs).map((name) => `${programs}/${name}`),
-  ],
+  [...everyNth(sized(8, 1), inline), ...readdirSync(programs).map((name) => `${programs}/${name}`)],
   cases,
 );
 const all = everySpecimen.map((specimen) => ({
