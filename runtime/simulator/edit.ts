@@ -111,6 +111,30 @@ export function bold(script: Script, payloads: ReadonlyMap<string, unknown>): Sc
   );
 }
 
+/** How often a script repeats a loop whose iterations it cannot count, before it fails. */
+const MOST_REPEATS = 20;
+
+/**
+ * A script counts a loop's iterations by the steps that begin and end them. Without one of those, it would never reach
+ * `atMost`, and could write for ever while no time passes.
+ */
+export function bounded(script: Script): Script {
+  const labels = allNodes(script.steps).map(({ label }) => label);
+  const uncounted = (script.recursions ?? [])
+    .filter(({ begins, ends }) => [...begins, ...ends].some((step) => !labels.includes(step)))
+    .map(({ label }) => label);
+  let repeats = 0;
+  const count = aside(() => {
+    repeats += 1;
+    if (repeats > MOST_REPEATS) throw new RangeError("the changed script repeats without end");
+  });
+  return changed(script, (body) =>
+    body.flatMap((node) =>
+      node.instruction === "Again" && uncounted.includes(node.label) ? [count, node] : [node],
+    ),
+  );
+}
+
 /** The same event to others; a liar does not check what it says itself. */
 export function unchecked(event: AnyEvent): AnyEvent {
   const validate = (value: unknown) => ({ value });

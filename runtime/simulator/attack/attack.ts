@@ -6,7 +6,7 @@ import { ProtocolError } from "../../../dsl/errors.ts";
 import { allNodes, isEventWrite } from "../../../dsl/projection/script.ts";
 import type { Script } from "../../../dsl/projection/script.ts";
 import type { End, Trial } from "../trial.ts";
-import { bold, replaced, saying } from "../edit.ts";
+import { bold, bounded, replaced, saying } from "../edit.ts";
 import { Liar, secondHalf } from "./liar.ts";
 import { judge } from "./judge.ts";
 import type { Course, Judgement } from "./judge.ts";
@@ -145,7 +145,7 @@ async function courseOf(
   let isOn = isLater !== true;
   const world = openWorld(options, (script, device, session) => {
     if (!isOn || device.id !== liar || script.role !== role) return script;
-    return bold(change(new Liar(world.simulation, device, session)), payloads);
+    return bounded(bold(change(new Liar(world.simulation, device, session)), payloads));
   });
   const about = sameAgain(trial);
   if (!isOn) {
