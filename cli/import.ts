@@ -11,6 +11,7 @@ import { forceFlag, writeOutput } from "./output.ts";
 interface ImportOptions {
   readonly output?: string;
   readonly protocol?: string;
+  readonly contract?: boolean;
   readonly force?: boolean;
   readonly check: boolean;
 }
@@ -21,9 +22,10 @@ export const addImport: AddCommand = (program, host, exit) => {
     .argument("<file>", "the Scribble file")
     .option("-o, --output <file>", "the file to write (default: print it)")
     .option("--protocol <name>", "the global protocol to convert, if the file has several")
+    .option("--contract", "write a contract, whose roles pass their actions at run time")
     .option("--no-check", "convert it even if it breaks a rule")
     .option(...forceFlag)
-    .action((file: string, { output, protocol, check, force }: ImportOptions) => {
+    .action((file: string, { output, protocol, check, force, contract }: ImportOptions) => {
       const source = requireText(file, host.cwd);
       const { choreographies, problems } = compileScribble(source, file, protocol);
       const isRead = choreographies.length > 0;
@@ -32,7 +34,7 @@ export const addImport: AddCommand = (program, host, exit) => {
         for (const line of problems.flatMap(problemLines)) host.error(line);
         return exit(1);
       }
-      const text = writeChoreography(chosen);
+      const text = writeChoreography(chosen, { contract });
       if (output === undefined) return host.out(text.trimEnd());
       writeOutput(output, text, { cwd: host.cwd, force });
       host.out(`written ${output}`);

@@ -1,42 +1,53 @@
 /** Writes a choreography read from Scribble as a file for its author to fill in. */
-import type { AmountCode, Branch, GlobalStep } from "../../dsl/global.ts";
+import type { AmountCode, Branch, GlobalStep, Send } from "../../dsl/global.ts";
 import type { SourceCode } from "../read/source.ts";
 import { printImport } from "../write/imports.ts";
 import { sourceOf } from "../source-text.ts";
 import { fitsLine, indented, maxLineLength } from "../write/layout.ts";
+import { asContract } from "./as-contract.ts";
+import type { Contents } from "./as-contract.ts";
 import { languageNames, schemaNames } from "./names.ts";
 import { notationOf } from "./notation.ts";
 import type { ImportedChoreography } from "./read-scribble.ts";
-import { comment, writeDeclarations } from "./write-events.ts";
+import { comment, openedObject, writeDeclarations } from "./write-events.ts";
 
 interface WriteOptions {
   /** The modules of the language and of schemas, as the file is to name them. */
   readonly languageModule?: string;
   readonly schemaModule?: string;
+  /** Leaves out the functions, which each role then passes in `actions`. */
+  readonly contract?: boolean | undefined;
 }
 
-/** Widest line of a session type that is sourceOf on several lines. */
+/** Widest line of a session type that is written on several lines. */
 const notationWidth = 96;
 
-/** The text of a file that type-checks as it is; `Answers` names what is left to be sourceOf. */
+/** The text of a file that type-checks as it is; `Answers` names what is left to be written. */
 export function writeChoreography(
   imported: ImportedChoreography,
   {
     languageModule = "aura-choreography/dsl",
     schemaModule = "aura-choreography/runtime/schema",
+    contract = false,
   }: WriteOptions = {},
 ): string {
-  const declarations = writeDeclarations(imported);
-  const schemas = schemaNames.filter((name) => isUsed(name, declarations));
+  const contents = contract ? asContract(imported) : withAnswers(imported);
+  const { declarations } = contents;
+  const chain = writeChain(imported, contents);
+  const code = contract ? [...declarations, chain] : declarations;
+  const schemas = schemaNames.filter((name) => isUsed(name, code));
+  const language = languageNames.filter(
+    (name) => !contract || name === "one" || isUsed(name, code),
+  );
   const { file } = imported.headPlace;
   const paragraphs = [
     [
       comment(`${imported.protocol}, read from ${file.slice(file.lastIndexOf("/") + 1)}.`),
-      printImport(languageNames, JSON.stringify(languageModule), false),
-      printImport(schemas, JSON.stringify(schemaModule), false),
+      printImport(language, JSON.stringify(languageModule), false),
+      ...(schemas.length === 0 ? [] : [printImport(schemas, JSON.stringify(schemaModule), false)]),
     ].join("\n"),
     ...declarations,
-    writeChain(imported),
+    chain,
   ];
   return `${paragraphs.join("\n\n")}\n`;
 }
@@ -46,17 +57,29 @@ function isUsed(name: string, declarations: readonly string[]): boolean {
   return declarations.some((text) => new RegExp(`\\b${name}(?:[(<]|,\\s+"device")`).test(text));
 }
 
-function writeChain({ exportName, global, events, choices }: ImportedChoreography): string {
+/** Each function asks the device's inputs. */
+function withAnswers(imported: ImportedChoreography): Contents {
+  const { global, events, choices } = imported;
   const hasAnswers = choices.length > 0 || events.some((event) => event.answer !== undefined);
+  const device = hasAnswers ? ["device: type<Answers>()"] : [];
+  return {
+    declarations: writeDeclarations(imported),
+    head: ["params: type<object>()", ...device, `abort: ${global.abort.text}`],
+    steps: global.steps,
+  };
+}
+
+function writeChain(
+  { exportName, global }: ImportedChoreography,
+  { head, steps }: Contents,
+): string {
   return [
     `export const ${exportName} = choreography(${JSON.stringify(global.name)}, {`,
     writeRoles(Object.keys(global.roles)),
     writeSession(global.session, notationOf(global.steps, notationWidth)),
-    "  params: type<object>(),",
-    ...(hasAnswers ? ["  device: type<Answers>(),"] : []),
-    `  abort: ${global.abort.text},`,
+    ...head.map((field) => `  ${field},`),
     "})",
-    ...writeCalls(global.steps, "  "),
+    ...writeCalls(steps, "  "),
     '  .returns("nothing");',
   ].join("\n");
 }
@@ -89,9 +112,8 @@ function writeCall(step: GlobalStep<SourceCode>, indent: string): string {
           [
             `by: ${JSON.stringify(step.by)}`,
             `to: ${JSON.stringify(step.to)}`,
-            `event: ${step.event.text}`,
-            arrowField("payload", step.payload.text, inner),
-            `within: ${sourceOf(step.within)}`,
+            ...messageFields(step, inner),
+            ...(step.isHeadWithin === true ? [] : [`within: ${sourceOf(step.within)}`]),
           ],
           inner,
         ),
@@ -101,7 +123,7 @@ function writeCall(step: GlobalStep<SourceCode>, indent: string): string {
         object(
           [
             `by: ${JSON.stringify(step.by)}`,
-            arrowField("decide", step.decide.text, inner),
+            ...arrowField("decide", step.decide, inner),
             `branches: ${writeBranches(step.branches, `${inner}  `)}`,
           ],
           inner,
@@ -119,6 +141,17 @@ function writeCall(step: GlobalStep<SourceCode>, indent: string): string {
       // Scribble has none of the other verbs, so no choreography read from it has.
       throw new TypeError(`no step of a Scribble protocol is a ${step.verb}`);
   }
+}
+
+/** An empty message of a contract has none. */
+function messageFields({ event, payload }: Send<SourceCode>, indent: string): readonly string[] {
+  if (event.implied === undefined)
+    return [`event: ${event.text}`, ...arrowField("payload", payload, indent)];
+  const { text } = event.implied;
+  if (text === "") return [];
+  return [
+    `schema: ${fitsLine(`${indent}  schema: ${text},`) ? text : openedObject(text, `${indent}  `)}`,
+  ];
 }
 
 /** `verb("Label", { … })`, or one argument a line where the first line would be long. */
@@ -172,10 +205,11 @@ function bodyOf(steps: readonly GlobalStep<SourceCode>[], indent: string, used: 
   return ["", `${inner}b`, ...writeCalls(steps, `${inner}  `)].join("\n");
 }
 
-/** A field of an object behind `indent`, with its body on a line of its own where it is long. */
-function arrowField(name: string, arrow: string, indent: string): string {
-  const field = `${name}: ${arrow}`;
-  return fitsLine(`${indent}  ${field},`) ? field : field.replace("=> ", `=>\n${indent}    `);
+/** A field of an object behind `indent`, with its body on a line of its own where it is long; none if a role passes it. */
+function arrowField(name: string, arrow: SourceCode, indent: string): readonly string[] {
+  if (arrow.isPassed === true) return [];
+  const field = `${name}: ${arrow.text}`;
+  return [fitsLine(`${indent}  ${field},`) ? field : field.replace("=> ", `=>\n${indent}    `)];
 }
 
 /** An object literal of one field a line. */

@@ -24,11 +24,7 @@ const plain: Readonly<Record<PlainType, Written>> = {
 /** All declarations before the chain, in order; each is a paragraph of the file. */
 export function writeDeclarations(imported: ImportedChoreography): readonly string[] {
   const { events, choices, global } = imported;
-  const names = nameGiver([
-    ...takenTypes,
-    ...[imported.exportName, global.abort.text],
-    ...events.map((event) => event.name),
-  ]);
+  const names = namesFor(imported);
   const opaque = opaqueTypes(events, names);
   const payloads = writePayloads(events, opaque, names);
   return [
@@ -40,8 +36,32 @@ export function writeDeclarations(imported: ImportedChoreography): readonly stri
   ];
 }
 
+/** For a contract, whose types are inferred: the schema of each event by its name, and what those refer to. */
+export function writeSchemas(imported: ImportedChoreography): {
+  readonly declarations: readonly string[];
+  readonly schemas: ReadonlyMap<string, string>;
+} {
+  const names = namesFor(imported);
+  const opaque = opaqueTypes(imported.events, names);
+  const schemas = imported.events.map((event) => {
+    const { schema } = writePayload(event, opaque, names);
+    return [event.name, schema.replace(/^record<\w+>/, "record")] as const;
+  });
+  return {
+    declarations: [...opaque.values()].map(({ alone }) => alone),
+    schemas: new Map(schemas),
+  };
+}
+
+function namesFor({ exportName, global, events }: ImportedChoreography): NameGiver {
+  const own = [exportName, global.abort.text, ...events.map((event) => event.name)];
+  return nameGiver([...takenTypes, ...own]);
+}
+
 interface OpaqueType extends Written {
   readonly declaration: string;
+  /** The declaration of the schema without its type. */
+  readonly alone: string;
 }
 
 function opaqueTypes(
@@ -57,15 +77,17 @@ function opaqueTypes(
     const type = names.give(events.some(({ name }) => name === wanted) ? `${wanted}Value` : wanted);
     const schema = names.give(`${uncapitalized(type)}Schema`);
     const origin = value.external === undefined ? "" : `, ${JSON.stringify(value.external)}`;
+    const constant = `export const ${schema} = table(anything());`;
+    const alone = `${comment(`The Scribble type ${value.name}${origin}: fill in its schema.`)}\n${constant}`;
     const declaration = [
       comment(`The Scribble type ${value.name}${origin}: fill in its fields, and their schema.`),
       `export interface ${type} {`,
       "  readonly [field: string]: unknown;",
       "}",
       "",
-      `export const ${schema} = table(anything());`,
+      constant,
     ].join("\n");
-    types.set(value.name, { type, schema, declaration });
+    types.set(value.name, { type, schema, declaration, alone });
   }
   return types;
 }
@@ -147,20 +169,20 @@ function writeValue(type: ValueType, opaque: ReadonlyMap<string, OpaqueType>): W
 }
 
 /** The declaration of an event, on one line or with its schema's fields on a line each. */
-function writeEvent(name: string, schema: string): string {
+export function writeEvent(name: string, schema: string): string {
   const head = `export const ${name} = event(`;
   const line = `${head}"${name}", ${schema}, "device");`;
   if (fitsLine(line)) return line;
-  const arms = fitsLine(`  ${schema},`) ? schema : openedObject(schema);
+  const arms = fitsLine(`  ${schema},`) ? schema : openedObject(schema, "  ");
   return [head, `  "${name}",`, `  ${arms},`, `  "device",`, ");"].join("\n");
 }
 
 /** `record<Payload>({ a: …, b: … })` with a line for each field. */
-function openedObject(schema: string): string {
-  const [, opens, inner] = /^(record<\w+>\(\{) (.*) \}\)$/.exec(schema) ?? [];
+export function openedObject(schema: string, indent: string): string {
+  const [, opens, inner] = /^(record(?:<\w+>)?\(\{) (.*) \}\)$/.exec(schema) ?? [];
   if (opens === undefined || inner === undefined) return schema;
   const fields = inner.split(/, (?=[A-Za-z_]\w*: )/);
-  return [opens, ...fields.map((field) => `    ${field},`), "  })"].join("\n");
+  return [opens, ...fields.map((field) => `${indent}  ${field},`), `${indent}})`].join("\n");
 }
 
 function writeAbort(name: string): string {

@@ -81,6 +81,10 @@ describe("a random global type", () => {
     for (const [index, items] of samples.entries()) {
       const text = writeChoreography(read(printScribble(items, () => false)));
       writeFileSync(join(folder, `sample${index}.ts`), text);
+      const contract = writeChoreography(read(printScribble(items, () => false)), {
+        contract: true,
+      });
+      writeFileSync(join(folder, `contract${index}.ts`), contract);
     }
     writeFileSync(join(folder, "deep.ts"), writeChoreography(read(deepProtocol)));
     const oxfmt = join(root, "node_modules/.bin/oxfmt");

@@ -1,0 +1,72 @@
+/** Turns an imported choreography into a contract: schemas in its steps, and no role's code. */
+import { standardAbort } from "../../dsl/contract.ts";
+import { allSteps } from "../../dsl/global.ts";
+import type { Branch, GlobalStep, Send } from "../../dsl/global.ts";
+import type { SourceCode } from "../read/source.ts";
+import type { ImportedChoreography } from "./read-scribble.ts";
+import { writeEvent, writeSchemas } from "./write-events.ts";
+
+type Step = GlobalStep<SourceCode>;
+
+/** What a written file has beside its imports. */
+export interface Contents {
+  /** The paragraphs before the chain. */
+  readonly declarations: readonly string[];
+  /** The fields of the head after `session`. */
+  readonly head: readonly string[];
+  readonly steps: readonly Step[];
+}
+
+export function asContract(imported: ImportedChoreography): Contents {
+  const { declarations, schemas } = writeSchemas(imported);
+  const sends = allSteps(imported.global.steps).filter((step) => step.verb === "send");
+  // A step names its event, unless its label is reserved.
+  const declared = new Set(
+    sends
+      .filter(({ label, event }) => event.text !== label || label === standardAbort)
+      .map(({ event }) => event.text),
+  );
+  const open = (step: Send<SourceCode>): Step => {
+    const { text: name } = step.event;
+    const text = schemas.get(name) ?? "";
+    const isDeclared = declared.has(name);
+    const implied = { key: name, name, text: text === "nothing" ? "" : text, names: [] };
+    return {
+      ...step,
+      event: isDeclared ? step.event : { ...step.event, implied },
+      payload: isDeclared && text === "nothing" ? step.payload : passed(step.payload),
+      isHeadWithin: true,
+    };
+  };
+  return {
+    declarations: [
+      ...declarations,
+      ...[...declared].map((name) => writeEvent(name, schemas.get(name) ?? "")),
+    ],
+    head: ['within: "10m"'],
+    steps: opened(imported.global.steps, open),
+  };
+}
+
+function opened(steps: readonly Step[], open: (step: Send<SourceCode>) => Step): readonly Step[] {
+  const inside = (parts: readonly Branch<SourceCode>[]) =>
+    parts.map((part) => ({ ...part, steps: opened(part.steps, open) }));
+  return steps.map((step) => {
+    switch (step.verb) {
+      case "send":
+        return open(step);
+      case "choice":
+        return { ...step, decide: passed(step.decide), branches: inside(step.branches) };
+      case "parallel":
+        return { ...step, blocks: inside(step.blocks) };
+      case "rec":
+        return { ...step, steps: opened(step.steps, open) };
+      default:
+        return step;
+    }
+  });
+}
+
+function passed(code: SourceCode): SourceCode {
+  return { ...code, isPassed: true };
+}
