@@ -5,7 +5,7 @@ import type { AddCommand } from "../codegen/command.ts";
 export const commands: readonly AddCommand[] = [
   onDemand(
     "new",
-    "create a starter protocol with a test and a program that runs it",
+    "create a starter contract with its actions, a test and a program that runs it",
     async () => (await import("./new.ts")).addNew,
   ),
   generateCommand(async (files, host) => (await import("./generate.ts")).watch(files, host)),

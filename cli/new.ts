@@ -1,6 +1,6 @@
 /** The command `aura new`: a folder with a protocol, its test and a runner, to begin one's own from. */
 import { existsSync, writeFileSync } from "node:fs";
-import { basename, join, relative, resolve, sep } from "node:path";
+import { basename, dirname, join, relative, resolve, sep } from "node:path";
 import type { AddCommand } from "../codegen/command.ts";
 import { generate } from "../codegen/generate.ts";
 import { skippedFolders } from "../codegen/project-files.ts";
@@ -11,12 +11,15 @@ import { reservedWords } from "../codegen/write/imports.ts";
 import { commonJsNames } from "../codegen/script-names.ts";
 import { ProtocolError } from "../dsl/index.ts";
 import { readManifest, setUpProject } from "./project-setup.ts";
+import { contractStarter } from "./starters/contract.ts";
+import { inlineStarter } from "./starters/inline.ts";
 
 export const addNew: AddCommand = (program, host) => {
   program
     .command("new")
     .argument("<name>", "the protocol's name, optionally after a folder: escrow, or src/two-buyer")
-    .action((given: string) => {
+    .option("--inline", "write every role's code into the choreography, instead of a contract")
+    .action((given: string, { inline }: { readonly inline?: true }) => {
       const folder = relative(host.cwd, resolve(host.cwd, given)).replaceAll(sep, "/");
       const name = basename(given);
       if (!/^[a-z][a-z0-9]*(?:-[a-z0-9]+)*$/.test(name)) {
@@ -34,16 +37,17 @@ export const addNew: AddCommand = (program, host) => {
       const manifest = readManifest(host.cwd);
       const constant = constantOf(name);
       const source = ["test", "main", "trial"].includes(name) ? "choreography.ts" : `${name}.ts`;
-      const files = { [source]: protocol, "test.ts": test, "main.ts": main, "trial.ts": trial };
+      const starter = inline === true ? inlineStarter : contractStarter;
+      const files = { [source]: starter.protocol, ...starter.files };
       // A project without a tsconfig.json gets one that compiles to JavaScript.
       const extension = moduleExtension(join(host.cwd, folder, source).replaceAll(sep, "/"), ".js");
       onDisk(folder, () => {
-        makeFolder(join(host.cwd, folder));
         for (const [file, text] of Object.entries(files)) {
           const own = text
-            .replace(".protocol.js", `.protocol${extension}`)
+            .replaceAll('.js";', `${extension}";`)
             .replaceAll("NAME", name)
             .replaceAll("CONSTANT", constant);
+          makeFolder(dirname(join(host.cwd, folder, file)));
           writeFileSync(join(host.cwd, folder, file), own);
           host.out(`written ${folder}/${file}`);
         }
@@ -71,84 +75,3 @@ const templateNames: readonly string[] =
 function refused(what: string, todo: string): ProtocolError {
   return new ProtocolError({ code: "InvalidInput", what, todo });
 }
-
-const protocol = `/** NAME: the host asks, every guest answers, and all devices count the same. */
-import { choreography, event, everyone, many, one, type } from "aura-choreography/dsl";
-import { abortPayload, boolean, record, text } from "aura-choreography/runtime/schema";
-
-export const AskQuestion = event("AskQuestion", record({ question: text() }), "device");
-export const GiveAnswer = event("GiveAnswer", record({ yes: boolean() }), "device");
-export const Abort = event("Abort", abortPayload, "device");
-
-export const CONSTANT = choreography("NAME", {
-  roles: { host: one, guest: many },
-  session: "Ask . Answer* . Count",
-  params: record({ question: text() }),
-  device: type<{ yes: boolean }>(),
-  abort: Abort,
-})
-  .broadcast("Ask", {
-    by: "host",
-    event: AskQuestion,
-    payload: ({ params }) => ({ question: params.question }),
-    within: 5,
-  })
-  .collect("Answer", {
-    by: "guest",
-    event: GiveAnswer,
-    payload: ({ device }) => ({ yes: device.yes }),
-    atLeast: "all",
-    within: 60,
-  })
-  .local("Count", {
-    at: everyone,
-    action: ({ Answer }) => Answer.filter(({ payload }) => payload.yes).length,
-  })
-  .returns("Count");
-`;
-
-const test = `/** Plays NAME between simulated devices: no network, no waiting. */
-import { fleet } from "aura-choreography/testing";
-import { CONSTANT } from "./generated/NAME.protocol.js";
-
-async function main(): Promise<void> {
-  const { result } = await fleet("alice", "bob", "carol").play(CONSTANT, {
-    params: { question: "Tea?" },
-    participants: { host: "alice", guest: ["bob", "carol"] },
-    inputs: (device) => ({ yes: device === "bob" }),
-  });
-  if (result !== 1) throw new Error(\`one guest said yes, and \${result} were counted\`);
-  console.log("NAME: all devices count 1");
-}
-
-void main();
-`;
-
-const main = `/** Runs NAME between two devices of this process. */
-import { localAgents } from "aura-choreography/runtime";
-import { CONSTANT } from "./generated/NAME.protocol.js";
-
-async function main(): Promise<void> {
-  const [phone, laptop] = localAgents("phone", "laptop");
-  const asked = phone.start(CONSTANT, {
-    params: { question: "Tea?" },
-    participants: { host: "phone", guest: ["laptop"] },
-    inputs: { yes: true },
-  });
-  const answered = laptop.join(await laptop.invitations(CONSTANT).next(), { inputs: { yes: true } });
-  console.log(\`phone: \${await asked.result} said yes\`);
-  console.log(\`laptop: \${await answered.result} said yes\`);
-}
-
-void main();
-`;
-
-const trial = `/** The fixture for "aura simulate NAME", "aura attack NAME" and "aura explore NAME". */
-import { trialOf } from "aura-choreography/simulator";
-import { CONSTANT } from "./generated/NAME.protocol.js";
-
-export const trial = trialOf({
-  scripts: CONSTANT.scripts,
-  begin: () => ({ params: { question: "Tea?" }, inputs: () => ({ yes: true }) }),
-});
-`;
