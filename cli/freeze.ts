@@ -17,10 +17,16 @@ export const addFreeze: AddCommand = (program, host) => {
       "files or folders to import instead of copying, such as a database connection",
     )
     .action((file: string, { as: version, share = [] }: FreezeFlags) => {
-      const { entry, copied, warnings } = freeze({ file, version, share, cwd: host.cwd });
+      const { entry, copied, warnings, isContract } = freeze({
+        file,
+        version,
+        share,
+        cwd: host.cwd,
+      });
       for (const path of copied) host.out(`copied ${path}`);
       host.out(`written ${entry}`);
       host.out("Commit it, and serve it with withVersions(current, frozen).");
+      if (isContract) host.out("Passed actions are not copied: yours must serve both versions.");
       host.out(
         "Each copy has its own module state: use --share for a module that must exist only once.",
       );

@@ -1,6 +1,9 @@
 /** Writes a self-contained copy of a protocol's current version, so that its sessions can finish after an upgrade. */
 import { existsSync, realpathSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { posix, relative, resolve, sep } from "node:path";
+import { isPassed } from "../../dsl/contract.ts";
+import { allSteps } from "../../dsl/global.ts";
+import type { Steps } from "../../dsl/global.ts";
 import { ProtocolError } from "../../dsl/index.ts";
 import { compile, openProject } from "../compile.ts";
 import { digestOf } from "../digest/digest.ts";
@@ -34,6 +37,8 @@ interface Frozen {
   readonly entry: string;
   readonly copied: readonly string[];
   readonly warnings: readonly string[];
+  /** Roles pass actions at run time, which the copy lacks. */
+  readonly isContract: boolean;
 }
 
 /** @throws ProtocolError if the version exists, the scripts are not current, or the copy could behave differently */
@@ -93,6 +98,7 @@ export function freeze({ file, version, share, cwd: given }: FreezeOptions): Fro
   return {
     entry: named(entry),
     copied: sources.map((each) => named(each.path)).sort(),
+    isContract: choreographies.some(({ global }) => hasOpenStep(global.steps)),
     warnings: sources.flatMap((each) =>
       warningsOf(each).map((text) => `${named(each.path)} ${text}`),
     ),
@@ -104,6 +110,12 @@ function roleProtocolsOf({ file, global: { name, roles } }: SourceChoreography):
     .map((role, _, all) => `${roleProtocolFile(name, role, all)}.ts`)
     .map((each) => posix.join(file, "..", generatedFolder, each))
     .filter((path) => existsSync(path));
+}
+
+function hasOpenStep(steps: Steps<unknown>): boolean {
+  return allSteps(steps).some((step) =>
+    "callee" in step ? hasOpenStep(step.callee.steps) : Object.values(step).some(isPassed),
+  );
 }
 
 /** Stale scripts would freeze new code under an old digest. */
