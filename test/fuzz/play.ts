@@ -42,7 +42,11 @@ function linked(body: ScriptBody): ScriptBody {
 }
 
 /** What is different from the reference on this schedule; nothing where all is as it should be. */
-export async function difference(global: Global, schedule: number): Promise<string | undefined> {
+export async function difference(
+  global: Global,
+  schedule: number,
+  scripts = scriptsOf(global),
+): Promise<string | undefined> {
   const entries = Object.entries(players).filter(([role]) => Object.hasOwn(global.roles, role));
   const participants = Object.fromEntries(entries);
   const reference = new Reference(global, participants);
@@ -61,7 +65,7 @@ export async function difference(global: Global, schedule: number): Promise<stri
     },
   });
   world.addAccountWithDevices(Object.values(participants).flat());
-  const trial = trialOf({ scripts: scriptsOf(global), begin: () => ({ participants }) });
+  const trial = trialOf({ scripts, begin: () => ({ participants }) });
   const roles = await world.start(trial, 1);
   const ends = await world.run(roles);
   const [waiter] = world.waiting();

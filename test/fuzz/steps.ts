@@ -9,11 +9,11 @@ import type { Branch, GlobalStep, GlobalType, Steps } from "../../dsl/global.ts"
 import { Pinned, hashesOf } from "../../dsl/pinned.ts";
 import { knowledgeIn } from "../../dsl/knowledge.ts";
 import { everyone } from "../../dsl/role.ts";
-import { sha256Hex } from "../../runtime/crypto/hash.ts";
-import { show } from "../../runtime/event/show.ts";
 import { GaveUp, Said } from "../runtime/scripts.ts";
+import { digest, oneOf } from "./digest.ts";
 
 export { again, parallel } from "../dsl/steps.ts";
+export { valueText } from "./digest.ts";
 
 export type Facts = Readonly<Record<string, unknown>>;
 export type Act = (known: Facts) => unknown;
@@ -23,23 +23,6 @@ export type Global = GlobalType<unknown>;
 
 /** Longer than any run takes. */
 const within = 1000;
-
-/** A value without what only a ledger can know: the hashes of the events that were collected. */
-export function valueText(value: unknown): string {
-  return show(value).replaceAll(/hash: "\w+", /g, "");
-}
-
-/** What an action at `at` makes of what it is given. */
-function digest(label: string, at: string): Act {
-  const kinds = at === everyone ? /^A\d/ : /^[AP]\d/;
-  return (known) => {
-    const facts = Object.entries(known).filter(([name]) => kinds.test(name));
-    // Not all are told of each turn: what everyone computes does not count them.
-    const turn = at === everyone ? "" : valueText([known["turn"], known["last"]]);
-    const text = `${valueText(Object.fromEntries(facts))} ${String(known["to"])} ${turn}`;
-    return `${label} ${sha256Hex(new TextEncoder().encode(text)).slice(0, 6)}`;
-  };
-}
 
 const actions = new Map<string, Act>();
 
@@ -74,10 +57,7 @@ const family = ["dave", "erin"] as const;
 
 /** One of the family writes: who, is worked out from what all agree on. */
 export function tellAsNamed(label: string, to = everyone as string): Step {
-  const text = digest(`only ${label}`, everyone);
-  const only = once(`only ${label}`, (known) => {
-    return family[Number.parseInt(String(text(known)).slice(-6), 16) % family.length];
-  });
+  const only = once(`only ${label}`, (known) => oneOf(family, `only ${label}`, everyone, known));
   return { ...tell(label, "f", to), only } as Step;
 }
 
@@ -103,10 +83,7 @@ export function choice(by: string, ...branches: readonly List[]): Step {
   const named = branches.map(branchOf);
   const names = named.map(({ label }) => label);
   const label = names.join(" | ");
-  const text = digest(label, by);
-  const decide = once(`decide ${by} ${label}`, (known) => {
-    return names[Number.parseInt(String(text(known)).slice(-6), 16) % names.length];
-  });
+  const decide = once(`decide ${by} ${label}`, (known) => oneOf(names, label, by, known));
   return { verb: "choice", label, by, decide, branches: named };
 }
 

@@ -1,0 +1,138 @@
+/** A fuzzed program as the source of a contract. */
+import type { Branch, EventStep } from "../../../dsl/global.ts";
+import { everyone } from "../../../dsl/role.ts";
+import { Chance } from "../../../runtime/simulator/world/chance.ts";
+import type { Global, List, Step } from "../steps.ts";
+
+/** How a program is written. Each choice goes by the label, so that the copies of a step are alike. */
+export class Style {
+  readonly seed: number;
+  /** Some steps keep their function, event or deadline, and receivers add private checks. */
+  readonly isMixed: boolean;
+
+  constructor(seed: number, isMixed: boolean) {
+    [this.seed, this.isMixed] = [seed, isMixed];
+  }
+
+  /** Whether the step has this as an inline choreography would. */
+  keeps(part: "function" | "event" | "within", label: string): boolean {
+    return this.isMixed && new Chance(this.seed, part, label).happens(0.5);
+  }
+
+  /** Whether the role `owner` passes the step's function. */
+  passes(label: string, owner: string): boolean {
+    return owner !== everyone && !this.keeps("function", label);
+  }
+}
+
+/** For a file two folders below the repository's root. Its main choreography is `fuzz`. */
+export function contractSource(global: Global, style: Style): string {
+  const writer = new Writer(style);
+  writer.declare(global);
+  return [
+    'import { z } from "zod";',
+    'import { choreography, event, everyone, many, one, type } from "../../dsl/index.ts";',
+    'import { digest, oneOf } from "../../test/fuzz/digest.ts";',
+    'export const Said = event("Said", z.object({ text: z.string() }), "device");',
+    ...writer.declarations,
+  ].join("\n");
+}
+
+const quoted = (value: unknown): string => JSON.stringify(value);
+const place = (at: string): string => (at === everyone ? "everyone" : quoted(at));
+
+class Writer {
+  /** Each callee comes before its callers. */
+  readonly declarations: string[] = [];
+  readonly #names = new Map<Global, string>();
+  readonly #style: Style;
+
+  constructor(style: Style) {
+    this.#style = style;
+  }
+
+  /** @returns the name of its constant */
+  declare(global: Global): string {
+    const known = this.#names.get(global);
+    if (known !== undefined) return known;
+    const name = this.#names.size === 0 ? "fuzz" : `sub${this.#names.size}`;
+    this.#names.set(global, name);
+    const roles = Object.entries(global.roles).map(([role, kind]) => `${role}: ${kind}`);
+    const head = `roles: { ${roles.join(", ")} }, session: ${quoted(global.session)}, within: 1000`;
+    const chain = `${this.#chain(global.steps)}\n.returns(${quoted(global.result ?? "nothing")})`;
+    this.declarations.push(`export const ${name} = choreography("${name}", { ${head} })${chain};`);
+    return name;
+  }
+
+  #chain(steps: List): string {
+    return steps
+      .map(
+        (step) => `\n.${step.verb}(${[quoted(step.label), ...this.#arguments(step)].join(", ")})`,
+      )
+      .join("");
+  }
+
+  #parts(parts: readonly Branch<unknown>[]): string {
+    return `{${parts.map(({ label, steps }) => `\n${label}: (b) => b${this.#chain(steps)},`).join("")}\n}`;
+  }
+
+  #arguments(step: Step): readonly string[] {
+    if (step.verb === "again") return [];
+    if (step.verb === "parallel") return [this.#parts(step.blocks)];
+    const options = `{ ${this.#options(step).join(", ")} }`;
+    return step.verb === "rec" ? [options, `(b) => b${this.#chain(step.steps)}`] : [options];
+  }
+
+  #options(step: Exclude<Step, { readonly verb: "again" | "parallel" }>): readonly string[] {
+    const label = quoted(step.label);
+    switch (step.verb) {
+      case "local": {
+        const action = `action: (known) => digest(${label}, ${quoted(step.at)})(known)`;
+        const isPassed = this.#style.passes(step.label, step.at);
+        return [`at: ${place(step.at)}`, isPassed ? "result: type<string>()" : action];
+      }
+      case "choice": {
+        const names = quoted(step.branches.map((branch) => branch.label));
+        const decide = `decide: (known) => oneOf(${names}, ${label}, ${quoted(step.by)}, known)`;
+        const inline = this.#style.passes(step.label, step.by) ? [] : [decide];
+        return [`by: ${place(step.by)}`, ...inline, `branches: ${this.#parts(step.branches)}`];
+      }
+      case "rec": {
+        const last = (step.last ?? []).map((name) => `${name}: unknown`).join("; ");
+        return [`atMost: ${quoted(step.atMost)}`, `last: type<{ ${last} }>()`];
+      }
+      case "wait":
+        return [`at: ${place(step.at)}`, `epochs: ${quoted(step.epochs)}`];
+      case "abort":
+        return [`by: ${quoted(step.by)}`, `reason: ${quoted(step.reason)}`];
+      case "call": {
+        const callee = this.declare(step.choreography as Global);
+        return [`choreography: ${callee}`, `roles: ${quoted(step.roles)}`, "params: () => ({})"];
+      }
+      case "check":
+      case "acquire":
+      case "release":
+        throw new TypeError(`the fuzzer makes no ${step.verb}`);
+      default:
+        return this.#message(step);
+    }
+  }
+
+  #message(step: EventStep<unknown>): readonly string[] {
+    const { label, by } = step;
+    const style = this.#style;
+    const plain = Object.entries(step)
+      .filter(([name]) => ["by", "to", "atLeast", "onTimeout", "pins"].includes(name))
+      .map(([name, value]) => `${name}: ${quoted(value)}`);
+    if (style.keeps("within", label)) plain.push("within: 1000");
+    if ("pins" in step) return plain;
+    const only = `only: (known) => oneOf(["dave", "erin"], "only ${label}", "everyone", known)`;
+    const payload = `payload: (known) => ({ text: digest("${label}", "${by}")(known) })`;
+    return [
+      ...plain,
+      ...("only" in step ? [only] : []),
+      style.keeps("event", label) ? "event: Said" : "schema: z.object({ text: z.string() })",
+      ...(style.passes(label, by) ? [] : [payload]),
+    ];
+  }
+}
