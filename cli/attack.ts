@@ -5,16 +5,18 @@ import type { AttackOptions, AttackReport } from "../runtime/simulator/index.ts"
 import { expectCurrent } from "./current.ts";
 import { deviceCount } from "./flags.ts";
 import { loadTrial } from "./load.ts";
+import { withParams } from "./passed.ts";
 import { aligned } from "./table.ts";
+import { addTrialFlags } from "./trial-flags.ts";
+import type { TrialFlags } from "./trial-flags.ts";
 
-interface AttackFlags extends AttackOptions {
+interface AttackFlags extends AttackOptions, TrialFlags {
   readonly json?: true;
 }
 
 /** Exits with 1 where an attack harms honest devices. */
 export const addAttack: AddCommand = (program, host, exit) => {
-  program
-    .command("attack")
+  addTrialFlags(program.command("attack"))
     .argument(
       "<protocol>",
       "a protocol's folder, or a file that exports a simulation fixture (trial)",
@@ -24,9 +26,10 @@ export const addAttack: AddCommand = (program, host, exit) => {
     .option("--seed <seed>", "random seed", "1")
     .option("--only <name>", "run only the attacks whose name contains this text")
     .option("--json", "print a JSON list")
-    .action(async (protocol: string, { json, ...options }: AttackFlags) => {
+    .action(async (protocol: string, { json, actions, params, ...options }: AttackFlags) => {
       expectCurrent(protocol, host.cwd);
-      const reports = await attack(await loadTrial(protocol, host.cwd), options);
+      const trial = withParams(await loadTrial(protocol, host.cwd, { actions, params }));
+      const reports = await attack(trial, options);
       const ranked = reports.toSorted((a, b) => rankOf(a) - rankOf(b));
       const lines = json === true ? [JSON.stringify(ranked, undefined, 2)] : linesOf(ranked);
       for (const line of lines) host.out(line);

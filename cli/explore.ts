@@ -10,6 +10,7 @@ import { followSources } from "./follow.ts";
 import { untilInterrupted } from "./interrupt.ts";
 import { forceFlag, writeOutput } from "./output.ts";
 import { addPassphraseFlag } from "./passphrase.ts";
+import { addTrialFlags, trialArguments } from "./trial-flags.ts";
 
 interface ExploreFlags extends WantedRuns {
   readonly out?: string;
@@ -20,7 +21,7 @@ interface ExploreFlags extends WantedRuns {
 }
 
 export const addExplore: AddCommand = (program, host, exit) => {
-  addPassphraseFlag(program.command("explore"), host)
+  addPassphraseFlag(addTrialFlags(program.command("explore")), host)
     .argument("<protocol>", "a folder with a protocol, or a file with a choreography")
     .option("--out <file>", "write a self-contained HTML file and exit")
     .option("--watch", "reload the page when the protocol changes")
@@ -58,6 +59,7 @@ async function show(protocol: string, flags: ExploreFlags, host: CommandHost): P
   const runs = [
     ...replay.flatMap((word) => ["--replay", word]),
     ...run.flatMap((from) => ["--run", from]),
+    ...trialArguments(flags),
   ];
   const server = await startExplorer([protocol, ...runs], port, systemEntropy);
   try {

@@ -1,5 +1,6 @@
 /** What modules export that the simulator can run: a trial, or scripts. */
 import * as v from "valibot";
+import { allNodes } from "../dsl/projection/script.ts";
 import type { Trial } from "../runtime/simulator/trial.ts";
 import type { AnyProtocol } from "../runtime/parties/requirements.ts";
 
@@ -35,6 +36,14 @@ export function trialIn({ trial }: Exports): Trial | undefined {
 /** All scripts of these modules, of whatever protocol. */
 export function scriptsIn(modules: readonly Exports[]): readonly Scripts[string][] {
   return modules.flatMap((exported) => Object.values(exported).filter(isScript));
+}
+
+/** The scripts of the protocols that none of the others calls. */
+export function outermost(scripts: readonly Scripts[string][]): readonly Scripts[string][] {
+  const called = scripts
+    .flatMap(({ steps }) => allNodes(steps))
+    .flatMap((node) => (node.instruction === "RunSubProtocol" ? node.script.protocol : []));
+  return scripts.filter(({ protocol }) => !called.includes(protocol));
 }
 
 export function byRole(scripts: readonly Scripts[string][]): Scripts {

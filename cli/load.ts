@@ -1,7 +1,7 @@
 /** Finds what to run of a user's protocol: its trial, or its generated scripts alone. */
 import { existsSync, readdirSync } from "node:fs";
 import loader from "node:module";
-import { dirname, join, relative, resolve } from "node:path";
+import { basename, dirname, join, relative, resolve } from "node:path";
 import { pathToFileURL } from "node:url";
 import * as v from "valibot";
 import { isTypeScript } from "../codegen/generated.ts";
@@ -11,8 +11,11 @@ import { fileError } from "../dsl/file-error.ts";
 import { ProtocolError } from "../dsl/index.ts";
 import { byName } from "../runtime/event/by-name.ts";
 import type { Trial } from "../runtime/simulator/trial.ts";
-import { byRole, isProtocol, scriptsIn, trialIn } from "./exported.ts";
+import { byRole, isProtocol, outermost, scriptsIn, trialIn } from "./exported.ts";
 import type { Exports } from "./exported.ts";
+import { actionsIn, completed, requirePassed } from "./passed.ts";
+import { readJson } from "./run/json.ts";
+import type { TrialFlags } from "./trial-flags.ts";
 import * as hooks from "./typescript-hooks.ts";
 import type { AnyProtocol } from "../runtime/parties/requirements.ts";
 
@@ -22,8 +25,60 @@ export interface FoundTrial {
   readonly modules: readonly string[];
 }
 
-export async function loadTrial(path: string, cwd: string): Promise<Trial> {
-  return (await findTrial(path, cwd)).trial;
+/** @throws ProtocolError `InvalidInput` as {@link findTrial}, and for a contract that lacks actions */
+export async function loadTrial(path: string, cwd: string, flags: TrialFlags = {}): Promise<Trial> {
+  const trial = await withFlags((await findTrial(path, cwd)).trial, flags, cwd);
+  requirePassed(trial.scripts, Object.keys(trial.scripts));
+  return trial;
+}
+
+export async function withFlags(trial: Trial, flags: TrialFlags, cwd: string): Promise<Trial> {
+  const params = readJson("--params", flags.params, cwd);
+  const modules = await loadActions(flags.actions ?? [], Object.keys(trial.scripts), cwd);
+  return completed(trial, { modules, params });
+}
+
+/** @throws ProtocolError `InvalidInput` unless each file exports the actions of one of `roles` */
+export async function loadActions(
+  files: readonly string[],
+  roles: readonly string[],
+  cwd: string,
+): Promise<readonly Exports[]> {
+  const modules: Exports[] = [];
+  for (const file of files) {
+    if (lookUp(file, cwd) !== "file")
+      throw unusable(`--actions ${file} is not a file`, "Name a module that exports actions");
+    const exported = await importFile(resolve(cwd, file), cwd);
+    const found = Object.entries(actionsIn(exported, roles));
+    if (found.length === 0)
+      throw unusable(
+        `${file} exports no actions for ${roles.join(" or ")}`,
+        `Export them under the role's name, as in export const ${roles[0]} = { … }, or by role as actions or as the default`,
+      );
+    const [role] = found.find(([, each]) => typeof each !== "object") ?? [];
+    if (role !== undefined)
+      throw unusable(
+        `the ${role} that ${file} exports is not an object of actions`,
+        `If it is a function that makes them, call it in another module, and name that: export const actions = { ${role}: ${role}(…) }`,
+      );
+    modules.push(exported);
+  }
+  return modules;
+}
+
+/** The trial in the folder of a choreography or of its generated protocol, if there is one. */
+export async function trialBeside(path: string, cwd: string): Promise<FoundTrial | undefined> {
+  const place = resolve(cwd, path);
+  const folder = lookUp(path, cwd) === "folder" ? place : dirname(place);
+  return trialInFolder(basename(folder) === "generated" ? dirname(folder) : folder, cwd);
+}
+
+async function trialInFolder(folder: string, cwd: string): Promise<FoundTrial | undefined> {
+  const file = ["trial.ts", "trial.js"].map((name) => join(folder, name)).find(existsSync);
+  if (file === undefined) return undefined;
+  const trial = trialIn(await importFile(file, cwd));
+  if (trial !== undefined) return { trial, modules: [file] };
+  throw noTrial(relative(cwd, file));
 }
 
 /**
@@ -52,11 +107,7 @@ export async function findTrial(path: string, cwd: string): Promise<FoundTrial> 
     if (!Object.values(exported).some(isChoreography)) throw noTrial(relative(cwd, place));
   }
   const folder = isFolder ? place : dirname(place);
-  const file = ["trial.ts", "trial.js"].map((name) => join(folder, name)).find(existsSync);
-  if (file === undefined) return generatedScripts(folder, cwd);
-  const trial = trialIn(await importFile(file, cwd));
-  if (trial !== undefined) return { trial, modules: [file] };
-  throw noTrial(relative(cwd, file));
+  return (await trialInFolder(folder, cwd)) ?? generatedScripts(folder, cwd);
 }
 
 /** The protocol that a module exports, or that was generated from a choreography or in a folder. */
@@ -126,7 +177,8 @@ async function generatedScripts(folder: string, cwd: string): Promise<FoundTrial
   // What they were compiled to, beside them, can be older.
   const files = sources.length > 0 ? sources : all.filter((name) => name.endsWith(".js"));
   const modules = files.map((name) => join(place, name));
-  const scripts = scriptsIn(await Promise.all(modules.map((file) => importFile(file, cwd))));
+  const loaded = await Promise.all(modules.map((file) => importFile(file, cwd)));
+  const scripts = outermost(scriptsIn(loaded));
   const protocols = [...new Set(scripts.map(({ protocol }) => protocol))];
   const where = relative(cwd, folder) || ".";
   if (protocols.length === 0) {

@@ -12,3 +12,6 @@ process.stdout.on("error", (error: NodeJS.ErrnoException) => {
   process.exit(2);
 });
 process.exitCode = await runCommand(process.argv.slice(2), commands);
+// A module of actions may hold a connection open, which would keep the process alive.
+if (process.argv.some((word) => /^--actions(?:=|$)/.test(word)))
+  process.stdout.write("", () => process.stderr.write("", () => process.exit()));

@@ -16,14 +16,18 @@ import { expectCurrent } from "./current.ts";
 import { between, deviceCount } from "./flags.ts";
 import { untilInterrupted } from "./interrupt.ts";
 import { loadProtocol } from "./load.ts";
+import type { ActionsByRole } from "./passed.ts";
+import { actionsToPlay } from "./run/actions.ts";
 import { readJson } from "./run/json.ts";
 import { Lobby } from "./run/lobby.ts";
 import { castOf, invalid } from "./run/seats.ts";
+import { actionsOption } from "./trial-flags.ts";
 
 interface RunFlags {
   readonly role: string;
   readonly params?: string;
   readonly inputs?: string;
+  readonly actions?: readonly string[];
   readonly protocol?: string;
   readonly port: number;
   readonly terminals: number;
@@ -34,6 +38,7 @@ interface Part {
   readonly roles: string[];
   readonly params: unknown;
   readonly inputs: unknown;
+  readonly actions: ActionsByRole | undefined;
   readonly terminals: number;
   readonly signal: AbortSignal;
 }
@@ -54,6 +59,7 @@ export const addRun: AddCommand = (program, host, exit) => {
     .requiredOption("--role <roles>", "the role to play, or several separated by commas")
     .option("--params <json>", "the session's params, or @file; one terminal is enough")
     .option("--inputs <json>", "this terminal's private inputs, or @file")
+    .addOption(actionsOption())
     .option("--protocol <name>", "the protocol to run, if there are several")
     .option(
       "--terminals <count>",
@@ -78,6 +84,7 @@ export const addRun: AddCommand = (program, host, exit) => {
         );
       requireAccountless(protocol);
       if (params !== undefined) requireParams(protocol, params);
+      const actions = await actionsToPlay(protocol, roles, { file, modules: flags.actions }, host);
       const interrupt = new AbortController();
       void untilInterrupted().then(() => interrupt.abort("its terminal was interrupted"));
       const part = {
@@ -85,6 +92,7 @@ export const addRun: AddCommand = (program, host, exit) => {
         roles,
         params,
         inputs,
+        actions,
         terminals: flags.terminals,
         signal: interrupt.signal,
       };
@@ -118,9 +126,9 @@ async function begin(
   lobby: Lobby,
   host: CommandHost,
 ): Promise<SessionRun<unknown>> {
-  const { protocol, roles, params, inputs, terminals, signal } = part;
+  const { protocol, roles, params, inputs, actions, terminals, signal } = part;
   const seat = { card: await home.card(), digest: protocol.digest, roles, params, terminals };
-  const joining: object = { inputs, signal };
+  const joining: object = { inputs, actions, signal };
   let run: SessionRun<unknown> | undefined;
   home.handle(protocol, () => ({
     ...joining,

@@ -9,6 +9,7 @@ import { choreographyFile } from "./explorer/file.ts";
 import { expectCurrent } from "./current.ts";
 import { MAX_RUNS, between, deviceCount, naturalNumber, replayCode } from "./flags.ts";
 import { loadTrial } from "./load.ts";
+import { withParams } from "./passed.ts";
 import {
   expectSteps,
   expecting,
@@ -18,8 +19,10 @@ import {
   wordOf,
 } from "./scenario.ts";
 import { lanesOf } from "./table.ts";
+import { addTrialFlags, trialWords } from "./trial-flags.ts";
+import type { TrialFlags } from "./trial-flags.ts";
 
-interface SimulateOptions extends SwarmLimits {
+interface SimulateOptions extends SwarmLimits, TrialFlags {
   readonly runs: number;
   readonly seed: number;
   readonly replay?: string;
@@ -29,8 +32,7 @@ interface SimulateOptions extends SwarmLimits {
 
 export const addSimulate: AddCommand = (program, host, exit) => {
   const { faultKinds, strategyNames } = simulator;
-  program
-    .command("simulate")
+  addTrialFlags(program.command("simulate"))
     .argument("<protocol>", "a protocol's folder, a simulation fixture (trial), or a TOML scenario")
     .option(
       "--runs <count>",
@@ -51,11 +53,12 @@ export const addSimulate: AddCommand = (program, host, exit) => {
       const done = progress(plan.scenarios.length);
       const series = await simulator.runSeries(plan.trial, plan.scenarios, plan.run, done);
       const findings = await findingsIn(series, plan);
+      const flags = trialWords(options);
       const again = (report: Report) =>
-        `aura simulate ${protocol} --replay ${wordOf(report.scenario)}`;
+        `aura simulate ${protocol}${flags} --replay ${wordOf(report.scenario)}`;
       const isShown = choreographyFile(resolve(host.cwd, plan.place)) !== undefined;
       const see = ({ scenario }: Report): readonly string[] =>
-        isShown ? [`Explore: aura explore ${plan.place} --replay ${wordOf(scenario)}`] : [];
+        isShown ? [`Explore: aura explore ${plan.place}${flags} --replay ${wordOf(scenario)}`] : [];
       const lines =
         options.json === true
           ? [asJson(series, findings, again)]
@@ -85,12 +88,12 @@ interface Plan {
 }
 
 async function planOf(protocol: string, options: SimulateOptions, cwd: string): Promise<Plan> {
-  const { runs, seed, replay, check = false, ...limits } = options;
+  const { runs, seed, replay, check = false, actions, params, ...limits } = options;
   const file =
     extname(protocol).toLowerCase() === ".toml" ? readScenario(protocol, cwd) : undefined;
   const place = file?.protocol ?? protocol;
   expectCurrent(place, cwd);
-  const trial = await loadTrial(place, cwd);
+  const trial = withParams(await loadTrial(place, cwd, { actions, params }));
   const plain: RunScenario = check
     ? simulator.runTwice(trial)
     : (scenario) => simulator.runScenario(trial, scenario);

@@ -9,16 +9,24 @@ const home = fileURLToPath(new URL("../../../", import.meta.url));
 
 /**
  * @param modules with the trial of the protocol, or its scripts
+ * @param actions the modules of `--actions`
+ * @param params those of `--params`
  * @throws ProtocolError `InvalidInput` where they need what a browser does not have
  */
-export async function bundled(modules: readonly string[]): Promise<string> {
+export async function bundled(
+  modules: readonly string[],
+  actions: readonly string[],
+  params: unknown,
+): Promise<string> {
   // Only here: whoever imports the package gets none of it.
   const { build } = await import("esbuild");
-  const names = modules.map((_, at) => `module${at}`);
+  const all = [...modules, ...actions];
+  const names = all.map((_, at) => `module${at}`);
+  const [own, added] = [names.slice(0, modules.length), names.slice(modules.length)];
   const lines = [
     `import { serve } from ${JSON.stringify(fileURLToPath(new URL("worker.js", import.meta.url)))};`,
-    ...modules.map((path, at) => `import * as ${names[at]} from ${JSON.stringify(path)};`),
-    `serve([${names.join()}], globalThis);`,
+    ...all.map((path, at) => `import * as ${names[at]} from ${JSON.stringify(path)};`),
+    `serve([${own.join()}], { modules: [${added.join()}], params: ${JSON.stringify(params)} }, globalThis);`,
   ];
   try {
     const { outputFiles } = await build({
@@ -36,7 +44,7 @@ export async function bundled(modules: readonly string[]): Promise<string> {
     throw new ProtocolError({
       code: "InvalidInput",
       what: `the protocol cannot run in a browser: ${cause instanceof Error ? cause.message : String(cause)}`,
-      todo: "Remove Node-only imports from its trial",
+      todo: "Remove Node-only imports from its trial and actions",
       cause,
     });
   }

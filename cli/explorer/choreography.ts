@@ -126,6 +126,7 @@ class ChoreographyReader {
     const isTimed = isEventStep(step) || step.verb === "wait";
     return [
       ...detail("Event on the ledger", isEventStep(step) ? eventName(step.event) : undefined),
+      ...detail("Action", passing(step)),
       ...detail("Known to", fact?.audience.join(", ")),
       ...detail("Agreement", fact && sameness(fact.view)),
       ...detail("Validated by", isEventStep(step) ? ruleOf(step) : undefined),
@@ -182,6 +183,11 @@ function purposeOf(step: Step): SourceCode | undefined {
   if (isEventStep(step)) return step.payload;
   if (step.verb === "local") return step.action;
   return step.verb === "choice" ? step.decide : undefined;
+}
+
+function passing(step: Step): string | undefined {
+  if (purposeOf(step)?.isPassed !== true) return undefined;
+  return `${isEventStep(step) ? step.by : ownerOf(step)} passes it at run time`;
 }
 
 type EventStep = Extract<Step, { readonly event: SourceCode }>;

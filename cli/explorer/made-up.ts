@@ -7,7 +7,7 @@ import { unchecked } from "../../runtime/simulator/edit.ts";
 import { secondsOf } from "../../dsl/duration.ts";
 
 /** The script without its author's functions: they would need parameters and inputs. */
-export function madeUp(script: Script): Script {
+export function madeUp({ params: _, ...script }: Script): Script {
   return { ...script, steps: changedBody(script.steps, (body) => body.map(emptied)) };
 }
 

@@ -8,7 +8,9 @@ import { ownModules } from "../../codegen/read/reach.ts";
 import { errorOf } from "../../codegen/problem.ts";
 import { ProtocolError } from "../../dsl/index.ts";
 import { expectCurrent } from "../current.ts";
-import { findTrial } from "../load.ts";
+import { findTrial, withFlags } from "../load.ts";
+import { readJson } from "../run/json.ts";
+import type { TrialFlags } from "../trial-flags.ts";
 import { pageOf } from "../page.ts";
 import { scenarioOfWord } from "../scenario.ts";
 import { bundled } from "./bundle.ts";
@@ -18,11 +20,11 @@ import { commentAtHead } from "./comments.ts";
 import { flatSteps } from "./model.ts";
 import type { Explored, ShownRun } from "./model.ts";
 import { calmWorld, play } from "./play.ts";
-import { signedRunIn } from "./receipt-in.ts";
+import { protocolOfRun, signedRunIn } from "./receipt-in.ts";
 import { isToldWord, runOfTold, toldOfWord } from "./told-run.ts";
 
 /** Which runs are shown; a calm one where none is named. */
-export interface WantedRuns {
+export interface WantedRuns extends TrialFlags {
   /** As `aura simulate` and `aura verify` name them. */
   readonly replay?: readonly string[];
   /** Folders of ledgers, and receipts. */
@@ -40,9 +42,10 @@ export async function explorerPage(
   wanted: WantedRuns,
   cwd: string,
 ): Promise<ExplorerPage> {
-  const { replay = [], run = [] } = wanted;
+  const { replay = [], run = [], actions = [] } = wanted;
   const told = replay.filter(isToldWord).map(toldOfWord);
-  const shown = choreographyIn(protocol, cwd, told[0]?.protocol);
+  const [receipt] = run.flatMap((from) => protocolOfRun(resolve(cwd, from)) ?? []);
+  let shown = choreographyIn(protocol, cwd, told[0]?.protocol ?? receipt);
   const signed = run.map((from) => signedRunIn(resolve(cwd, from), shown));
   const scenarios = replay.filter((word) => !isToldWord(word)).map(scenarioOfWord);
   const given = [...signed, ...told.map((each) => runOfTold(each, shown))];
@@ -58,9 +61,14 @@ export async function explorerPage(
     if (isWrong(shown) && !hasCurrentFormat1Scripts(sourcePath(protocol, cwd))) throw unfinished;
     if (worlds.length > 0) {
       expectCurrent(protocol, cwd);
-      const { trial, modules } = await findTrial(protocol, cwd);
+      const { trial: found, modules } = await findTrial(protocol, cwd);
+      const name = Object.values(found.scripts)[0]?.protocol;
+      // A file's first choreography is often one that the trial's calls.
+      if (given.length === 0 && name !== shown.name) shown = choreographyIn(protocol, cwd, name);
+      const trial = await withFlags(found, wanted, cwd);
       for (const world of worlds) played.push(await play(trial, world));
-      simulator = await bundled(modules);
+      const files = actions.map((file) => resolve(cwd, file));
+      simulator = await bundled(modules, files, readJson("--params", wanted.params, cwd));
     }
   } catch (error) {
     if (!(error instanceof ProtocolError)) throw error;

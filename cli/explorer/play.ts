@@ -3,6 +3,7 @@ import type { Script } from "../../dsl/projection/script.ts";
 import { deciding } from "../../runtime/simulator/edit.ts";
 import { runScenario } from "../../runtime/simulator/index.ts";
 import type { Scenario, Trial } from "../../runtime/simulator/index.ts";
+import { missingParams, openRoles, requirePassed } from "../passed.ts";
 import { Cast } from "./cast.ts";
 import { madeUp } from "./made-up.ts";
 import type { ShownRun, PlayedWorld } from "./model.ts";
@@ -11,17 +12,22 @@ import { Recorder } from "./recorder.ts";
 /** Where the protocol has no trial and needs one, what devices say is made up. */
 export async function play(trial: Trial, world: PlayedWorld): Promise<ShownRun> {
   const { scenario, branches, isMadeUp } = world;
+  const lacksActions = openRoles(trial.scripts).length > 0;
   if (isMadeUp === undefined) {
+    if (lacksActions || missingParams(trial) !== undefined)
+      return play(trial, { ...world, isMadeUp: true });
     const run = await play(trial, { ...world, isMadeUp: false });
     const canRun = trial.begin !== undefined || run.broken.length === 0;
     return canRun ? run : play(trial, { ...world, isMadeUp: true });
   }
+  if (!isMadeUp) requirePassed(trial.scripts, Object.keys(trial.scripts));
   const played = isMadeUp ? { scripts: changed(trial, madeUp) } : trial;
   const scripts = changed(played, (script) => deciding(script, branches));
   const recorder = new Recorder(new Cast(scripts));
   const { broken } = await runScenario({ ...played, scripts }, scenario, recorder);
   const run = recorder.run(scenario.devices);
-  const note = isMadeUp ? ["placeholder payloads: there is no trial.ts"] : [];
+  const lack = lacksActions ? "there are no actions; pass --actions" : "there is no trial.ts";
+  const note = isMadeUp ? [`placeholder payloads: ${lack}`] : [];
   const title = [titleOf(scenario), ...quorumIn(run.waits), ...note].join("; ");
   return { ...run, title, broken: broken.map(({ what }) => what), world };
 }

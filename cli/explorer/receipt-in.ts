@@ -39,6 +39,11 @@ export function signedRunIn(
   });
 }
 
+/** The protocol of the receipt in a file; nothing for a ledger, which holds sessions of any. */
+export function protocolOfRun(path: string): string | undefined {
+  return ledgerFolder(path) === undefined ? receiptIn(path).protocol : undefined;
+}
+
 function receiptIn(path: string): Receipt {
   const text = requireText(path, ".");
   try {

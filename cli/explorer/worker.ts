@@ -1,6 +1,8 @@
 /** What the worker of the page does: it runs whatever world the page asks for. */
-import { byRole, scriptsIn, trialIn } from "../exported.ts";
+import { byRole, outermost, scriptsIn, trialIn } from "../exported.ts";
 import type { Exports } from "../exported.ts";
+import { completed } from "../passed.ts";
+import type { Additions } from "../passed.ts";
 import type { SimulatorAnswer, PlayedWorld } from "./model.ts";
 import { play } from "./play.ts";
 
@@ -11,10 +13,11 @@ interface Port {
 }
 
 /** @param modules with the trial of a protocol, or its scripts */
-export function serve(modules: readonly Exports[], port: Port): void {
-  const [trial = { scripts: byRole(scriptsIn(modules)) }] = modules.flatMap(
+export function serve(modules: readonly Exports[], additions: Additions, port: Port): void {
+  const [found = { scripts: byRole(outermost(scriptsIn(modules))) }] = modules.flatMap(
     (exported) => trialIn(exported) ?? [],
   );
+  const trial = completed(found, additions);
   const failed = (error: unknown): SimulatorAnswer => ({ failed: String(error) });
   port.addEventListener("message", ({ data }) => {
     void play(trial, data)

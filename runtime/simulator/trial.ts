@@ -70,7 +70,10 @@ export interface TrialFor<Scripts extends ScriptsByRole> {
 }
 
 /** Any trial, whatever its scripts. */
-export type Trial = TrialFor<ScriptsByRole>;
+export type Trial = TrialFor<ScriptsByRole> & {
+  /** Set by `trialOf`: the scripts without their actions, and those, so that the CLI can replace or reuse them. */
+  readonly contract?: { readonly scripts: ScriptsByRole; readonly actions: unknown };
+};
 
 /** A trial, checked against its scripts: the parameters and inputs are those that their actions take. A contract's trial also has `actions` for its roles. */
 export function trialOf<const Scripts extends ScriptsByRole>(
@@ -78,7 +81,9 @@ export function trialOf<const Scripts extends ScriptsByRole>(
 ): Trial;
 // The boundary between types and data: the ends that a trial is given are those of its own scripts.
 export function trialOf({ actions, ...trial }: Trial & { readonly actions?: unknown }): Trial {
-  return Object.freeze({ ...trial, scripts: withActions(trial.scripts, actions) });
+  const { scripts } = trial;
+  const contract = actions === undefined ? {} : { contract: { scripts, actions } };
+  return Object.freeze({ ...trial, ...contract, scripts: withActions(scripts, actions) });
 }
 
 /** The scripts of all roles with their passed actions. @throws ProtocolError `InvalidInput` for a missing or unknown action */
