@@ -5,7 +5,7 @@ import type { AttackOptions, AttackReport } from "../runtime/simulator/index.ts"
 import { expectCurrent } from "./current.ts";
 import { deviceCount } from "./flags.ts";
 import { loadTrial } from "./load.ts";
-import { withParams } from "./passed.ts";
+import { runnable } from "./passed.ts";
 import { aligned } from "./table.ts";
 import { addTrialFlags } from "./trial-flags.ts";
 import type { TrialFlags } from "./trial-flags.ts";
@@ -28,7 +28,7 @@ export const addAttack: AddCommand = (program, host, exit) => {
     .option("--json", "print a JSON list")
     .action(async (protocol: string, { json, actions, params, ...options }: AttackFlags) => {
       expectCurrent(protocol, host.cwd);
-      const trial = withParams(await loadTrial(protocol, host.cwd, { actions, params }));
+      const trial = runnable(await loadTrial(protocol, host.cwd, { actions, params }));
       const reports = await attack(trial, options);
       const ranked = reports.toSorted((a, b) => rankOf(a) - rankOf(b));
       const lines = json === true ? [JSON.stringify(ranked, undefined, 2)] : linesOf(ranked);

@@ -13,7 +13,7 @@ import { byName } from "../runtime/event/by-name.ts";
 import type { Trial } from "../runtime/simulator/trial.ts";
 import { byRole, isProtocol, outermost, scriptsIn, trialIn } from "./exported.ts";
 import type { Exports } from "./exported.ts";
-import { actionsIn, completed, requirePassed } from "./passed.ts";
+import { actionsIn, completed } from "./passed.ts";
 import { readJson } from "./run/json.ts";
 import type { TrialFlags } from "./trial-flags.ts";
 import * as hooks from "./typescript-hooks.ts";
@@ -25,11 +25,8 @@ export interface FoundTrial {
   readonly modules: readonly string[];
 }
 
-/** @throws ProtocolError `InvalidInput` as {@link findTrial}, and for a contract that lacks actions */
 export async function loadTrial(path: string, cwd: string, flags: TrialFlags = {}): Promise<Trial> {
-  const trial = await withFlags((await findTrial(path, cwd)).trial, flags, cwd);
-  requirePassed(trial.scripts, Object.keys(trial.scripts));
-  return trial;
+  return withFlags((await findTrial(path, cwd)).trial, flags, cwd);
 }
 
 export async function withFlags(trial: Trial, flags: TrialFlags, cwd: string): Promise<Trial> {

@@ -101,8 +101,9 @@ export function missingParams({ scripts, begin }: Trial): ProtocolError | undefi
   });
 }
 
-/** @throws ProtocolError as {@link missingParams} */
-export function withParams(trial: Trial): Trial {
+/** @throws ProtocolError `InvalidInput` if actions or params are missing */
+export function runnable(trial: Trial): Trial {
+  requirePassed(trial.scripts, Object.keys(trial.scripts));
   const error = missingParams(trial);
   if (error !== undefined) throw error;
   return trial;

@@ -9,7 +9,7 @@ import { choreographyFile } from "./explorer/file.ts";
 import { expectCurrent } from "./current.ts";
 import { MAX_RUNS, between, deviceCount, naturalNumber, replayCode } from "./flags.ts";
 import { loadTrial } from "./load.ts";
-import { withParams } from "./passed.ts";
+import { runnable } from "./passed.ts";
 import {
   expectSteps,
   expecting,
@@ -93,7 +93,7 @@ async function planOf(protocol: string, options: SimulateOptions, cwd: string): 
     extname(protocol).toLowerCase() === ".toml" ? readScenario(protocol, cwd) : undefined;
   const place = file?.protocol ?? protocol;
   expectCurrent(place, cwd);
-  const trial = withParams(await loadTrial(place, cwd, { actions, params }));
+  const trial = runnable(await loadTrial(place, cwd, { actions, params }));
   const plain: RunScenario = check
     ? simulator.runTwice(trial)
     : (scenario) => simulator.runScenario(trial, scenario);
