@@ -27,6 +27,8 @@ export interface Protocol<
   readonly params?: PayloadSchema<Params>;
   /** Earlier versions whose sessions this one also serves; set by `withVersions`. */
   readonly earlier?: readonly Protocol<Params, Who, Device, Result, unknown, Actions>[];
+  /** @internal */
+  readonly versions?: Versions;
   /** Type level: what a session is about, who takes part, what a device brings, and what comes of it. */
   readonly "~types"?: {
     readonly params: Params;
@@ -36,6 +38,18 @@ export interface Protocol<
     readonly input?: Input;
     readonly actions?: Actions;
   };
+}
+
+/** How one application serves several versions. `withVersions` sets it, so that other programs do not load its code. */
+export interface Versions {
+  /** The actions for the version with these scripts. With `params`, they get those in place of the session's. */
+  readonly actionsFor: (
+    scripts: Readonly<Record<string, Script>>,
+    actions: unknown,
+    params?: unknown,
+  ) => unknown;
+  /** An earlier version's params with the current defaults, given them as parsed and as sent. */
+  readonly paramsFor: (parsed: unknown, sent: unknown) => unknown;
 }
 
 /** The params that a session is started with: their schema's input type, if the protocol names one. */

@@ -5,7 +5,7 @@ import type { GivenParams, OfRoles, OnlyFor, Passing, Protocol } from "../../../
 import type { Participants } from "../../../dsl/role.ts";
 import type { Receipt } from "../../../runtime/receipt/receipt.ts";
 import { requireParams } from "../../../runtime/session/open/arguments.ts";
-import { bindRoles } from "../../../runtime/session/open/passed-actions.ts";
+import { bindRoles, ownActions } from "../../../runtime/session/open/passed-actions.ts";
 import type { Orphan } from "../../../runtime/session/journal/orphan.ts";
 import type { Observer } from "../../../runtime/session/observe/notices.ts";
 import type { TimeSource } from "../../../runtime/time/time-source.ts";
@@ -122,7 +122,8 @@ function checked(protocol: AnyProtocol, options: Given, cancel: AbortSignal): Cl
   const url = String(options.url).trim().replace(/^http/i, "ws").replace(/#.*/, "");
   requireAccountless(protocol);
   otherRoles(protocol, options.role);
-  bindRoles(protocol.scripts, [options.role].flat(), options.actions);
+  const actions = ownActions(protocol, options.actions);
+  bindRoles(protocol.scripts, [options.role].flat(), actions);
   requireParams(protocol, options.params ?? {});
   if (!/^wss?:/i.test(url) || !URL.canParse(url))
     throw invalid(
@@ -138,5 +139,5 @@ function checked(protocol: AnyProtocol, options: Given, cancel: AbortSignal): Cl
       "invalid credential",
       `Pass a string of at most ${MAX_CREDENTIAL} characters, without lone surrogates`,
     );
-  return { ...options, url, signal: AbortSignal.any([cancel, signal]) };
+  return { ...options, actions, url, signal: AbortSignal.any([cancel, signal]) };
 }

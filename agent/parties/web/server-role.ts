@@ -25,7 +25,10 @@ import type { ServedClient, Settings } from "./serve-options.ts";
 
 export interface ServerRoleOptions {
   readonly settings: Settings;
+  /** The client's version. */
   readonly protocol: AnyProtocol;
+  /** With all versions. */
+  readonly served: AnyProtocol;
   readonly user: unknown;
   readonly device: Device;
   readonly time: TimeSource;
@@ -97,11 +100,11 @@ export class ServerRole {
 
   /** Plays the session that the client has opened. Never rejects. */
   async play(expected: Participants): Promise<Unrecorded | undefined> {
-    const { protocol, user } = this.#options;
+    const { protocol, served, user } = this.#options;
     const [{ backlog }, { signal }] = [this.#link, this.#cancelling];
     await waitUntil(() => !backlog.isUnread(), { watch: backlog.watch, signal });
     if (signal.aborted) return undefined;
-    const [invitation] = this.#agent.invitations(protocol).now();
+    const [invitation] = this.#agent.invitations(served).now();
     if (invitation === undefined)
       return { reason: "Declined", why: "its params are invalid, or it was cancelled" };
     const { id, params, participants, pace, digest } = invitation.session;

@@ -18,6 +18,8 @@ import type { ServerRoleOptions } from "./server-role.ts";
 /** A client that may open a session. */
 export interface Admitted {
   readonly protocol: AnyProtocol;
+  /** With all versions. */
+  readonly served: AnyProtocol;
   readonly hello: Frame<"hello">;
   /** The name that the server gave it. */
   readonly id: string;

@@ -31,7 +31,7 @@ import { subprotocolOf } from "./web-frames.ts";
 import type { Frame } from "./web-frames.ts";
 import { SERVER, otherRoles, participantsOf } from "./roles.ts";
 import type { Playing } from "./roles.ts";
-import { bindRoles } from "../../../runtime/session/open/passed-actions.ts";
+import { bindRoles, ownActions } from "../../../runtime/session/open/passed-actions.ts";
 import type { IfListed, ServeLimits, ServeOptions, Service, Settings } from "./serve-options.ts";
 import { ServerSession } from "./server-session.ts";
 import type { Admitted } from "./server-session.ts";
@@ -77,7 +77,11 @@ export function serve(protocol: AnyProtocol, settings: Settings): Service {
     requireAccountless(version);
     otherRoles(version, settings.role);
     if (typeof settings.actions !== "function")
-      bindRoles(version.scripts, [settings.role].flat(), settings.actions);
+      bindRoles(
+        version.scripts,
+        [settings.role].flat(),
+        ownActions({ ...protocol, scripts: version.scripts }, settings.actions),
+      );
   }
   if (typeof settings.authenticate !== "function")
     throw invalid(
@@ -206,7 +210,7 @@ class ProtocolService implements Service {
     if (!isKnown) return refusals.UNKNOWN_USER;
     if (protocol === undefined) return refusals.otherVersion(this.#protocol.name);
     if (!sameValue(hello.roles.toSorted(), roles.toSorted())) return refusals.wrongRoles(roles);
-    return { protocol, hello, id, user };
+    return { protocol, served: this.#protocol, hello, id, user };
   }
 
   async #open(socket: WebSocket, token: string, admitted: Admitted): Promise<void> {

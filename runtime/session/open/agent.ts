@@ -175,7 +175,10 @@ export class DeviceAgent {
     requireSameVersion(invitation, this.device.id);
     const { protocol, session } = invitation;
     requireParams(protocol, readOrigin(session.origin)?.params);
-    return this.#runner.play(protocol, session, joining);
+    const { earlier } = invitation;
+    if (earlier === undefined) return this.#runner.play(protocol, session, joining);
+    const actions = earlier.versions.actionsFor(protocol.scripts, joining.actions, session.params);
+    return this.#runner.play(protocol, earlier.session, { ...joining, actions });
   }
 
   /**

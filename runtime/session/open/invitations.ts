@@ -1,7 +1,7 @@
 /** Finds the sessions on the ledger that this device is invited to. */
 import { ProtocolError } from "../../../dsl/errors.ts";
 import { present } from "../../../dsl/present.ts";
-import type { Protocol } from "../../../dsl/protocol.ts";
+import type { Protocol, Versions } from "../../../dsl/protocol.ts";
 import type { Participants } from "../../../dsl/role.ts";
 import { isOver } from "../../account/sessions.ts";
 import type { SessionState } from "../../account/sessions.ts";
@@ -40,6 +40,12 @@ export interface Invitation<Params, Who extends Participants, Device, Result, Ac
   readonly outdated?: true;
   /** This device took part before a restart. */
   readonly resumed?: true;
+  /**
+   * In a session of an earlier version, `session.params` has the current defaults, and this has its own params.
+   *
+   * @internal
+   */
+  readonly earlier?: { readonly session: Session; readonly versions: Versions };
 }
 
 export interface InvitationsOptions<
@@ -185,6 +191,16 @@ export class Invitations<Params, Who extends Participants, Device, Result, Actio
       : undefined;
   }
 
+  /** The session as the application reads it. */
+  #shown(
+    session: Session,
+  ): Pick<Invitation<unknown, Participants, unknown, unknown>, "session" | "earlier"> {
+    const { versions, digest } = this.#protocol;
+    if (versions === undefined || session.digest === digest) return { session };
+    const params = versions.paramsFor(session.params, readOrigin(session.origin)?.params);
+    return { session: { ...session, params }, earlier: { session, versions } };
+  }
+
   #invitationTo(
     state: SessionState,
     before?: { readonly data?: unknown },
@@ -207,10 +223,11 @@ export class Invitations<Params, Who extends Participants, Device, Result, Actio
       const from = event.author;
       const version = versionFor(this.#protocol, session.digest);
       const [script] = Object.values(version?.scripts ?? {});
+      const own = withParsedParams({ ...session, account, origin }, script);
       const about = {
         from,
         roles,
-        session: withParsedParams({ ...session, account, origin }, script),
+        ...(version === undefined ? { session: own } : this.#shown(own)),
       };
       const outdated = version === undefined || undefined;
       const resumed = ledger.events({ session: id, authors: [device] }).length > 0 || undefined;

@@ -10,6 +10,7 @@ import { callAuthor } from "../../interpreter/instruction.ts";
 import type { ScriptsByRole } from "../../monitor/local-types.ts";
 import { andThen } from "../../task.ts";
 import type { BoundScript, Undo } from "../journal/undo.ts";
+import type { Versions } from "../../../dsl/protocol.ts";
 
 type Part = "run" | "accept" | "undo";
 
@@ -47,12 +48,23 @@ export function bindRoles(
 
 /** @throws ProtocolError as {@link bindRoles}, for the roles of one device */
 export function requireActions(
-  { scripts }: { readonly scripts: ScriptsByRole },
+  protocol: Versioned,
   participants: Participants,
   device: string,
   actions: unknown,
 ): void {
-  bindRoles(scripts, rolesPlayedBy(participants, device), actions);
+  bindRoles(protocol.scripts, rolesPlayedBy(participants, device), ownActions(protocol, actions));
+}
+
+/** A protocol, which may serve earlier versions too. */
+export interface Versioned {
+  readonly scripts: ScriptsByRole;
+  readonly versions?: Versions;
+}
+
+/** The actions without those that only other versions need. */
+export function ownActions({ scripts, versions }: Versioned, actions: unknown): unknown {
+  return versions === undefined ? actions : versions.actionsFor(scripts, actions);
 }
 
 /** @param path how the caller names `entries`; it also names their `undo` functions in the journal */
@@ -76,10 +88,8 @@ function bind(script: Script, entries: unknown, path: string, undo: Map<string, 
       used.add(label);
       return { ...node, script: bind(node.script, fieldOf(entries, label), name, undo) };
     }
-    // With `only`, the other members of the author's family wait at the write node.
-    const isWait = isEventWait(node) || ("only" in node && "within" in node);
-    const checked = isWait ? withCheck(node, take(label, "accept")) : node;
-    const field = FIELDS.find((each) => isPassed(fieldOf(node, each)));
+    const checked = isWait(node) ? withCheck(node, take(label, "accept")) : node;
+    const field = passedField(node);
     if (field === undefined) return checked;
     const run =
       take(label, "run") ??
@@ -104,6 +114,16 @@ function bind(script: Script, entries: unknown, path: string, undo: Map<string, 
   return { ...script, steps };
 }
 
+/** With `only`, the other members of the author's family wait at the write node. */
+export function isWait(node: ScriptNode): boolean {
+  return isEventWait(node) || ("only" in node && "within" in node);
+}
+
+/** The field of the instruction whose function the role passes, if any. */
+export function passedField(node: ScriptNode): string | undefined {
+  return FIELDS.find((each) => isPassed(fieldOf(node, each)));
+}
+
 /** The private check runs after the contract's, and reads all that the role knows. */
 function withCheck(node: ScriptNode, own: AnyAccept | undefined): ScriptNode {
   if (own === undefined) return node;
@@ -122,7 +142,7 @@ function changed(node: ScriptNode, fields: object): ScriptNode {
 }
 
 /** Also a method of a class, but nothing that every object has. */
-function fieldOf(value: unknown, name: string): unknown {
+export function fieldOf(value: unknown, name: string): unknown {
   const found: unknown = Reflect.get(Object(value), name);
   return found === Reflect.get({}, name) ? undefined : found;
 }

@@ -32,7 +32,8 @@ import type { Group } from "../send/group.ts";
 import { announce } from "../send/write.ts";
 import { openingParams, requirePace, requireProtocol, requireRoles } from "./arguments.ts";
 import { Feed } from "./feed.ts";
-import { bindRoles } from "./passed-actions.ts";
+import { bindRoles, ownActions } from "./passed-actions.ts";
+import type { Versioned } from "./passed-actions.ts";
 
 export interface RunnerOptions extends EffectsOptions {
   readonly device: Device;
@@ -215,14 +216,20 @@ export class SessionRunner {
   ): SessionRun<Result>;
   // The implementation is untyped: every role returns the result of the protocol.
   play(
-    { scripts }: { readonly scripts: ScriptsByRole },
+    protocol: Versioned,
     session: Session,
     { inputs, signal, save, onOrphan, untilExpiry, actions }: RunOptions<unknown>,
   ): SessionRun<unknown> {
+    const { scripts } = protocol;
     requireRunnable(Object.values(scripts), session);
     this.requireFreeRole(session);
     // A device that declines runs no action, and may have none.
-    const own = this.#bound(scripts, session, actions, signal?.reason instanceof Cancellation);
+    const own = this.#bound(
+      scripts,
+      session,
+      ownActions(protocol, actions),
+      signal?.reason instanceof Cancellation,
+    );
     const feed = new Feed<Notice>();
     const observe = (notice: Notice): void => {
       feed.push(notice);

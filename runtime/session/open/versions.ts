@@ -1,13 +1,23 @@
 /** Serving several versions of one protocol. A session runs to its end under the version that opened it. */
 import { ProtocolError } from "../../../dsl/errors.ts";
-import type { Protocol } from "../../../dsl/protocol.ts";
+import type { OnlyFor, Protocol } from "../../../dsl/protocol.ts";
 import type { Participants } from "../../../dsl/role.ts";
+import type {
+  ActionsOfAll,
+  AnyVersion,
+  DeviceOfAll,
+  EarlierVersion,
+  OfOwn,
+} from "../../../dsl/versions-type.ts";
 import { legacyVersionOf, versionWithLegacyDigest } from "../../compat/scripts.ts";
 import { requireProtocol } from "./arguments.ts";
+import { actionsOfVersion } from "./version-actions.ts";
+import { withCurrentDefaults } from "./version-params.ts";
 
 /**
  * A protocol that starts sessions as `current`, and also joins and resumes sessions of the earlier versions, which
- * `aura freeze` writes. Serve a version whose types differ with its own handler instead.
+ * `aura freeze` writes. The current version may add optional or defaulted params, steps and private inputs; the result takes the actions
+ * and inputs of all versions. Serve a version that differs otherwise with its own handler.
  *
  * @param earlier newest first
  * @throws ProtocolError `InvalidInput` for a protocol with another name
@@ -19,10 +29,39 @@ export function withVersions<
   Result,
   Input = unknown,
   Actions = unknown,
+  Earlier extends readonly AnyVersion[] = readonly Protocol<
+    Params,
+    Who,
+    Device,
+    Result,
+    unknown,
+    Actions
+  >[],
+  Own extends string = string,
 >(
-  current: Protocol<Params, Who, Device, Result, Input, Actions>,
-  ...earlier: readonly NoInfer<Protocol<Params, Who, Device, Result, unknown, Actions>>[]
-): Protocol<Params, Who, Device, Result, Input, Actions> {
+  current: Protocol<Params, Who, Device, Result, Input, Actions> & OnlyFor<Own>,
+  ...earlier: {
+    readonly [At in keyof Earlier]: EarlierVersion<
+      NoInfer<Protocol<Params, Who, Device, Result, Input, Actions>>,
+      Earlier[At]
+    >;
+  }
+): Protocol<
+  Params,
+  Who,
+  Device & DeviceOfAll<Earlier>,
+  Result,
+  Input,
+  OfOwn<
+    ActionsOfAll<
+      Protocol<Params, Who, Device, Result, Input, Actions> | Earlier[number],
+      { readonly params: Params; readonly device: Device & DeviceOfAll<Earlier> }
+    >,
+    Own
+  >
+> &
+  OnlyFor<Own>;
+export function withVersions(current: AnyVersion, ...earlier: readonly AnyVersion[]): AnyVersion {
   for (const version of [current, ...earlier]) {
     requireProtocol(version);
     if (version.name === current.name) continue;
@@ -33,7 +72,16 @@ export function withVersions<
       where: { protocol: current.name },
     });
   }
-  return { ...current, earlier: [...(current.earlier ?? []), ...earlier.flatMap(versionsOf)] };
+  const all = [current, ...earlier].flatMap((version) => versionsOf(version));
+  const scripts = all.map((version) => version.scripts);
+  return {
+    ...current,
+    earlier: all.slice(1),
+    versions: {
+      actionsFor: (own, actions, params) => actionsOfVersion(own, scripts, actions, params),
+      paramsFor: (parsed, sent) => withCurrentDefaults(current.params, parsed, sent),
+    },
+  };
 }
 
 /** The version of `protocol` that runs sessions with this digest, if it has one. */

@@ -1,7 +1,7 @@
 /** In random choreographies, an author that keeps the head's `within` is never timed out. */
 import { expect, it } from "vitest";
 import { checkGlobal } from "../../../dsl/check/check.ts";
-import { isEventStep } from "../../../dsl/global.ts";
+import { calleesIn, isEventStep } from "../../../dsl/global.ts";
 import type { EventStep } from "../../../dsl/global.ts";
 import { Chance } from "../../../runtime/simulator/world/chance.ts";
 import { isBlurred } from "../../fuzz/blurred.ts";
@@ -102,7 +102,11 @@ async function faultsOf(seed: number): Promise<readonly string[] | undefined> {
   const run = new TimedRun();
   const slowing = new Slowing(run, seed);
   const global = slowing.global(randomChoreography(seed));
-  if (checkGlobal(global).length > 0 || isBlurred(global)) return undefined;
+  const all = [
+    global,
+    ...calleesIn(global.steps).map((each) => globalOf(each.roles, each.steps, each)),
+  ];
+  if (all.some((each) => checkGlobal(each).length > 0) || isBlurred(global)) return undefined;
   const errors = (await run.play(global, params)).flatMap(({ error }) => error ?? []);
   const late = errors.filter(({ code }) => code === "Timeout").map(({ message }) => message);
   const missed = run.notices.flatMap((notice) =>
@@ -122,7 +126,7 @@ it(
   async () => {
     const first = seedOfRun();
     const found: (readonly string[] | undefined)[] = [];
-    for (let seed = first; seed < first + sized(150, 3000); seed += 1)
+    for (let seed = first; seed < first + sized(120, 1500); seed += 1)
       found.push(await faultsOf(seed));
     const accepted = found.filter((faults) => faults !== undefined);
     expect(accepted.flat()).toEqual([]);

@@ -1,0 +1,103 @@
+/** Cuts the actions that serve several versions of a contract down to those of one. */
+import { allNodes } from "../../../dsl/projection/script.ts";
+import type { Script } from "../../../dsl/projection/script.ts";
+import type { ScriptsByRole } from "../../monitor/local-types.ts";
+import { fieldOf, isWait, passedField } from "./passed-actions.ts";
+
+const PARTS: ReadonlySet<string> = new Set(["run", "accept", "undo"]);
+
+/**
+ * Leaves out what only other versions use. What no version uses stays, for `bindRoles` to refuse.
+ *
+ * @param params what the functions get in place of the session's params
+ */
+export function actionsOfVersion(
+  own: ScriptsByRole,
+  all: readonly ScriptsByRole[],
+  actions: unknown,
+  params?: unknown,
+): unknown {
+  if (actions === undefined) return undefined;
+  const roles = new Set([...Object.keys(actions ?? {}), ...Object.keys(own)]);
+  return Object.fromEntries(
+    [...roles].flatMap((role) => {
+      const [script, entries] = [own[role], fieldOf(actions, role)];
+      const scripts = all.flatMap((version) => version[role] ?? []);
+      if (script === undefined) return scripts.length > 0 ? [] : [[role, entries]];
+      return [[role, entriesOf(script, scripts, entries, params)]];
+    }),
+  );
+}
+
+function entriesOf(
+  script: Script,
+  all: readonly Script[],
+  entries: unknown,
+  params: unknown,
+): unknown {
+  if (typeof entries !== "object" || entries === null) return entries;
+  // The script's labels find the methods of a class.
+  const labels = new Set([
+    ...Object.keys(entries),
+    ...allNodes(script.steps).map(({ label = "" }) => label),
+  ]);
+  const entryAt = (label: string): unknown => {
+    const entry = fieldOf(entries, label);
+    const [callee, callees] = [calleesAt([script], label)[0], calleesAt(all, label)];
+    // A callee has params of its own.
+    if (callee !== undefined) return entriesOf(callee, callees, entry, undefined);
+    const partAt = (part: string, code: unknown, owner: unknown): unknown => {
+      if (!takes([script], label, part)) return takes(all, label, part) ? undefined : code;
+      return typeof code === "function" ? given(code, owner, part, params) : code;
+    };
+    if (typeof entry !== "object" || entry === null) return partAt("run", entry, entries);
+    const keys = Object.keys(entry).filter((key) => callees.length === 0 || PARTS.has(key));
+    return Object.fromEntries(
+      [...keys, ...PARTS].map((part) => [part, partAt(part, fieldOf(entry, part), entry)]),
+    );
+  };
+  return Object.fromEntries(
+    [...labels].map((label) => [label, /^[A-Z]/.test(label) ? entryAt(label) : undefined]),
+  );
+}
+
+function nodesAt(scripts: readonly Script[], label: string) {
+  return scripts.flatMap(({ steps }) => allNodes(steps)).filter((node) => node.label === label);
+}
+
+function calleesAt(scripts: readonly Script[], label: string): readonly Script[] {
+  return nodesAt(scripts, label).flatMap((node) =>
+    node.instruction === "RunSubProtocol" ? node.script : [],
+  );
+}
+
+function takes(scripts: readonly Script[], label: string, part: string): boolean {
+  return (
+    PARTS.has(part) &&
+    nodesAt(scripts, label).some((node) =>
+      part === "accept" ? isWait(node) : passedField(node) !== undefined,
+    )
+  );
+}
+
+/** `code` as a method of `owner`, with `params` in its context. */
+function given(code: CallableFunction, owner: unknown, part: string, params: unknown) {
+  const at = params === undefined ? -1 : ["run", "accept"].indexOf(part);
+  return (...values: unknown[]): unknown =>
+    Reflect.apply(
+      code,
+      owner,
+      values.map((value, index) => (index === at ? withParams(Object(value), params) : value)),
+    );
+}
+
+/** It reads no field before the action does, because the runtime tracks those reads. */
+function withParams(context: object, params: unknown): object {
+  const changed = {};
+  for (const key of Reflect.ownKeys(context))
+    Object.defineProperty(changed, key, {
+      enumerable: Object.prototype.propertyIsEnumerable.call(context, key),
+      get: (): unknown => (key === "params" ? params : Reflect.get(context, key)),
+    });
+  return Object.freeze(changed);
+}

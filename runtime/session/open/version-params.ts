@@ -1,0 +1,44 @@
+/** The params of an earlier version's session, as the application's code for the current version reads them. */
+import type { PayloadSchema } from "../../../dsl/event.ts";
+import { detached } from "../../event/detached.ts";
+import { parse } from "../../value/parse.ts";
+import { isPlainObject, mutableCopy, partOf } from "../../value/plain.ts";
+import { nodeOf } from "../../value/schema-node.ts";
+
+/** Adds the defaults of `schema` for the fields that the session's params lack. */
+export function withCurrentDefaults(
+  schema: PayloadSchema<unknown> | undefined,
+  params: unknown,
+  sent: unknown,
+): unknown {
+  if (schema === undefined) return params;
+  return detached(filled(params, parsedParts(schema, sent)));
+}
+
+/** The schema's output. If it has become stricter and refuses the value, that of each field that it does accept. */
+function parsedParts(schema: PayloadSchema<unknown>, value: unknown): unknown {
+  const parsed = parse(schema, mutableCopy(value));
+  if ("value" in parsed) return parsed.value;
+  const {
+    fields,
+    inner: [wrapped],
+    rest,
+  } = nodeOf(schema);
+  if (wrapped !== undefined) return parsedParts(wrapped, value);
+  if (Array.isArray(value)) return rest && value.map((item) => parsedParts(rest, item));
+  if (!isPlainObject(value)) return undefined;
+  return Object.fromEntries(
+    [...fields].map(([key, field]) => [key, parsedParts(field, partOf(value, key))]),
+  );
+}
+
+function filled(own: unknown, current: unknown): unknown {
+  if (own === undefined) return current;
+  if (Array.isArray(own) && Array.isArray(current))
+    return own.map((item, at) => filled(item, current[at]));
+  if (!isPlainObject(own) || !isPlainObject(current)) return own;
+  const added = Object.entries(current).flatMap(([key, value]) =>
+    value === undefined ? [] : [[key, filled(partOf(own, key), value)] as const],
+  );
+  return { ...own, ...Object.fromEntries(added) };
+}

@@ -1,0 +1,27 @@
+/** Versions that one handler cannot serve, and actions that do not serve all versions. */
+import { z } from "zod";
+import { choreography, one, type } from "../../../dsl/index.ts";
+import type { ProtocolOf, RoleActions } from "../../../dsl/index.ts";
+import { withVersions } from "../../../runtime/index.ts";
+
+const head = { roles: { a: one, b: one }, session: "Say", within: "10s" } as const;
+const say = { by: "a", to: "b", schema: z.string() } as const;
+const plain = choreography("v", head).send("Say", say).returns("nothing");
+const needy = choreography("v", { ...head, params: z.object({ n: z.int() }) }).send("Say", say).returns("nothing");
+const wider = choreography("v", { ...head, roles: { a: one, b: one, c: one } }).send("Say", say).returns("nothing");
+const telling = choreography("v", head).send("Say", say).returns("Say");
+const counting = choreography("v", head).send("Say", { ...say, schema: z.int() }).returns("nothing");
+const keyed = choreography("v", { ...head, device: type<{ key: string }>() }).send("Say", say).returns("nothing");
+const numbered = choreography("v", { ...head, device: type<{ key: number }>() }).send("Say", say).returns("nothing");
+const longer = choreography("v", { ...head, session: "Pick . Say" }).local("Pick", { at: "a", result: type<string>() }).send("Say", say).returns("nothing");
+declare function generated<G>(choreography: G): ProtocolOf<G>;
+
+withVersions(generated(needy), generated(plain)); // mistake
+withVersions(generated(wider), generated(plain)); // mistake
+withVersions(generated(plain), generated(telling)); // mistake
+withVersions(generated(keyed), generated(numbered)); // mistake
+withVersions(generated(plain), generated(counting)); // mistake
+
+const both = withVersions(generated(longer), generated(plain));
+export const few: RoleActions<typeof both, "a"> = { Say: () => "" }; // mistake
+export const sure: RoleActions<typeof both, "a"> = { Pick: () => "", Say: ({ Pick }) => Pick.trim() }; // mistake

@@ -1,0 +1,89 @@
+/** Which versions one listener can serve, and what its code then knows. */
+import { expectAssignable, expectError, expectType } from "tsd";
+import type { RoleActions } from "../../dsl/index.ts";
+import type { Protocol } from "../../dsl/protocol.ts";
+import { withVersions } from "../../runtime/index.ts";
+import type { DeviceAgent, Participants } from "../../runtime/index.ts";
+import { sale } from "../contracts/shop/generated/sale.protocol.ts";
+import { customer, order, shop } from "../contracts/versions/served.ts";
+import { greet as greet1 } from "../contracts/versions/v1/generated/greet.protocol.ts";
+import { order as v1 } from "../contracts/versions/v1/generated/order.protocol.ts";
+import { greet as greet2 } from "../contracts/versions/v2/generated/greet.protocol.ts";
+import { greet as hostOnly } from "../contracts/versions/v2/generated/greet.host.protocol.ts";
+import { order as v2 } from "../contracts/versions/v2/generated/order.protocol.ts";
+
+declare const agent: DeviceAgent;
+type Shop = RoleActions<typeof order, "shop">;
+
+// A defaulted parameter is always there. A step that one version lacks can be absent.
+expectAssignable<Shop>({
+  ...shop,
+  Ship: ({ params, Wrap, Coupon, Address }) => {
+    expectType<number>(params.copies);
+    expectType<string | undefined>(Wrap);
+    expectType<string | undefined>(Coupon);
+    expectType<string>(Address);
+    return "";
+  },
+});
+expectType<number | undefined>(agent.invitations(order).now()[0]?.session.params.copies);
+
+// The actions of every version are required, and no others are taken.
+const starting = { participants: { customer: "ann", shop: "bob" }, params: { item: "tea" } };
+agent.start(order, { ...starting, actions: { customer } });
+expectError(agent.start(order, { ...starting, actions: { customer: { Address: () => "" } } }));
+expectError<Shop>({ Quote: () => 1, Stock: () => "", Ship: () => "" });
+expectError<Shop>({ ...shop, Coupon: () => "" });
+expectError<Shop>({ ...shop, Quote: () => "free" });
+
+// Inline versions take the inputs of all.
+const greeting = { participants: { host: "ann", guest: "bob" }, params: { name: "Bob" } };
+const greet = withVersions(greet2, greet1);
+agent.start(greet, { ...greeting, inputs: { greeting: "Hi", log: () => true } });
+expectError(agent.start(greet, { ...greeting, inputs: { greeting: "Hi" } }));
+expectError(agent.start(withVersions(greet1, greet2), { ...greeting, inputs: { greeting: "Hi" } }));
+
+// The protocol of one role stays that.
+expectType<"host" | undefined>(withVersions(hostOnly, greet1)["~role"]);
+
+// Lists, nesting, and calls in a contract.
+expectAssignable<RoleActions<typeof nested, "shop">>(shop);
+declare const list: readonly (typeof v1)[];
+const nested = withVersions(v2, withVersions(v2, ...list), v1);
+const sales = withVersions(sale, sale);
+declare const seller: RoleActions<typeof sale, "shop">;
+expectAssignable<RoleActions<typeof sales, "shop">>(seller);
+
+export function generic<Params, Who extends Participants, Device, Result>(
+  now: Protocol<Params, Who, Device, Result>,
+  then: Protocol<Params, Who, Device, Result>,
+): Protocol<Params, Who, Device, Result> {
+  return withVersions(withVersions<Params, Who, Device, Result>(now, then), then);
+}
+
+type Pair = { readonly a: string; readonly b: string };
+declare function version<
+  Params,
+  Input = Params,
+  Device = unknown,
+  Result = string,
+  Who extends Participants = Pair,
+>(): Protocol<Params, Who, Device, Result, Input>;
+
+withVersions(
+  version<{ at: Date; size: { n: number } }, { at: string; size: { n?: number } }>(),
+  version<{ at: Date; size: object }, { at: string; size: object }>(),
+);
+withVersions(version<{ n: number }, { n?: number }>(), version<object>());
+expectError(withVersions(version<{ item: string; n: number }>(), version<{ item: string }>()));
+expectError(withVersions(version<{ n: number }, { n?: number }>(), version<{ n: string }>()));
+expectError(withVersions(version<object>(), version<object, object, unknown, number>()));
+expectError(
+  withVersions(
+    version<object, object, { key: string }>(),
+    version<object, object, { key: number }>(),
+  ),
+);
+expectError(
+  withVersions(version<object>(), version<object, object, unknown, string, { a: string }>()),
+);
