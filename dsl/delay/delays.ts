@@ -3,7 +3,7 @@
  * wait. So its wait is longer by a delay: a bound on how much later than itself the author can reach the step.
  */
 import { allSteps, calleesIn, isEventStep, partsOf, receiversOf, rolesAt } from "../global.ts";
-import type { AmountCode, Callee, GlobalStep, GlobalType, Rec, Steps } from "../global.ts";
+import type { AmountCode, Callee, Choice, GlobalStep, GlobalType, Rec, Steps } from "../global.ts";
 import { Drift } from "./drift.ts";
 import { afterEvent, afterFailure } from "./event.ts";
 import type { Timed } from "./event.ts";
@@ -38,15 +38,15 @@ interface Frame<Code> {
   readonly players: ReadonlyMap<string, string>;
   /** The delay that the callees around this place give a step by themselves. */
   readonly inherited: (path: readonly string[], role: string) => Time<Code>;
-  /** The drift at each `again`, by its label, and where the optional call around this place fails. */
-  readonly exits: Map<string | typeof FAILED, Apart<Code>>;
+  /** The drift at each `again`, by its label, at an abort step, and where the optional call around this place fails. */
+  readonly exits: Map<string, Apart<Code>>;
   /** The players of that call. */
   readonly failing?: readonly string[];
   /** Absent while a loop's bound is being sought. */
   readonly found: Map<string, StepDelay<Code>> | undefined;
 }
 
-const FAILED = Symbol("failed");
+const [FAILED, ABORTED] = ["(failed)", "(aborted)"];
 
 /** The delays of a well-formed choreography. */
 export function delaysIn<Code>(global: Pick<GlobalType<Code>, "roles" | "steps">): Delays<Code> {
@@ -122,13 +122,37 @@ class DelayWalk<Code> {
         if (frame.failing !== undefined) leave(frame, FAILED, drift);
         return undefined;
       case "choice":
-      case "parallel":
+      case "parallel": {
+        const start = step.verb === "choice" ? this.#withAborts(step, drift, frame) : drift;
         return partsOf(step)
-          .flatMap((part) => this.#sequence(part.steps, drift, frame) ?? [])
+          .flatMap((part) => this.#sequence(part.steps, start, frame) ?? [])
           .reduce<Apart<Code> | undefined>((all, end) => end.or(all), undefined);
+      }
       default:
         return drift;
     }
+  }
+
+  /** A role that gets no event in a branch that aborts waits for another branch meanwhile, so that wait covers the abort. */
+  #withAborts({ branches }: Choice<unknown>, drift: Apart<Code>, frame: Frame<Code>): Apart<Code> {
+    const roles = [...frame.players.keys()];
+    return branches.reduce((start, { steps }) => {
+      const told = steps
+        .filter(isEventStep)
+        .flatMap((step) => [step.by, ...receiversOf(step, roles)]);
+      const untold = playing(
+        roles.filter((role) => !told.includes(role)),
+        frame,
+      );
+      if (untold.length === 0 || !allSteps(steps).some(({ verb }) => verb === "abort"))
+        return start;
+      const exits: Frame<Code>["exits"] = new Map();
+      this.#sequence(steps, drift, { ...frame, exits, found: undefined });
+      const aborted = exits.get(ABORTED) ?? start;
+      return start.map((a, b, span) =>
+        untold.includes(b) ? span.max(aborted.behind(a, b)) : span,
+      );
+    }, drift);
   }
 
   #written(
@@ -157,7 +181,13 @@ class DelayWalk<Code> {
     const timed = { step, author, receivers, within, patience };
     if (frame.failing !== undefined)
       leave(frame, FAILED, afterFailure(drift, timed, frame.failing));
-    return step.verb === "abort" ? undefined : afterEvent(drift, timed);
+    if (step.verb !== "abort") return afterEvent(drift, timed);
+    leave(
+      frame,
+      ABORTED,
+      drift.map((_, b) => drift.behind(author, b)),
+    );
+    return undefined;
   }
 
   #turns(rec: Rec<unknown>, drift: Apart<Code>, frame: Frame<Code>): Apart<Code> | undefined {
@@ -207,11 +237,7 @@ class DelayWalk<Code> {
   }
 }
 
-function leave<Code>(
-  { exits }: Frame<Code>,
-  exit: string | typeof FAILED,
-  drift: Apart<Code>,
-): void {
+function leave<Code>({ exits }: Frame<Code>, exit: string, drift: Apart<Code>): void {
   exits.set(exit, drift.elsewhere().or(exits.get(exit)));
 }
 

@@ -2,7 +2,7 @@
 import { describe, expect, it } from "vitest";
 import { checkGlobal } from "../../../dsl/check/check.ts";
 import { project } from "../../../dsl/projection/project.ts";
-import { again, call, choice, globalOf, parallel, tell } from "../../fuzz/steps.ts";
+import { abort, again, call, choice, globalOf, parallel, tell } from "../../fuzz/steps.ts";
 import type { Global, Step } from "../../fuzz/steps.ts";
 import { TimedRun } from "./run.ts";
 
@@ -80,6 +80,19 @@ describe("authors that take 9 of 10 seconds", () => {
           Object.assign(own("P1 p q", 500), { payload: Reflect.get(s("P1 p q", 499), "payload") }),
           s("P2 q r"),
         ]),
+    ],
+    [
+      "before an abort that a role learns of in place of another branch",
+      (s) => {
+        const gives = [
+          s("P2 p q"),
+          s("P3 q p"),
+          Object.assign(abort("p"), { within: "10s", isHeadWithin: true }),
+        ];
+        return globalOf(three, [
+          Object.assign(choice("p", [s("A1 p")], gives), { decide: () => "P2" }),
+        ]);
+      },
     ],
     ["after a loop of others", (s) => globalOf(three, [chat(s, 20, 20), s("P4 q r")])],
     ["after a loop with a parameter", (s) => globalOf(three, [chat(s, 20, "tries"), s("P4 q r")])],
