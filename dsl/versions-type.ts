@@ -48,7 +48,7 @@ type Fault<Now, Then> =
   Now extends Types<infer Params, infer Who, infer Device, infer Result, infer Input, infer Actions>
     ? Then extends Types<infer Had, infer Played, infer Took, infer Gave, infer Sent, infer Passed>
       ? TakesParams<Params, Input, Had, unknown extends Sent ? Had : Sent> extends false
-        ? "the params of this version do not fit the current ones, which may only add optional or defaulted fields"
+        ? "a later version may only add optional or defaulted params"
         : Fits<Played, Who> extends false
           ? "this version has other roles than the current one"
           : Fits<Gave, Result> extends false
