@@ -6,6 +6,7 @@ import { project } from "../../dsl/projection/project.ts";
 import { changedBody } from "../../dsl/projection/script.ts";
 import { recursionsOf } from "../../dsl/projection/turns.ts";
 import type { Recursion, Script, ScriptBody } from "../../dsl/projection/script.ts";
+import { isComputedStep } from "../../runtime/event/computed.ts";
 import { recordStep } from "../../runtime/event/record.ts";
 import { Simulation, trialOf } from "../../runtime/simulator/index.ts";
 import type { End } from "../../runtime/simulator/index.ts";
@@ -79,7 +80,9 @@ function eventsDiffer({ devices }: Simulation, reference: Reference): string | u
     ledger.sessions().flatMap((session) => ledger.events({ session })),
   );
   const written = all
-    .filter(({ step }) => recordStep(step) === undefined && step !== "opened")
+    .filter(
+      ({ step }) => recordStep(step) === undefined && !isComputedStep(step) && step !== "opened",
+    )
     .map(({ author, step, iteration, type, payload }) =>
       wordsOf(author, step, iteration, type === Pinned.name ? pinning : payload),
     );

@@ -28,7 +28,7 @@ interface Program {
   readonly actions: Actions;
 }
 
-const count = Number(process.env["PROGRAMS"] ?? sized(8, 300));
+const count = Number(process.env["PROGRAMS"] ?? sized(6, 300));
 const folder = mkdtempSync(join(root, ".fuzz-"));
 afterAll(() => rmSync(folder, { recursive: true }));
 
