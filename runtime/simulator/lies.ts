@@ -97,7 +97,8 @@ function variants(value: unknown, names: readonly string[]): Partial<Record<Kind
     case "bigint":
       return { other: [1n, -1n].map((step) => () => value + step), unfit };
     case "boolean":
-      return { other: [() => !value], unfit };
+      // The attacker's own value can differ from the one that was overheard.
+      return { other: [(own) => own !== true], unfit };
     default:
       return { unfit };
   }

@@ -129,6 +129,26 @@ describe("aura attack", () => {
     ]);
   });
 
+  it("inverts the attacker's own boolean, whatever the others of its family said", async () => {
+    const council = "test/contracts/council";
+    bench.write(
+      "split.ts",
+      `import { chair, member } from ${quoted(`${council}/actions.ts`)};
+      import { trialOf } from ${quoted("runtime/simulator/index.ts")};
+      import { council } from ${quoted(`${council}/generated/council.protocol.ts`)};
+      const actions = { chair, member: { ...member, Mind: ({ self }) => self === "bob" } };
+      const participants = { chair: "alice", clerk: "alice", member: ["bob", "carol"] };
+      export const trial = trialOf({ scripts: council.scripts, actions, begin: () => ({ participants }) });`,
+    );
+    const { out } = await aura(
+      "attack",
+      join(bench.folder, "split.ts"),
+      "--only",
+      "Vote.yes=other",
+    );
+    expect(out[1]).toContain("another result: nothing checks Vote");
+  });
+
   it("ends when the attacker skips the only wait of a loop", async () => {
     expect(await reportOf("--only", "customer:hurry:Quote")).toMatchObject([{ harm: "none" }]);
   });
