@@ -17,7 +17,7 @@ import { between, deviceCount } from "./flags.ts";
 import { untilInterrupted } from "./interrupt.ts";
 import { loadProtocol } from "./load.ts";
 import type { ActionsByRole } from "./passed.ts";
-import { actionsToPlay } from "./run/actions.ts";
+import { actionsToPlay } from "./played-actions.ts";
 import { readJson } from "./run/json.ts";
 import { Lobby } from "./run/lobby.ts";
 import { castOf, invalid } from "./run/seats.ts";

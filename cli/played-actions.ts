@@ -1,11 +1,11 @@
 /** Finds the actions of the roles that a terminal plays. */
 import { relative } from "node:path";
-import type { CommandHost } from "../../codegen/command.ts";
-import type { AnyProtocol } from "../../runtime/parties/requirements.ts";
-import { bindRoles } from "../../runtime/session/open/passed-actions.ts";
-import { loadActions, trialBeside } from "../load.ts";
-import { actionsInAll, actionsOfTrial, openRoles, requirePassed } from "../passed.ts";
-import type { ActionsByRole } from "../passed.ts";
+import type { CommandHost } from "../codegen/command.ts";
+import type { AnyProtocol } from "../runtime/parties/requirements.ts";
+import { bindRoles } from "../runtime/session/open/passed-actions.ts";
+import { loadActions, trialBeside } from "./load.ts";
+import { actionsInAll, actionsOfTrial, openRoles, requirePassed } from "./passed.ts";
+import type { ActionsByRole } from "./passed.ts";
 
 interface Sources {
   /** Where the protocol is. */
