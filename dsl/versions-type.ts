@@ -106,14 +106,14 @@ type Clash<Now, Then> = {
         : L;
 }[keyof (Now | Then) & string];
 
-type AnswerOf<Entry> = Entry extends (context: never) => infer Answer ? Awaited<Answer> : never;
+type AnswerOf<One> = One extends (context: never) => infer Answer ? Awaited<Answer> : never;
 
 /** The entries of a role, or of a call. */
-type Nested<Entry> = Entry extends string | undefined | Run
+type Nested<One> = One extends string | undefined | Run
   ? never
-  : "accept" extends keyof Entry
+  : "accept" extends keyof One
     ? never
-    : Entry;
+    : One;
 
 /** The private inputs of all versions together. */
 export type DeviceOfAll<Versions> = Versions extends readonly [infer First, ...infer Others]
@@ -192,12 +192,12 @@ type Action<Context, Answer, Accept> =
       readonly undo?: (answer: Answer, call: Undone) => unknown;
     };
 
-type ContextOf<Entry> = Entry extends (context: infer Context) => unknown ? Context : never;
+type ContextOf<One> = One extends (context: infer Context) => unknown ? Context : never;
 
 /** A function, or the sentence that refuses one. */
-type AcceptIn<Entry> = Entry extends string ? never : At<Entry, "accept">;
+type AcceptIn<One> = One extends string ? never : At<One, "accept">;
 
-type ChecksIn<Entry> = Extract<AcceptIn<Entry>, (payload: never, context: never) => unknown>;
+type ChecksIn<One> = Extract<AcceptIn<One>, (payload: never, context: never) => unknown>;
 
 type Check<All, Given, HasInline> = (
   payload: ArgumentsOf<All>[0],

@@ -50,7 +50,9 @@ const [FAILED, ABORTED] = ["(failed)", "(aborted)"];
 
 /** The delays of a well-formed choreography. */
 export function delaysIn<Code>(global: Pick<GlobalType<Code>, "roles" | "steps">): Delays<Code> {
-  const own = new Set<unknown>(allSteps(global.steps).flatMap((step) => Object.values(step)));
+  const own = new Set<unknown>(
+    allSteps(global.steps).flatMap((step) => Object.values<unknown>({ ...step })),
+  );
   const isOwn = (amount: unknown): amount is AmountCode<Code> => own.has(amount);
   return new DelayWalk<Code>().run(global, { calls: [], turns: 1, isOwn, ids: new Map() });
 }
@@ -137,11 +139,11 @@ class DelayWalk<Code> {
   #withAborts({ branches }: Choice<unknown>, drift: Apart<Code>, frame: Frame<Code>): Apart<Code> {
     const roles = [...frame.players.keys()];
     return branches.reduce((start, { steps }) => {
-      const told = steps
-        .filter(isEventStep)
-        .flatMap((step) => [step.by, ...receiversOf(step, roles)]);
+      const told = new Set(
+        steps.filter(isEventStep).flatMap((step) => [step.by, ...receiversOf(step, roles)]),
+      );
       const untold = playing(
-        roles.filter((role) => !told.includes(role)),
+        roles.filter((role) => !told.has(role)),
         frame,
       );
       if (untold.length === 0 || !allSteps(steps).some(({ verb }) => verb === "abort"))

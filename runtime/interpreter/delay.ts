@@ -15,7 +15,7 @@ export function epochsOfDelay(
   valueOf: (amount: AnyAmount, turn: number) => number | undefined,
 ): number {
   const of = (part: Delay<AnyAmount>, at: number = turn): number => {
-    if (typeof part !== "object") return valueOf(part, at) || 0;
+    if (typeof part !== "object") return valueOf(part, at) ?? 0;
     if ("sum" in part) return part.sum.reduce<number>((all, each) => all + of(each), 0);
     if ("product" in part) return part.product.reduce<number>((all, each) => all * of(each), 1);
     if ("max" in part) return Math.max(...part.max.map((each) => of(each)));

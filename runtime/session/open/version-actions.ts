@@ -87,12 +87,13 @@ function given(code: CallableFunction, owner: unknown, part: string, params: unk
     Reflect.apply(
       code,
       owner,
-      values.map((value, index) => (index === at ? withParams(Object(value), params) : value)),
+      values.map((value, index) => (index === at ? withParams(value, params) : value)),
     );
 }
 
 /** It reads no field before the action does, because the runtime tracks those reads. */
-function withParams(context: object, params: unknown): object {
+function withParams(context: unknown, params: unknown): unknown {
+  if (typeof context !== "object" || context === null) return context;
   const changed = {};
   for (const key of Reflect.ownKeys(context))
     Object.defineProperty(changed, key, {
