@@ -40,10 +40,12 @@ export function scriptsIn(modules: readonly Exports[]): readonly Scripts[string]
 
 /** The scripts of the protocols that none of the others calls. */
 export function outermost(scripts: readonly Scripts[string][]): readonly Scripts[string][] {
-  const called = scripts
-    .flatMap(({ steps }) => allNodes(steps))
-    .flatMap((node) => (node.instruction === "RunSubProtocol" ? node.script.protocol : []));
-  return scripts.filter(({ protocol }) => !called.includes(protocol));
+  const called = new Set(
+    scripts
+      .flatMap(({ steps }) => allNodes(steps))
+      .flatMap((node) => (node.instruction === "RunSubProtocol" ? node.script.protocol : [])),
+  );
+  return scripts.filter(({ protocol }) => !called.has(protocol));
 }
 
 export function byRole(scripts: readonly Scripts[string][]): Scripts {

@@ -7,7 +7,8 @@ import { unchecked } from "../../runtime/simulator/edit.ts";
 import { secondsOf } from "../../dsl/duration.ts";
 
 /** The script without its author's functions: they would need parameters and inputs. */
-export function madeUp({ params: _, ...script }: Script): Script {
+export function madeUp(written: Script): Script {
+  const { params: _, ...script } = written;
   return { ...script, steps: changedBody(script.steps, (body) => body.map(emptied)) };
 }
 

@@ -119,10 +119,12 @@ const MOST_REPEATS = 20;
  * `atMost`, and could write for ever while no time passes.
  */
 export function bounded(script: Script): Script {
-  const labels = allNodes(script.steps).map(({ label }) => label);
-  const uncounted = (script.recursions ?? [])
-    .filter(({ begins, ends }) => [...begins, ...ends].some((step) => !labels.includes(step)))
-    .map(({ label }) => label);
+  const labels = new Set(allNodes(script.steps).map(({ label }) => label));
+  const uncounted = new Set(
+    (script.recursions ?? [])
+      .filter(({ begins, ends }) => [...begins, ...ends].some((step) => !labels.has(step)))
+      .map(({ label }) => label),
+  );
   let repeats = 0;
   const count = aside(() => {
     repeats += 1;
@@ -130,7 +132,7 @@ export function bounded(script: Script): Script {
   });
   return changed(script, (body) =>
     body.flatMap((node) =>
-      node.instruction === "Again" && uncounted.includes(node.label) ? [count, node] : [node],
+      node.instruction === "Again" && uncounted.has(node.label) ? [count, node] : [node],
     ),
   );
 }

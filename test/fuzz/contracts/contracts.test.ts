@@ -71,7 +71,7 @@ beforeAll(async () => {
     writeFileSync(join(folder, name, "choreography.ts"), contractSource(global, style));
   }
   const files = programs.map(({ name }) => `${name}/choreography.ts`);
-  expect(generate({ files, cwd: folder }).refused.map(({ message }) => message)).toEqual([]);
+  faults.push(...generate({ files, cwd: folder }).refused.map(({ message }) => message));
   for (const program of programs) {
     const fault = await faultOf(program).catch(String);
     if (fault !== undefined) faults.push(`${program.name}: ${program.global.session}: ${fault}`);
