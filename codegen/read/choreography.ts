@@ -7,12 +7,12 @@ import type { CallExpression, SourceFile } from "ts-morph";
 import type { SourceLocation } from "../../dsl/errors.ts";
 import type { ProtocolError } from "../../dsl/index.ts";
 import { callsAfter } from "./calls.ts";
-import { headDefaults, isEnd, readEnd, readHead } from "./head.ts";
+import { isEnd, readEnd, readHead } from "./head.ts";
 import { languageOf, opener } from "./modules.ts";
 import type { Language } from "./modules.ts";
 import { exportNameOf, placeOfNode, refuse } from "./source.ts";
 import type { PlacedChoreography, SourceCode } from "./source.ts";
-import { attempt, readSteps } from "./steps.ts";
+import { attempt, defaultsOf, readSteps } from "./steps.ts";
 
 /** A choreography as its source has it. */
 export interface SourceChoreography extends PlacedChoreography {
@@ -51,8 +51,8 @@ function readChoreography(
   const exportName = exportNameOfChain(opening, last);
   const before = refused.length;
   const places = new Map<object, SourceLocation>();
-  const defaults = headDefaults(opening, language);
-  const head = attempt(refused, () => readHead(opening, language, defaults));
+  const defaults = defaultsOf(opening, language);
+  const head = attempt(refused, () => readHead(opening, language));
   const reading = { language, defaults, refused, places, openings: new Set([opening]) };
   const steps = readSteps(calls.slice(0, -1), reading);
   const end = attempt(refused, () => readEnd(last));

@@ -17,11 +17,8 @@ export interface SourceHead {
   readonly params?: SourceCode;
 }
 
-export function readHead(
-  opening: CallExpression,
-  language: Language,
-  defaults: Defaults,
-): SourceHead {
+export function readHead(opening: CallExpression, language: Language): SourceHead {
+  const defaults = headDefaults(opening, language);
   const options = new Options(argument(opening, 1));
   return {
     global: {

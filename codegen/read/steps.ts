@@ -48,6 +48,15 @@ export function attempt<T>(refused: ProtocolError[], read: () => T): T | undefin
   }
 }
 
+/** What the steps take from the head. A head that cannot be read is refused once, and not again at each step. */
+export function defaultsOf(opening: CallExpression, language: Language): Defaults {
+  const head = opening.getArguments()[1];
+  const hasWithin =
+    Node.isObjectLiteralExpression(head) && head.getProperty("within") !== undefined;
+  const unread = { protocol: "", language, within: hasWithin ? 1 : undefined };
+  return attempt([], () => headDefaults(opening, language)) ?? unread;
+}
+
 /** The steps that can be read; what cannot is added to what the reading refuses. */
 export function readSteps(
   calls: readonly CallExpression[],
@@ -277,7 +286,7 @@ function readNested(options: Options, { openings }: Reading) {
     const own = { refused: [], places: new Map(), openings: new Set([...openings, opening]) };
     return readSteps(callsAfter(opening).slice(0, -1), {
       language,
-      defaults: headDefaults(opening, language),
+      defaults: defaultsOf(opening, language),
       ...own,
     });
   });

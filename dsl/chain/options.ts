@@ -25,7 +25,8 @@ type PayloadContext<
  * What the verbs that put an event on the ledger have in common. The state of the chain is handed on
  * as it is (`H`, `Rest`, `Facts`): the compiler works out a property where the author wrote one, and
  * a type argument in every pass over a call. `To` are those who wait, and `Beside` is what the
- * payload is told beside what is known.
+ * payload is told beside what is known. All options are optional here, so that the event is inferred even if one is
+ * misspelt; the step's label says which are missing.
  */
 export interface EventOptions<
   H extends HeadType,
@@ -38,7 +39,7 @@ export interface EventOptions<
   Beside,
 > {
   /** The role or family that sends the event. */
-  readonly by: By;
+  readonly by?: By;
   /** If `by` is a family: returns the device id of the one member that sends, computed from agreed values. */
   readonly only?: (context: NamingContext<H, Facts>) => string;
   /** The message type, declared with `event`. */
@@ -71,7 +72,7 @@ export interface BroadcastOptions<
   Pins,
 > {
   /** The role or family that sends the event. */
-  readonly by: By;
+  readonly by?: By;
   /** If `by` is a family: returns the device id of the one member that sends, computed from agreed values. */
   readonly only?: (context: NamingContext<H, Facts>) => string;
   /** The message type, declared with `event`. Omit it with `pins`. */
@@ -151,7 +152,7 @@ export interface CollectOptions<
   Count,
 > {
   /** The family whose members each send an event. */
-  readonly by: By;
+  readonly by?: By;
   /** The message type, declared with `event`. */
   readonly event?: E;
   /** Validates the payload of an event that is named after the step. Without `schema` or `event`, the message is empty. */
@@ -164,7 +165,7 @@ export interface CollectOptions<
    * The number of distinct authors to wait for: a number, `"all"`, the name of a numeric parameter, or a function of
    * the parameters.
    */
-  readonly atLeast: Count;
+  readonly atLeast?: Count;
   /**
    * `"absent"` continues at the deadline instead of aborting, with the contributions that arrived. The step needs `?`
    * in the session type.

@@ -303,7 +303,7 @@ export interface OnlyCheck<_Sentence extends string, S extends AnySite, P extend
 }
 
 type CheckAt<S extends AnySite, P extends AnyPasser> = Accept<
-  At<P["declared"], S["step"]["label"]> extends infer E extends AnyEvent ? PayloadOf<E> : never,
+  DeclaredAt<P["declared"], S["step"]> extends infer E extends AnyEvent ? PayloadOf<E> : never,
   ContextAt<S, P>
 >;
 

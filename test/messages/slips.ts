@@ -59,7 +59,28 @@ const branches = `{
 /** One member of a family. */
 const chosen = ["({ session }) => session", "5"] as const;
 
+/** A step of a contract for each sending verb, with what the verb needs beside its schema. */
+const open = Object.entries({
+  broadcast: 'by: "chair"',
+  send: 'by: "chair", to: "clerk"',
+  collect: 'by: "voter", atLeast: 2',
+  distribute: 'by: "voter", to: "chair", atLeast: 2',
+}).map(([verb, rest]): Sample => ({
+  session: rest.includes("atLeast") ? "Ask*" : "Ask",
+  verb,
+  label: "Ask",
+  options: { within: [`5, ${rest}`], schema: ["Asked.schema", "5", "Asked.schema, event: Asked"] },
+  optional: ["within", "schema"],
+}));
+
 const samples: readonly Sample[] = [
+  ...open,
+  {
+    session: "Plan",
+    verb: "local",
+    label: "Plan",
+    options: { at: ['"chair"'], result: ["type<number>()", "5"] },
+  },
   {
     session: "Plan",
     verb: "local",
@@ -81,7 +102,13 @@ const samples: readonly Sample[] = [
     options: { event: ['Asked, by: "voter", to: "chair", payload: ask, within: 5'], only: chosen },
     optional: ["only"],
   },
-  { session: "Ask", verb: "broadcast", label: "Ask", options: sent, optional: ["once", "accept"] },
+  {
+    session: "Ask",
+    verb: "broadcast",
+    label: "Ask",
+    options: sent,
+    optional: ["once", "accept", "payload"],
+  },
   {
     session: "Vote* . Pin",
     verb: "broadcast",
@@ -98,21 +125,21 @@ const samples: readonly Sample[] = [
     verb: "broadcast",
     label: "Ask",
     options: { ...sent, ...late },
-    optional: ["once", "accept"],
+    optional: ["once", "accept", "payload"],
   },
   {
     session: "Ask?",
     verb: "send",
     label: "Ask",
     options: { ...sent, ...late, to: ['"clerk"', '"chair"', '"guest"'], sealed: ["true", "false"] },
-    optional: ["once", "accept", "sealed"],
+    optional: ["once", "accept", "payload", "sealed"],
   },
   {
     session: "Ask*?",
     verb: "collect",
     label: "Ask",
     options: { ...family, ...late, atLeast: ['"all"', '"most"', "true"] },
-    optional: ["once", "accept"],
+    optional: ["once", "accept", "payload"],
   },
   {
     session: "Ask*?",
@@ -125,7 +152,7 @@ const samples: readonly Sample[] = [
       atLeast: ['"all"', '"most"'],
       sealed: ["true", "false"],
     },
-    optional: ["once", "accept", "sealed"],
+    optional: ["once", "accept", "payload", "sealed"],
   },
   {
     session: "Vote* . Count",
@@ -181,6 +208,7 @@ const samples: readonly Sample[] = [
       decide: ['() => "Yes"', '() => "Maybe"'],
       branches: [branches],
     },
+    optional: ["decide"],
   },
   {
     session: "rec Loop { Ask . { Yes . Loop | No } }",
