@@ -55,20 +55,6 @@ interface Marks {
   readonly threshold: ByGroup;
 }
 
-/** The event of a step that has a `schema`, or an empty message: it is named after the step. */
-export interface StepEvent<Name extends string, Payload, Input> extends EventType<
-  Name,
-  Payload,
-  Input
-> {
-  readonly "~step"?: true;
-}
-
-/** Type level: the event of a step that has neither `event` nor `schema`. */
-export interface EmptyMessage {
-  readonly "~empty"?: true;
-}
-
 /** Any event type. */
 export type AnyEvent = EventType<string, unknown>;
 

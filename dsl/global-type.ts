@@ -81,20 +81,23 @@ interface Writers<Ones, Families> {
   readonly pins: Ones;
 }
 
-/** The needs that each option of a step meets. Every step has `by`, so that stands for the head's `Defaults` too. */
+/**
+ * The needs that each option of a step meets. Every step has `by`, so that stands for the head's `Defaults` too.
+ * The need `"payload"` is that of a written payload, for its type.
+ */
 interface Supplied<Defaults> {
   readonly by: "by" | Defaults;
   readonly to: "to";
   readonly atLeast: "atLeast";
   readonly within: "within";
   readonly onTimeout: "onTimeout";
-  readonly event: never;
-  readonly schema: never;
+  readonly event: "payload";
+  readonly schema: "payload";
   readonly payload: never;
   readonly accept: never;
   readonly only: never;
   readonly once: never;
-  readonly pins: never;
+  readonly pins: "payload";
   readonly sealed: never;
 }
 

@@ -7,13 +7,14 @@ import { capitalized, ownModule, printImport, printNames, relocate } from "./imp
 import { fitsLine, indented } from "./layout.ts";
 import { scriptBinding, scriptFile } from "../script-names.ts";
 import { generatedMark } from "./script.ts";
-import { uncountedLoops } from "./uncounted.ts";
+import { isContract, uncountedLoops } from "./uncounted.ts";
 
 export function printProtocol(choreography: SourceChoreography): string {
   const { file, global, exportName, languageModule, params } = choreography;
   const names = Object.keys(global.roles);
   // Roles begin with a small letter.
   const type = capitalized(`${exportName}Choreography`);
+  const source = isContract(global) ? `${type}Named` : `typeof ${type}`;
   const scriptOf = (role: string) =>
     `./${scriptFile(global.name, role, names)}${moduleExtension(file)}`;
   const bound = (role: string): string =>
@@ -32,8 +33,9 @@ export function printProtocol(choreography: SourceChoreography): string {
     printImport(["ProtocolOf"], JSON.stringify(relocate(languageModule)), true),
     printImport([`${exportName} as ${type}`], JSON.stringify(ownModule(file)), true),
     "",
+    ...(isContract(global) ? printNamedType(type) : []),
     `/** What an application starts, and is invited to: ${global.name}. */`,
-    `export const ${exportName}: ProtocolOf<${[`typeof ${type}`, ...uncountedLoops(global)].join(", ")}> = {`,
+    `export const ${exportName}: ProtocolOf<${[source, ...uncountedLoops(global)].join(", ")}> = {`,
     `  name: "${global.name}",`,
     `  digest: ${bound(names[0] ?? "")}.digest,`,
     ...printRoles(global.roles),
@@ -45,6 +47,16 @@ export function printProtocol(choreography: SourceChoreography): string {
     "};",
     "",
   ].join("\n");
+}
+
+function printNamedType(type: string): readonly string[] {
+  return [
+    `type ${type}Type = typeof ${type};`,
+    "",
+    "/** As an interface, which the compiler does not walk again for each action. @public */",
+    `export interface ${type}Named extends ${type}Type {}`,
+    "",
+  ];
 }
 
 /** What the schema of the parameters is made of. */

@@ -10,12 +10,19 @@ import { recursionsOf } from "../../dsl/projection/turns.ts";
 
 /** The second type argument of `ProtocolOf`, if it needs one. */
 export function uncountedLoops(global: GlobalType<unknown>): readonly string[] {
-  const all = [global, ...calleesIn(global.steps).map((callee) => ({ ...global, ...callee }))];
-  const isContract = all.some(({ steps }) =>
+  const loops = new Set(isContract(global) ? withCallees(global).flatMap(uncountedIn) : []);
+  return loops.size === 0 ? [] : [[...loops].map((loop) => JSON.stringify(loop)).join(" | ")];
+}
+
+/** Whether a role passes an action to `global`, or to a choreography that it calls. */
+export function isContract(global: GlobalType<unknown>): boolean {
+  return withCallees(global).some(({ steps }) =>
     allSteps(steps).some((step) => Object.values(step).some(isPassed)),
   );
-  const loops = new Set(isContract ? all.flatMap(uncountedIn) : []);
-  return loops.size === 0 ? [] : [[...loops].map((loop) => JSON.stringify(loop)).join(" | ")];
+}
+
+function withCallees(global: GlobalType<unknown>): readonly GlobalType<unknown>[] {
+  return [global, ...calleesIn(global.steps).map((callee) => ({ ...global, ...callee }))];
 }
 
 function uncountedIn(global: GlobalType<unknown>): readonly string[] {

@@ -1,12 +1,6 @@
 /** The chain at run time: plain data that grows by a step a call, checked when it ends. */
 import { checkGlobal } from "../check/check.ts";
-import {
-  eventWithSchema,
-  lacking,
-  payloadWithoutSchema,
-  pinWithEvent,
-  sharedWithout,
-} from "../check/needed.ts";
+import { eventWithSchema, lacking, pinWithEvent, sharedWithout } from "../check/needed.ts";
 import { passedAction, standardAbort } from "../contract.ts";
 import { ProtocolError } from "../errors.ts";
 import type { Branch, Callee, GlobalStep, GlobalType } from "../global.ts";
@@ -134,9 +128,10 @@ function completed(verb: string, label: string, given: StepOptions, within: unkn
   return { event: { name: label }, payload: isEmpty ? () => ({}) : passedAction, ...timed };
 }
 
-/** What is wrong with a step that leaves out a function that no role can pass. */
+/** What is wrong with a step that leaves out a function that no role can pass, or a type that its function needs. */
 function codeFault(verb: string, options: StepOptions) {
   const has = (name: string): boolean => name in options;
+  if (has("payload") && !has("event") && !has("schema")) return lacking(verb);
   if (verb === "local" && !has("action")) {
     if (options["at"] === everyone) return sharedWithout("action");
     return has("result") ? undefined : lacking(verb);
@@ -214,11 +209,7 @@ export function optionFault(
   }
   const names = Object.entries(optionNames).find(([name]) => name === verb)?.[1] ?? [];
   const option = given.find((name) => !names.includes(name));
-  if (option === undefined) {
-    const isTyped =
-      !given.includes("payload") || given.includes("event") || given.includes("schema");
-    return isTyped ? undefined : { ...payloadWithoutSchema, option: "payload" };
-  }
+  if (option === undefined) return undefined;
   const what = `'${option}' is not an option of ${verb}`;
   return { what, todo: `Use ${names.join(", ")}`, option };
 }

@@ -6,7 +6,7 @@
  * end (`Open`): locks that are held, and choices that need what follows them.
  */
 import type { Addressee, Collected, View } from "../action.ts";
-import type { EventType, PayloadOf } from "../event.ts";
+import type { EventType, PayloadOf, PayloadSchema } from "../event.ts";
 import type {
   AbortStep,
   AgainStep,
@@ -105,13 +105,13 @@ export interface Chain<
     const By extends H["writers"][Given] & Rest["by"],
     const Given extends EventOption | "only" | "pins",
     const Pins extends string,
-    S = unknown,
+    S extends PayloadSchema<unknown> = PayloadSchema<unknown>,
     E extends EventType<Rest["event"], unknown> = string extends Pins
-      ? SchemaEvent<Rest, S>
+      ? SchemaEvent<Rest, S, Given>
       : PinnedEvent<Rest["event"], Facts, Pins>,
     const L = Rest["label"],
   >(
-    label: Rest["needs"] extends H["supplies"][Given]
+    label: Rest["needs"] | (Given & "payload") extends H["supplies"][Given]
       ? Rest["told"] | (L & null)
       : Lacking<"broadcast">,
     options: WithOptions<Given> & BroadcastOptions<H, Rest, Facts, By, E, S, Pins> & H["span"],
@@ -139,11 +139,11 @@ export interface Chain<
     const By extends H["writers"][Given] & Rest["by"],
     const To extends H["roles"] | AnyLabel,
     const Given extends EventOption | "to" | "sealed" | "only",
-    S = unknown,
-    E extends EventType<Rest["event"], unknown> = SchemaEvent<Rest, S>,
+    S extends PayloadSchema<unknown> = PayloadSchema<unknown>,
+    E extends EventType<Rest["event"], unknown> = SchemaEvent<Rest, S, Given>,
     const L = Rest["label"],
   >(
-    label: Rest["needs"] | "to" extends H["supplies"][Given]
+    label: Rest["needs"] | "to" | (Given & "payload") extends H["supplies"][Given]
       ? Rest["sent"] | (L & null)
       : Lacking<"send">,
     options: WithOptions<Given> &
@@ -183,11 +183,11 @@ export interface Chain<
     const By extends H["families"] & Rest["by"],
     const Count extends "all" | H["amount"],
     const Given extends EventOption | "atLeast",
-    S = unknown,
-    E extends EventType<Rest["event"], unknown> = SchemaEvent<Rest, S>,
+    S extends PayloadSchema<unknown> = PayloadSchema<unknown>,
+    E extends EventType<Rest["event"], unknown> = SchemaEvent<Rest, S, Given>,
     const L = Rest["label"],
   >(
-    label: Rest["counted"] extends H["supplies"][Given]
+    label: Rest["counted"] | (Given & "payload") extends H["supplies"][Given]
       ? Rest["star"] | (L & null)
       : Lacking<"collect">,
     options: WithOptions<Given> & CollectOptions<H, Rest, Facts, By, E, S, Count> & H["span"],
@@ -215,11 +215,11 @@ export interface Chain<
     const To extends H["roles"] & Rest["to"],
     const Count extends "all" | H["amount"],
     const Given extends EventOption | "to" | "atLeast" | "sealed",
-    S = unknown,
-    E extends EventType<Rest["event"], unknown> = SchemaEvent<Rest, S>,
+    S extends PayloadSchema<unknown> = PayloadSchema<unknown>,
+    E extends EventType<Rest["event"], unknown> = SchemaEvent<Rest, S, Given>,
     const L = Rest["label"],
   >(
-    label: Rest["counted"] | "to" extends H["supplies"][Given]
+    label: Rest["counted"] | "to" | (Given & "payload") extends H["supplies"][Given]
       ? Rest["dealt"] | (L & null)
       : Lacking<"distribute">,
     options: WithOptions<Given> &

@@ -1,14 +1,6 @@
 /** What a step makes known, to whom, and how far the devices agree on it. */
 import type { Agreed, Collected, View } from "../action.ts";
-import type {
-  AnyEvent,
-  EmptyMessage,
-  EventType,
-  NoPayload,
-  PayloadOf,
-  PayloadSchema,
-  StepEvent,
-} from "../event.ts";
+import type { AnyEvent, EventType, NoPayload, PayloadOf, PayloadSchema } from "../event.ts";
 import type { AnyFacts, DeclaredAround, HeadType, OfPin } from "../global-type.ts";
 import type { Everyone } from "../role.ts";
 import type { Ended, SessionRest } from "../session/expect-type.ts";
@@ -38,11 +30,18 @@ export type EventFact<To extends string, L extends string, E extends AnyEvent, A
 export interface PinnedEvent<Name extends string, Facts extends AnyFacts, Of>
   extends EventType<Name, PinnedValue<Facts[Everyone], Of>>, OfPin<Of> {}
 
-/** The event of a step that declares none, with the schema `S`. */
-export type SchemaEvent<Rest extends SessionRest, S> =
-  S extends PayloadSchema<infer Payload, infer Input>
-    ? StepEvent<Rest["event"] & Rest["label"], Payload, Input>
-    : EventType<Rest["event"] & Rest["label"], NoPayload> & EmptyMessage;
+/** The event of a step that declares none, with the schema `S`. After a misspelt option, `Given` has them all. */
+export type SchemaEvent<
+  Rest extends SessionRest,
+  S extends PayloadSchema<unknown>,
+  Given,
+> = "schema" extends Given
+  ? EventType<
+      "event" extends Given ? Rest["event"] : Rest["event"] & Rest["label"],
+      NonNullable<S["~standard"]["types"]>["output"],
+      NonNullable<S["~standard"]["types"]>["input"]
+    >
+  : EventType<Rest["event"] & Rest["label"], NoPayload, unknown>;
 
 type PinnedValue<Shared, Of> = Of extends keyof Shared
   ? Shared[Of] extends Collected<infer Payload>

@@ -1,7 +1,6 @@
 /** The options of the verbs. */
 import type { Accept, Awaitable, Collected, View, ViewMark } from "../action.ts";
-import type { EventWithSchema, PayloadWithoutSchema } from "../check/needed.ts";
-import type { AnyEvent, EmptyMessage, InputOf, PayloadOf, PayloadSchema } from "../event.ts";
+import type { AnyEvent, InputOf, PayloadOf } from "../event.ts";
 import type { AnyFacts, HeadType, OfPin, TypeWitness } from "../global-type.ts";
 import type { Everyone } from "../role.ts";
 import type { SessionRest } from "../session/expect-type.ts";
@@ -25,8 +24,7 @@ type PayloadContext<
  * What the verbs that put an event on the ledger have in common. The state of the chain is handed on
  * as it is (`H`, `Rest`, `Facts`): the compiler works out a property where the author wrote one, and
  * a type argument in every pass over a call. `To` are those who wait, and `Beside` is what the
- * payload is told beside what is known. All options are optional here, so that the event is inferred even if one is
- * misspelt; the step's label says which are missing.
+ * payload is told beside what is known.
  */
 export interface EventOptions<
   H extends HeadType,
@@ -39,13 +37,13 @@ export interface EventOptions<
   Beside,
 > {
   /** The role or family that sends the event. */
-  readonly by?: By;
+  readonly by: By;
   /** If `by` is a family: returns the device id of the one member that sends, computed from agreed values. */
   readonly only?: (context: NamingContext<H, Facts>) => string;
   /** The message type, declared with `event`. */
   readonly event?: E;
   /** Validates the payload of an event that is named after the step. Without `schema` or `event`, the message is empty. */
-  readonly schema?: SchemaOf<E, S>;
+  readonly schema?: S;
   /** Computes the payload on the sender, from the values that its role knows. Omit it to pass it in `actions`. */
   readonly payload?: (context: PayloadContext<H, Facts, By, Beside>) => AnswerOf<E>;
   /** After a restart, the journalled answer is used and the function is not called again. */
@@ -72,13 +70,13 @@ export interface BroadcastOptions<
   Pins,
 > {
   /** The role or family that sends the event. */
-  readonly by?: By;
+  readonly by: By;
   /** If `by` is a family: returns the device id of the one member that sends, computed from agreed values. */
   readonly only?: (context: NamingContext<H, Facts>) => string;
   /** The message type, declared with `event`. Omit it with `pins`. */
   readonly event?: E;
   /** Validates the payload of an event that is named after the step. Without `schema` or `event`, the message is empty. */
-  readonly schema?: SchemaOf<E, S>;
+  readonly schema?: S;
   /** Computes the payload on the sender, from the values that its role knows. Omit it with `pins`, or to pass it in `actions`. */
   readonly payload?: (context: OwnContext<H, Facts, By>) => AnswerOf<E>;
   /** After a restart, the journalled answer is used and the function is not called again. */
@@ -99,13 +97,6 @@ export interface BroadcastOptions<
    */
   readonly accept?: Accept<PayloadOf<E>, OwnContext<H, Facts, Everyone>>;
 }
-
-/** `S`, where it is a schema and the step's only one. */
-type SchemaOf<E, S> = "~step" extends keyof E
-  ? S
-  : "~empty" extends keyof E
-    ? PayloadSchema<unknown>
-    : EventWithSchema;
 
 /** What everyone computes from, who writes a step. */
 type NamingContext<H extends HeadType, Facts extends AnyFacts> = H["common"] &
@@ -152,11 +143,11 @@ export interface CollectOptions<
   Count,
 > {
   /** The family whose members each send an event. */
-  readonly by?: By;
+  readonly by: By;
   /** The message type, declared with `event`. */
   readonly event?: E;
   /** Validates the payload of an event that is named after the step. Without `schema` or `event`, the message is empty. */
-  readonly schema?: SchemaOf<E, S>;
+  readonly schema?: S;
   /** Computes the payload on each member, from the values that the family knows. Omit it to pass it in `actions`. */
   readonly payload?: (context: OwnContext<H, Facts, By>) => AnswerOf<E>;
   /** After a restart, the journalled answer is used and the function is not called again. */
@@ -165,7 +156,7 @@ export interface CollectOptions<
    * The number of distinct authors to wait for: a number, `"all"`, the name of a numeric parameter, or a function of
    * the parameters.
    */
-  readonly atLeast?: Count;
+  readonly atLeast: Count;
   /**
    * `"absent"` continues at the deadline instead of aborting, with the contributions that arrived. The step needs `?`
    * in the session type.
@@ -208,7 +199,9 @@ export type EventOption =
  * a name that is no option is refused, even where it is spread in from another object. Each has a value,
  * though it could be left out: the compiler then looks into it, and tells the very place of a mistake.
  */
-export type WithOptions<Given extends string> = { readonly [Name in Given]: {} };
+export type WithOptions<Given extends string> = {
+  readonly [Name in Given]: {};
+};
 
 /** The same of a verb with few options, each of which is judged by itself: `Known` are those it knows. */
 export type OptionsOf<Verb extends string, Known extends string, Given extends string> = {
@@ -326,4 +319,4 @@ export interface AbortOptions<By> {
 /** Where a role decides. */
 export type Decider<Ones extends string> = Ones | Everyone;
 
-type AnswerOf<E> = E extends EmptyMessage ? PayloadWithoutSchema : Awaitable<InputOf<E>>;
+type AnswerOf<E> = E extends unknown ? Awaitable<InputOf<E>> : never;

@@ -1,6 +1,7 @@
 /** The options that each verb needs, and the sentence that says so where one is missing. */
 
-const ofEvent = "within here or in the head, and onTimeout to a step with '?'";
+const ofEvent =
+  "within here or in the head, a schema or event for a payload, and onTimeout to a step with '?'";
 
 /** As the sentence names them. A step that the session marks with '?' says so itself, too. */
 const needed = {
@@ -51,17 +52,10 @@ export const pinWithEvent = Object.freeze({
   todo: "Leave event and payload out",
 });
 
-const besideSchema = "a step with an event or with pins has its schema already";
-
 /** What is wrong where a step declares its message twice, and what to do. */
-export const eventWithSchema = Object.freeze({ what: besideSchema, todo: "Leave schema out" });
-
-const noSchema = "a payload needs a type that its receivers can check";
-
-/** What is wrong where a step has a payload and no type of it, and what to do. */
-export const payloadWithoutSchema = Object.freeze({
-  what: noSchema,
-  todo: "Give the step a schema or an event",
+export const eventWithSchema = Object.freeze({
+  what: "a step with an event or with pins has its schema already",
+  todo: "Leave schema out",
 });
 
 const shared = "what everyone computes stays in the choreography, so that all run the same code";
@@ -74,6 +68,7 @@ export function sharedWithout(option: "action" | "decide") {
 /** The first option that `verb` needs and that is not among `given`. */
 export function missingOption(verb: string, given: readonly string[]): string | undefined {
   const has = (name: string): boolean => given.includes(name);
+  if (has("payload") && !has("event") && !has("schema")) return "schema";
   return entryOf(required, verb)?.find(
     (name) => !has(name) && !(name === "action" && has("result")),
   );
@@ -85,9 +80,5 @@ function entryOf<T>(table: Readonly<Record<string, T>>, verb: string): T | undef
 
 /** Type level: the same, as one sentence. */
 export type Lacking<Verb extends keyof Needed> = `${typeof what}: give ${Verb} ${Needed[Verb]}`;
-
-export type EventWithSchema = `${typeof besideSchema}: leave schema out`;
-
-export type PayloadWithoutSchema = `${typeof noSchema}: give the step a schema or an event`;
 
 export type SharedWithout<Option extends string> = `${typeof shared}: give this step its ${Option}`;

@@ -9,6 +9,7 @@ import type { AnyEvent, InputOf, PayloadOf } from "../event.ts";
 import type {
   ChoreographyType,
   HeadType,
+  Known,
   Nil,
   Snoc,
   StepAfter,
@@ -98,17 +99,19 @@ type PassingIn<G> =
 /** What a call keeps of its callee: nothing, unless a role passes actions to it. */
 export type IfContract<G> = [PassingIn<G>] extends [never] ? unknown : G;
 
-/** A chain as its steps see it: the facts at its end, and the innermost loop around it with what that gives. */
-interface Scope<Facts, Turn, Loop, Declared> {
-  readonly facts: Facts;
+/** A chain as its steps see it: its key in `"~facts"`, and the innermost loop around it with what the loops give. */
+interface Scope<Part, Turn, Loop> {
+  readonly part: Part;
   readonly turn: Turn;
   readonly loop: Loop;
-  readonly declared: Declared;
 }
 
-type AnyScope = Scope<unknown, unknown, unknown, unknown>;
+type AnyScope = Scope<unknown, unknown, unknown>;
 
-/** One place at which a step is written; `Before` are the labels of the steps that precede it. */
+/**
+ * One place at which a step is written; `Before` are the labels of the steps that precede it. It holds no facts: the
+ * compiler would walk them all each time that it tests a site.
+ */
 interface Site<Step, Beside, In, Before> {
   readonly step: Step;
   readonly beside: Beside;
@@ -128,108 +131,132 @@ type Reversed<Steps, Out> = Steps extends AnySteps
   ? Reversed<Steps["init"], StepAfter<Out, Steps["last"], Steps["beside"]>>
   : Out;
 
-type SitesIn<Steps, In extends AnyScope, Before> = Walk<Reversed<Steps, Nil>, In, Before, never>;
+type SitesIn<Steps, In extends AnyScope, Before, Turns> = Walk<
+  Reversed<Steps, Nil>,
+  In,
+  Before,
+  Turns,
+  never
+>;
 
-/** `List` has the first step last. */
-type Walk<List, In extends AnyScope, Before, Found> = List extends AnySteps
+/** `List` has the first step last. `Turns` has what each loop gives its actions. */
+type Walk<List, In extends AnyScope, Before, Turns, Found> = List extends AnySteps
   ? List["last"] extends { readonly composite: true }
-    ? Past<List, In, Before, Found, SitesInside<List["last"], List["beside"], In, Before>>
+    ? Past<
+        List["init"],
+        In,
+        Before,
+        Turns,
+        Found,
+        SitesInside<List["last"], List["beside"], In, Before, Turns>
+      >
     : Walk<
         List["init"],
         In,
-        Before | List["last"]["label" & keyof List["last"]],
+        Before | At<List["last"], "label">,
+        Turns,
         Found | Site<List["last"], List["beside"], In, Before>
       >
   : Found;
 
-type Past<List extends AnySteps, In extends AnyScope, Before, Found, Inner> = Walk<
-  List["init"],
+type Past<List, In extends AnyScope, Before, Turns, Found, Inner> = Walk<
+  List,
   In,
-  Before | (Inner extends AnySite ? Inner["step"]["label"] : never),
+  Before | LabelAt<Inner>,
+  Turns,
   Found | Inner
 >;
 
-type SitesInside<Step, Beside, In extends AnyScope, Before> = Step extends {
+type LabelAt<S> = S extends AnySite ? S["step"]["label"] : never;
+
+type SitesInside<Step, Beside, In extends AnyScope, Before, Turns> = Step extends {
   readonly branches: infer Parts;
   readonly label: infer L extends string;
 }
-  ? Site<Step, Beside, In, Before> | SitesInParts<Parts, L, In, Before>
+  ? Site<Step, Beside, In, Before> | SitesInParts<Parts, L, In, Before, Turns>
   : Step extends { readonly blocks: infer Parts; readonly label: infer L extends string }
-    ? SitesInParts<Parts, L, In, Before>
+    ? SitesInParts<Parts, L, In, Before, Turns>
     : Step extends { readonly steps: infer Body; readonly label: infer L }
-      ? SitesIn<
-          Body,
-          Scope<Under<In, "~facts", L>, In["turn"] & Under<In, "~turns", L>, L, In["declared"]>,
-          Before
-        >
+      ? SitesIn<Body, Scope<L, In["turn"] & At<Turns, L>, L>, Before, Turns>
       : never;
 
-type SitesInParts<Parts, Step extends string, In extends AnyScope, Before> =
+type SitesInParts<Parts, Step extends string, In extends AnyScope, Before, Turns> =
   Parts extends Snoc<infer Init, StepsPart<infer L, infer Steps>>
     ?
-        | SitesIn<
-            Steps,
-            Scope<Under<In, "~facts", `${Step}: ${L}`>, In["turn"], In["loop"], In["declared"]>,
-            Before
-          >
-        | SitesInParts<Init, Step, In, Before>
+        | SitesIn<Steps, Scope<`${Step}: ${L}`, In["turn"], In["loop"]>, Before, Turns>
+        | SitesInParts<Init, Step, In, Before, Turns>
     : never;
-
-/** What the choreography has declared of one of its parts. */
-type Under<In extends AnyScope, Table, Part> = At<At<In["declared"], Table>, Part>;
 
 type At<T, Key> = T[Key & keyof T];
 
-/** What is the same for all entries of one role. */
-interface Passer<H extends HeadType, Declared, Role extends string, Uncounted> {
-  readonly name: H["name"];
-  readonly own: H["own"];
-  readonly declared: Declared;
+/**
+ * What is the same for all entries of one role. The compiler walks these arguments again for each action, so the
+ * generator passes an interface for `G`, which it does not look into.
+ */
+interface Passer<G, Role extends string, Uncounted> {
+  readonly name: At<Of<G, "head">, "name"> & string;
+  readonly own: At<Of<G, "head">, "own">;
+  /** The facts at the end of each chain. */
+  readonly parts: Known<"", Of<G, "facts">> &
+    ("~facts" extends keyof Of<G, "declared"> ? At<Of<G, "declared">, "~facts"> : unknown);
+  readonly declared: Of<G, "declared">;
   readonly role: Role;
   readonly uncounted: Uncounted;
 }
 
-type AnyPasser = Passer<HeadType, unknown, string, unknown>;
+type Of<G, Key> = At<NonNullable<At<G, "~type">>, Key>;
+
+interface AnyPasser {
+  readonly name: string;
+  readonly own: unknown;
+  readonly parts: unknown;
+  readonly declared: unknown;
+  readonly role: string;
+  readonly uncounted: unknown;
+}
 
 /** The actions of one role of `G`. */
-type ActionsFor<G, Role extends string, Uncounted> =
-  G extends ChoreographyType<infer H, infer Facts, infer Steps, infer Declared, string>
-    ? Entries<
-        SitesIn<Steps, Scope<Facts, unknown, never, Declared>, never>,
-        Passer<H, Declared, Role, Uncounted>
-      >
-    : never;
+type ActionsFor<G, Role extends string, Uncounted> = G extends unknown
+  ? Entries<
+      SitesIn<Of<G, "steps">, Scope<"", unknown, never>, never, At<Of<G, "declared">, "~turns">>,
+      Passer<G, Role, Uncounted>
+    >
+  : never;
+
+/** Where a label is in several branches, it has the union of its sites. */
+type ByLabel<Sites> = { readonly [S in Sites as LabelAt<S>]: S extends AnySite ? S : never };
+
+type Entries<Sites, P extends AnyPasser> = EntriesOf<
+  ByLabel<Sites>,
+  LabelAt<Sites>,
+  LabelIfPassed<Sites, P["role"]>,
+  P
+>;
 
 /**
- * Where a label is in several branches, `S` is the union of its sites. Other roles' steps are listed too, because the
- * compiler does not look for excess properties in what a function returns. The condition keeps this alias's name out
- * of messages.
+ * Other roles' steps are listed too, because the compiler does not look for excess properties in what a function
+ * returns. The condition keeps this alias's name out of messages.
  */
-type Entries<Sites, P extends AnyPasser> = P extends unknown
+type EntriesOf<
+  Sites extends { readonly [label: string]: AnySite },
+  All extends string,
+  Passed extends string,
+  P extends AnyPasser,
+> = P["role"] extends string
   ? OneActionPerStep<
       `${P["role"]} passes one action for each of its steps that has no payload, action or decide in the contract, under the label of that step, and passes no action for any other step`,
-      {
-        readonly [
-          S in Sites as S extends AnySite ? LabelIfPassed<S, P["role"]> : never
-        ]: PassedEntry<S & AnySite, P>;
-      },
-      {
-        readonly [S in Sites as S extends AnySite ? S["step"]["label"] : never]?: OtherEntry<
-          S & AnySite,
-          P
-        >;
+      { readonly [L in Passed]: PassedEntry<Sites[L], P> } & {
+        readonly [L in Exclude<All, Passed>]?: OtherEntry<Sites[L], P>;
       }
     >
   : never;
 
-/** The compiler prints the sentence in place of the entries. */
-export type OneActionPerStep<_Sentence extends string, Needed, Others> = {
-  readonly [L in keyof (Needed & Others)]: L extends keyof Needed
-    ? Needed[L]
-    : Others[L & keyof Others];
-};
+/** `T`. The compiler prints the sentence in its place. */
+export type OneActionPerStep<_Sentence extends string, T> = { readonly [L in keyof T]: T[L] };
 
-type LabelIfPassed<S extends AnySite, Role> = S["step"]["verb"] extends "call"
+type LabelIfPassed<S, Role> = S extends AnySite ? LabelIfOpen<S, Role> : never;
+
+type LabelIfOpen<S extends AnySite, Role> = S["step"]["verb"] extends "call"
   ? Role extends PassingInside<S["step"], S["beside"]>
     ? S["step"]["label"]
     : never
@@ -303,7 +330,7 @@ export interface OnlyCheck<_Sentence extends string, S extends AnySite, P extend
 }
 
 type CheckAt<S extends AnySite, P extends AnyPasser> = Accept<
-  DeclaredAt<P["declared"], S["step"]> extends infer E extends AnyEvent ? PayloadOf<E> : never,
+  At<P["declared"], S["step"]["label"]> extends infer E extends AnyEvent ? PayloadOf<E> : never,
   ContextAt<S, P>
 >;
 
@@ -335,22 +362,29 @@ type PlayedBy<Step, Role> = Step extends { readonly roles: infer Players }
 
 type ContextAt<S extends AnySite, P extends AnyPasser> = KnownAtStep<
   `${P["role"]} does not know this value at '${S["step"]["label"]}': an action reads only the earlier steps that its role sent, received or computed, and turn and last if it sees every iteration`,
-  P["own"] & TurnAt<S["scope"], P> & FactsAt<S, P["role"]>
+  P["own"] & TurnAt<S["scope"], P> & FactsAt<S, P>
 >;
 
 /** `T`. The compiler prints the sentence in its place. */
 export type KnownAtStep<_Sentence extends string, T> = { readonly [K in keyof T]: T[K] };
 
-type FactsAt<S, Role> = S extends AnySite
-  ? Earlier<S["scope"]["facts"][Role & keyof S["scope"]["facts"]], S["before"]>
+type FactsAt<S, P extends AnyPasser> = S extends AnySite
+  ? KnownBefore<S["scope"]["part"], P, S["before"] & keyof KnownIn<S["scope"]["part"], P>>
   : never;
+
+/** As `Pick`, without the facts themselves as an argument. */
+type KnownBefore<Part, P extends AnyPasser, Labels extends keyof KnownIn<Part, P>> = {
+  readonly [L in Labels]: KnownIn<Part, P>[L];
+};
+
+type KnownIn<Part, P extends AnyPasser> = At<At<P["parts"], Part>, P["role"]>;
 
 type Earlier<Known, Before> = Pick<Known, Before & keyof Known>;
 
 type TurnAt<In extends AnyScope, P extends AnyPasser> = [In["loop"]] extends [never]
   ? unknown
   : [`${P["name"]} ${P["role"]} ${In["loop"] & string}` & P["uncounted"]] extends [never]
-    ? ToldOf<In["turn"], keyof Under<In, "~inner", P["role"]>>
+    ? ToldOf<In["turn"], keyof At<At<P["declared"], "~inner">, P["role"]>>
     : unknown;
 
 /** Of the previous iteration, a role has only the values that it was told. */
@@ -362,13 +396,13 @@ type AddressedIn<Step> = Step extends { readonly each: true } | { readonly verb:
   ? Addressee
   : unknown;
 
-type DeclaredAt<Declared, Step extends AnyStep> = Declared[Step["label"] & keyof Declared];
-
-type AnswerAt<Step extends AnyStep, Declared> = Step extends { readonly branches: infer Parts }
+type AnswerAt<Step extends AnyStep, Declared> = Step extends {
+  readonly branches: infer Parts;
+}
   ? FirstLabels<Parts>
   : Step["verb"] extends "local"
-    ? DeclaredAt<Declared, Step>
-    : InputOf<DeclaredAt<Declared, Step>>;
+    ? At<Declared, Step["label"]>
+    : InputOf<At<Declared, Step["label"]>>;
 
 type FirstLabels<Parts> =
   Parts extends Snoc<infer Init, { readonly label: infer L }> ? L | FirstLabels<Init> : never;

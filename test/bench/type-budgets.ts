@@ -1,8 +1,9 @@
 /**
  * Budgets of the types: instantiations above an empty file, on TypeScript 7.0, which repeat exactly.
- * They only fall: `--update` writes what was saved, and raising one is an edit by hand.
+ * They only fall: `--update` writes what was saved, and raising one is an edit by hand. A contract's budget is its inline form.
  */
 import { readFileSync, writeFileSync } from "node:fs";
+import { contractCosts } from "./type-contract.ts";
 import { above, costOf, inBenchFolder } from "./type-cost.ts";
 import { blocks, empty, families, linear, nested, recursions } from "./type-programs.ts";
 import type { TypeProgram } from "./type-programs.ts";
@@ -34,6 +35,10 @@ export function checkTypeBudgets(update: boolean, print: (line: string) => void)
     const word = instantiations > budget ? "OVER" : instantiations < budget ? "saved" : "";
     print(`${name.padEnd(14)} ${String(instantiations).padStart(8)} of ${budget} ${word}`);
   }
+  const { inline, contract } = inBenchFolder((folder) => contractCosts(folder, "7.0", 100));
+  print(
+    `${"contract 100".padEnd(14)} ${String(contract).padStart(8)} of ${inline}, its inline form`,
+  );
   if (update) {
     const lower = found.map(({ name, instantiations }) => [
       name,
@@ -42,8 +47,9 @@ export function checkTypeBudgets(update: boolean, print: (line: string) => void)
     writeFileSync(file, `${JSON.stringify(Object.fromEntries(lower), null, 2)}\n`);
   }
   // A program without a budget is over it, too: `--update` gives it one.
-  return found.every(
-    ({ name, instantiations }) => update || instantiations <= (budgets[name] ?? 0),
+  return (
+    contract <= inline &&
+    found.every(({ name, instantiations }) => update || instantiations <= (budgets[name] ?? 0))
   );
 }
 

@@ -34,13 +34,17 @@ export function costOf(folder: string, version: CompilerVersion, text: string): 
   return cost;
 }
 
-/** Measures a project of these files and folders; mistakes in it are for the type-check to report. */
+/** Measures a project of these files and folders; by default, mistakes in it are for the type-check to report. */
 export function costOfProject(
   folder: string,
   version: CompilerVersion,
   include: readonly string[],
+  mustCompile = false,
 ): TypeCost {
-  return compile(folder, version, include).cost;
+  const { cost, output } = compile(folder, version, include);
+  if (mustCompile && output.includes("error TS"))
+    throw new Error(`the measured project is wrong:\n${output}`);
+  return cost;
 }
 
 /**

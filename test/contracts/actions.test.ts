@@ -157,9 +157,10 @@ describe.each([
 ])("a caller without types that passes %s", (_, actions, message) => {
   it("is refused by start, which writes nothing", () => {
     const [, ben] = localAgents("ann", "ben", "cy");
-    const before = ben.ledger.events({}).length;
+    const written: unknown[] = [];
+    ben.ledger.subscribe((event) => void written.push(event));
     expect(() => ben.start(sale, { params, participants, actions } as never)).toThrow(message);
-    expect(ben.ledger.events({})).toHaveLength(before);
+    expect(written).toEqual([]);
     expect(ben.playing).toEqual([]);
   });
 

@@ -2,7 +2,7 @@
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { compile, openProject } from "../../codegen/compile.ts";
 import { optionFault } from "../../dsl/chain/build.ts";
-import { lacking, payloadWithoutSchema } from "../../dsl/check/needed.ts";
+import { lacking } from "../../dsl/check/needed.ts";
 import { writeExamples } from "../docs/compile.ts";
 import type { Workspace } from "../docs/compile.ts";
 import { complaints, sampledVersions } from "./compilers.ts";
@@ -56,12 +56,7 @@ describe("a slip in the options of a step", () => {
     for (const [index, { name, text, lines }] of missing.entries()) {
       const { problems } = compile(project.createSourceFile(`/${index}.ts`, text));
       const said = problems.map(({ what, todo, places: [{ line }] }) => ({ what, todo, line }));
-      // Without its event, the message is empty, and the payload is at fault.
-      const expected =
-        name.endsWith("without event") && !text.includes("only:")
-          ? { ...payloadWithoutSchema, line: lines[1] }
-          : { ...lacking(name.split(" ")[0] ?? ""), line: lines[0] };
-      expect(said, name).toContainEqual(expected);
+      expect(said, name).toContainEqual({ ...lacking(name.split(" ")[0] ?? ""), line: lines[0] });
     }
   });
 

@@ -69,7 +69,7 @@ const open = Object.entries({
   session: rest.includes("atLeast") ? "Ask*" : "Ask",
   verb,
   label: "Ask",
-  options: { within: [`5, ${rest}`], schema: ["Asked.schema", "5", "Asked.schema, event: Asked"] },
+  options: { within: [`5, ${rest}`], schema: ["Asked.schema", "5"] },
   optional: ["within", "schema"],
 }));
 
@@ -119,6 +119,7 @@ const samples: readonly Sample[] = [
       pins: ['"Vote"', '"Later"', "5", '"Vote", event: Asked'],
       within: ["5", '"soon"'],
     },
+    optional: ["pins"],
   },
   {
     session: "Ask?",

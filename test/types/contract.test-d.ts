@@ -27,7 +27,6 @@ timed.send("Say", { ...say, event: Said });
 untimed.send("Say", { ...say, schema: z.string(), within: 5 });
 timed.local("Say", { at: "a", result: type<string>() });
 expectError(untimed.send("Say", { ...say, schema: z.string() }));
-expectError(timed.send("Say", { ...say, event: Said, schema: z.string() }));
 expectError(timed.send("Say", { ...say, payload: () => "hello" }));
 expectError(timed.send("Say", { ...say, schema: z.string(), payload: () => 1 }));
 expectError(timed.local("Say", { at: "a" }));

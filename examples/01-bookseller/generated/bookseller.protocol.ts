@@ -5,8 +5,13 @@ import { z } from "zod";
 import type { ProtocolOf } from "aura-choreography/dsl";
 import type { bookseller as BooksellerChoreography } from "../choreography.ts";
 
+type BooksellerChoreographyType = typeof BooksellerChoreography;
+
+/** As an interface, which the compiler does not walk again for each action. @public */
+export interface BooksellerChoreographyNamed extends BooksellerChoreographyType {}
+
 /** What an application starts, and is invited to: bookseller. */
-export const bookseller: ProtocolOf<typeof BooksellerChoreography> = {
+export const bookseller: ProtocolOf<BooksellerChoreographyNamed> = {
   name: "bookseller",
   digest: buyer.digest,
   roles: { buyer: "one", seller: "one" },

@@ -5,8 +5,13 @@ import { z } from "zod";
 import type { ProtocolOf } from "aura-choreography/dsl";
 import type { checkout as CheckoutChoreography } from "../choreography.ts";
 
+type CheckoutChoreographyType = typeof CheckoutChoreography;
+
+/** As an interface, which the compiler does not walk again for each action. @public */
+export interface CheckoutChoreographyNamed extends CheckoutChoreographyType {}
+
 /** What an application starts, and is invited to: checkout. */
-export const checkout: ProtocolOf<typeof CheckoutChoreography> = {
+export const checkout: ProtocolOf<CheckoutChoreographyNamed> = {
   name: "checkout",
   digest: customer.digest,
   roles: { customer: "one", shop: "one" },

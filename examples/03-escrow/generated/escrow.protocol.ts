@@ -6,8 +6,13 @@ import { z } from "zod";
 import type { ProtocolOf } from "aura-choreography/dsl";
 import type { escrow as EscrowChoreography } from "../choreography.ts";
 
+type EscrowChoreographyType = typeof EscrowChoreography;
+
+/** As an interface, which the compiler does not walk again for each action. @public */
+export interface EscrowChoreographyNamed extends EscrowChoreographyType {}
+
 /** What an application starts, and is invited to: escrow. */
-export const escrow: ProtocolOf<typeof EscrowChoreography> = {
+export const escrow: ProtocolOf<EscrowChoreographyNamed> = {
   name: "escrow",
   digest: buyer.digest,
   roles: { buyer: "one", seller: "one", arbiter: "one" },

@@ -4,8 +4,13 @@ import { server } from "./adder.server.ts";
 import type { ProtocolOf } from "aura-choreography/dsl";
 import type { adder as AdderChoreography } from "../choreography.ts";
 
+type AdderChoreographyType = typeof AdderChoreography;
+
+/** As an interface, which the compiler does not walk again for each action. @public */
+export interface AdderChoreographyNamed extends AdderChoreographyType {}
+
 /** What an application starts, and is invited to: adder. */
-export const adder: ProtocolOf<typeof AdderChoreography> = {
+export const adder: ProtocolOf<AdderChoreographyNamed> = {
   name: "adder",
   digest: client.digest,
   roles: { client: "one", server: "one" },

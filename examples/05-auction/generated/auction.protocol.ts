@@ -4,8 +4,13 @@ import { seller } from "./auction.seller.ts";
 import type { ProtocolOf } from "aura-choreography/dsl";
 import type { auction as AuctionChoreography } from "../choreography.ts";
 
+type AuctionChoreographyType = typeof AuctionChoreography;
+
+/** As an interface, which the compiler does not walk again for each action. @public */
+export interface AuctionChoreographyNamed extends AuctionChoreographyType {}
+
 /** What an application starts, and is invited to: auction. */
-export const auction: ProtocolOf<typeof AuctionChoreography> = {
+export const auction: ProtocolOf<AuctionChoreographyNamed> = {
   name: "auction",
   digest: seller.digest,
   roles: { seller: "one", bidder: "many" },

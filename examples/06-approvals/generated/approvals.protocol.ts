@@ -5,8 +5,13 @@ import { z } from "zod";
 import type { ProtocolOf } from "aura-choreography/dsl";
 import type { approvals as ApprovalsChoreography } from "../choreography.ts";
 
+type ApprovalsChoreographyType = typeof ApprovalsChoreography;
+
+/** As an interface, which the compiler does not walk again for each action. @public */
+export interface ApprovalsChoreographyNamed extends ApprovalsChoreographyType {}
+
 /** What an application starts, and is invited to: approvals. */
-export const approvals: ProtocolOf<typeof ApprovalsChoreography> = {
+export const approvals: ProtocolOf<ApprovalsChoreographyNamed> = {
   name: "approvals",
   digest: clerk.digest,
   roles: { clerk: "one", approver: "many" },

@@ -5,8 +5,13 @@ import { z } from "zod";
 import type { ProtocolOf } from "aura-choreography/dsl";
 import type { twoPhaseCommit as TwoPhaseCommitChoreography } from "../choreography.ts";
 
+type TwoPhaseCommitChoreographyType = typeof TwoPhaseCommitChoreography;
+
+/** As an interface, which the compiler does not walk again for each action. @public */
+export interface TwoPhaseCommitChoreographyNamed extends TwoPhaseCommitChoreographyType {}
+
 /** What an application starts, and is invited to: two-phase-commit. */
-export const twoPhaseCommit: ProtocolOf<typeof TwoPhaseCommitChoreography> = {
+export const twoPhaseCommit: ProtocolOf<TwoPhaseCommitChoreographyNamed> = {
   name: "two-phase-commit",
   digest: coordinator.digest,
   roles: { coordinator: "one", participant: "many" },

@@ -5,8 +5,13 @@ import { sponsor } from "./launch.sponsor.ts";
 import type { ProtocolOf } from "aura-choreography/dsl";
 import type { launch as LaunchChoreography } from "../choreography.ts";
 
+type LaunchChoreographyType = typeof LaunchChoreography;
+
+/** As an interface, which the compiler does not walk again for each action. @public */
+export interface LaunchChoreographyNamed extends LaunchChoreographyType {}
+
 /** What an application starts, and is invited to: launch. */
-export const launch: ProtocolOf<typeof LaunchChoreography> = {
+export const launch: ProtocolOf<LaunchChoreographyNamed> = {
   name: "launch",
   digest: pilot.digest,
   roles: { pilot: "one", sponsor: "many", owner: "one" },

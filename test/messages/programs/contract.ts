@@ -1,15 +1,13 @@
 /** Contracts that leave out too much, or say one thing twice. */
 import { z } from "zod";
-import { choreography, event, everyone, one, type } from "../../../dsl/index.ts";
+import { choreography, everyone, one, type } from "../../../dsl/index.ts";
 
 const roles = { a: one, b: one };
-const Said = event("Said", z.string(), "device");
 const timed = choreography("timed", { roles, session: "Say", within: "10s" });
 const untimed = choreography("untimed", { roles, session: "Say" });
 const forked = choreography("forked", { roles, session: "{ Yes | No }", within: "10s" });
 
 untimed.send("Say", { by: "a", to: "b", schema: z.string() }); // mistake
-timed.send("Say", { by: "a", to: "b", event: Said, schema: z.string() }); // mistake
 timed.send("Say", { by: "a", to: "b", payload: () => "hello" }); // mistake
 timed.send("Say", { by: "a", to: "b", schema: z.string(), payload: () => 1 }); // mistake
 timed.send("Say", { by: "a", to: "b", schema: type<string>() }); // mistake

@@ -6,8 +6,13 @@ import { z } from "zod";
 import type { ProtocolOf } from "aura-choreography/dsl";
 import type { release as ReleaseChoreography } from "../choreography.ts";
 
+type ReleaseChoreographyType = typeof ReleaseChoreography;
+
+/** As an interface, which the compiler does not walk again for each action. @public */
+export interface ReleaseChoreographyNamed extends ReleaseChoreographyType {}
+
 /** What an application starts, and is invited to: release. */
-export const release: ProtocolOf<typeof ReleaseChoreography> = {
+export const release: ProtocolOf<ReleaseChoreographyNamed> = {
   name: "release",
   digest: clerk.digest,
   roles: { clerk: "one", keeper: "many", owner: "one" },

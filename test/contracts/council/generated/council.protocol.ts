@@ -5,8 +5,13 @@ import { member } from "./council.member.ts";
 import type { ProtocolOf } from "../../../../dsl/index.ts";
 import type { council as CouncilChoreography } from "../choreography.ts";
 
+type CouncilChoreographyType = typeof CouncilChoreography;
+
+/** As an interface, which the compiler does not walk again for each action. @public */
+export interface CouncilChoreographyNamed extends CouncilChoreographyType {}
+
 /** What an application starts, and is invited to: council. */
-export const council: ProtocolOf<typeof CouncilChoreography> = {
+export const council: ProtocolOf<CouncilChoreographyNamed> = {
   name: "council",
   digest: chair.digest,
   roles: { chair: "one", member: "many", clerk: "one" },

@@ -5,8 +5,13 @@ import { reader } from "./survey.reader.ts";
 import type { ProtocolOf } from "../../../../dsl/index.ts";
 import type { survey as SurveyChoreography } from "../choreography.ts";
 
+type SurveyChoreographyType = typeof SurveyChoreography;
+
+/** As an interface, which the compiler does not walk again for each action. @public */
+export interface SurveyChoreographyNamed extends SurveyChoreographyType {}
+
 /** What an application starts, and is invited to: survey. */
-export const survey: ProtocolOf<typeof SurveyChoreography, "survey counter Round"> = {
+export const survey: ProtocolOf<SurveyChoreographyNamed, "survey counter Round"> = {
   name: "survey",
   digest: asker.digest,
   roles: { asker: "one", reader: "one", counter: "one" },

@@ -6,8 +6,13 @@ import { z } from "zod";
 import type { ProtocolOf } from "../../../../dsl/index.ts";
 import type { errand as ErrandChoreography } from "../choreography.ts";
 
+type ErrandChoreographyType = typeof ErrandChoreography;
+
+/** As an interface, which the compiler does not walk again for each action. @public */
+export interface ErrandChoreographyNamed extends ErrandChoreographyType {}
+
 /** What an application starts, and is invited to: errand. */
-export const errand: ProtocolOf<typeof ErrandChoreography> = {
+export const errand: ProtocolOf<ErrandChoreographyNamed> = {
   name: "errand",
   digest: sender.digest,
   roles: { sender: "one", courier: "one", recipient: "one" },

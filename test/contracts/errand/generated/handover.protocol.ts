@@ -4,8 +4,13 @@ import { taker } from "./handover.taker.ts";
 import type { ProtocolOf } from "../../../../dsl/index.ts";
 import type { handover as HandoverChoreography } from "../choreography.ts";
 
+type HandoverChoreographyType = typeof HandoverChoreography;
+
+/** As an interface, which the compiler does not walk again for each action. @public */
+export interface HandoverChoreographyNamed extends HandoverChoreographyType {}
+
 /** What an application starts, and is invited to: handover. */
-export const handover: ProtocolOf<typeof HandoverChoreography> = {
+export const handover: ProtocolOf<HandoverChoreographyNamed> = {
   name: "handover",
   digest: giver.digest,
   roles: { giver: "one", taker: "one" },

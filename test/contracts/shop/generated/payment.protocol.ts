@@ -5,8 +5,13 @@ import { z } from "zod";
 import type { ProtocolOf } from "../../../../dsl/index.ts";
 import type { payment as PaymentChoreography } from "../choreography.ts";
 
+type PaymentChoreographyType = typeof PaymentChoreography;
+
+/** As an interface, which the compiler does not walk again for each action. @public */
+export interface PaymentChoreographyNamed extends PaymentChoreographyType {}
+
 /** What an application starts, and is invited to: payment. */
-export const payment: ProtocolOf<typeof PaymentChoreography> = {
+export const payment: ProtocolOf<PaymentChoreographyNamed> = {
   name: "payment",
   digest: payee.digest,
   roles: { payee: "one", bank: "one" },

@@ -6,8 +6,13 @@ import { z } from "zod";
 import type { ProtocolOf } from "../../../../dsl/index.ts";
 import type { sale as SaleChoreography } from "../choreography.ts";
 
+type SaleChoreographyType = typeof SaleChoreography;
+
+/** As an interface, which the compiler does not walk again for each action. @public */
+export interface SaleChoreographyNamed extends SaleChoreographyType {}
+
 /** What an application starts, and is invited to: sale. */
-export const sale: ProtocolOf<typeof SaleChoreography> = {
+export const sale: ProtocolOf<SaleChoreographyNamed> = {
   name: "sale",
   digest: customer.digest,
   roles: { customer: "one", shop: "one", bank: "one" },
