@@ -126,9 +126,6 @@ export interface OfContract<Actions> {
 /**
  * The actions that `Role` passes for the contract `P`, to write them in a file of their own. `P` is the type of the
  * generated protocol.
- *
- * @example
- * `export const shop = (db: Database): RoleActions<typeof checkout, "shop"> => ({ … })`
  */
 export type RoleActions<
   P extends { readonly name: string; readonly digest: string },

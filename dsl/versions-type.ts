@@ -161,8 +161,9 @@ type ByRole<All, Given, HasInline> = ActionsByRole<
 type Entries<All, Given, HasInline> = HasInline extends unknown
   ? OneActionPerStep<
       "a role passes one action for each of its steps that has no payload, action or decide in one of the versions, under the label of that step, and passes no action for any other step",
-      { readonly [L in NeededIn<All>]: Entry<At<All, L>, Given, HasInline> },
-      { readonly [L in KeysIn<All>]?: Entry<At<All, L>, Given, HasInline> }
+      { readonly [L in NeededIn<All>]: Entry<At<All, L>, Given, HasInline> } & {
+        readonly [L in Exclude<KeysIn<All>, NeededIn<All>>]?: Entry<At<All, L>, Given, HasInline>;
+      }
     >
   : never;
 

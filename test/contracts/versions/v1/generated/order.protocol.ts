@@ -5,8 +5,13 @@ import { z } from "zod";
 import type { ProtocolOf } from "../../../../../dsl/index.ts";
 import type { order as OrderChoreography } from "../choreography.ts";
 
+type OrderChoreographyType = typeof OrderChoreography;
+
+/** As an interface, which the compiler does not walk again for each action. @public */
+export interface OrderChoreographyNamed extends OrderChoreographyType {}
+
 /** What an application starts, and is invited to: order. */
-export const order: ProtocolOf<typeof OrderChoreography> = {
+export const order: ProtocolOf<OrderChoreographyNamed> = {
   name: "order",
   digest: customer.digest,
   roles: { customer: "one", shop: "one" },
