@@ -15,7 +15,8 @@ export const passedAction: (context: unknown) => never = /* @__PURE__ */ Object.
 
 /** By a field, so that it also holds for the marker of another copy of this package, and for its source text. */
 export function isPassed(code: unknown): boolean {
-  return Object(code) === code && Reflect.has(Object(code), "isPassed");
+  const isObject = typeof code === "function" || (typeof code === "object" && code !== null);
+  return isObject && "isPassed" in code;
 }
 
 /** The name of the event that a device writes on abort, unless the head declares one. */

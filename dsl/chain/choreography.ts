@@ -58,7 +58,7 @@ export function choreography<
   const Name extends string,
   const R extends Roles,
   const S extends string,
-  Params = Record<never, never>,
+  Params = object,
   Abort extends AbortEvent = EventType<"Abort", AbortPayload>,
   Device = unknown,
   Input = unknown,

@@ -41,7 +41,7 @@ export type SchemaEvent<
       NonNullable<S["~standard"]["types"]>["output"],
       NonNullable<S["~standard"]["types"]>["input"]
     >
-  : EventType<Rest["event"] & Rest["label"], NoPayload, unknown>;
+  : EventType<Rest["event"] & Rest["label"], NoPayload>;
 
 type PinnedValue<Shared, Of> = Of extends keyof Shared
   ? Shared[Of] extends Collected<infer Payload>

@@ -87,11 +87,11 @@ interface NamesOf<H extends HeadType, Facts, Declared, Role extends string> {
 }
 
 /** What actions in recursions are given beside. */
-type TurnOf<Declared> = Declared extends TurnInside<unknown, never> ? Declared["~turn"] : unknown;
+type TurnOf<Declared> = Declared extends TurnInside<unknown> ? Declared["~turn"] : unknown;
 
 /** Facts of branches, without the doubt whether they were taken. */
 type FactsOfParts<Declared, Role extends string> =
-  Declared extends FactsInside<unknown, never>
+  Declared extends FactsInside<unknown>
     ? Declared["~inner"][Role & keyof Declared["~inner"]]
     : unknown;
 

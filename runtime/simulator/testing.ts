@@ -1,4 +1,5 @@
 /** Devices for tests: from a protocol to its result, in a world without networks, disks and clocks. */
+import type { Duration } from "../../dsl/duration.ts";
 import { ProtocolError } from "../../dsl/errors.ts";
 import type { Blame } from "../../dsl/errors.ts";
 import type { GivenParams, Passing, Protocol } from "../../dsl/protocol.ts";
@@ -8,6 +9,7 @@ import type { Notice } from "../session/observe/notices.ts";
 import type { Device } from "../event/device.ts";
 import type { AccountKeeper } from "../membership/keeper.ts";
 import type { TimeSource } from "../time/time-source.ts";
+import { epochsOf } from "../time/durations.ts";
 import { wallClock } from "../time/wall-clock.ts";
 import { trialOf, withActions } from "./trial.ts";
 import type { Waiter } from "./world/role.ts";
@@ -22,6 +24,8 @@ export type Play<Params, Who, Brought, Actions = unknown> = Passing<Actions> & {
   readonly participants: Who;
   /** The participants share no account: the session gets a private ledger. */
   readonly parties?: boolean;
+  /** How much real time an action may take, such as a query of a slow database: a duration, or seconds. Defaults to `"2s"`. */
+  readonly actionTimeout?: number | Duration;
 } & (object extends Params ? { readonly params?: Params } : { readonly params: Params }) &
   (unknown extends Brought
     ? { readonly inputs?: undefined }
@@ -66,14 +70,14 @@ export function fleet(...devices: readonly string[]): Fleet {
       Protocol<unknown, Participants, unknown, unknown>,
       "name" | "params" | "roles" | "scripts"
     >,
-    { participants, params, inputs, actions, parties = false }: AnyPlay,
+    { participants, params, inputs, actions, parties = false, actionTimeout = 2 }: AnyPlay,
   ): Promise<Played<unknown>> {
     requireProtocol(protocol);
     requireRoles(protocol, participants);
     const given = openingParams(protocol, params ?? {});
     const events: Notice[] = [];
     const simulation = new Simulation(1, {
-      patience,
+      patience: patience(actionTimeout),
       notice: (notice) => void events.push(notice),
     });
     simulation.addAccountWithDevices(devices);
@@ -111,6 +115,7 @@ function requireOneResult(
 }
 
 interface AnyPlay {
+  readonly actionTimeout?: number | Duration;
   readonly parties?: boolean;
   readonly participants: Participants;
   readonly params?: unknown;
@@ -118,15 +123,18 @@ interface AnyPlay {
   readonly inputs?: ((device: string, keeper: AccountKeeper) => unknown) | undefined;
 }
 
-/** Two seconds, in which the event loop has turned again and again: what was at work could have answered. */
-function patience(isOver: () => void): () => void {
-  const time = wallClock({ epochMs: 50 });
-  let cancel = (): void => undefined;
-  const wait = (turns: number): void => {
-    cancel = time.at(time.epoch() + 1, () => (turns === 0 ? isOver() : wait(turns - 1)));
+/** Counts in short turns of the event loop: what was at work could have answered, even if the process was blocked. */
+function patience(timeout: number | Duration): (isOver: () => void) => () => void {
+  const seconds = epochsOf("actionTimeout", timeout, wallClock({ epochMs: 1000 }));
+  return (isOver) => {
+    const time = wallClock({ epochMs: 50 });
+    let cancel = (): void => undefined;
+    const wait = (turns: number): void => {
+      cancel = time.at(time.epoch() + 1, () => (turns <= 0 ? isOver() : wait(turns - 1)));
+    };
+    wait(seconds * 20);
+    return () => cancel();
   };
-  wait(40);
-  return () => cancel();
 }
 
 /** Nothing is left to happen, no deadline either: only an action of the author's can be waited for. */
@@ -136,7 +144,7 @@ function neverOver([waiter]: readonly Waiter[], protocol: string): ProtocolError
   return new ProtocolError({
     code: "ActionFailed",
     what: "the action never returned, and no other step can run",
-    todo: "Make the action return, or change the test's inputs",
+    todo: "Make the action return, change the test's inputs, or give a slow action more time with actionTimeout",
     where: { protocol, device, role, step },
   });
 }

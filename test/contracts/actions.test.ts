@@ -51,6 +51,16 @@ describe("a contract", () => {
     });
   });
 
+  it("waits for a slow action as long as actionTimeout says", async () => {
+    const Brief = () => new Promise<string>((resolve) => setTimeout(resolve, 2500, "late"));
+    const played = fleet("ann", "ben").play(council, {
+      participants: { chair: "ann", member: ["ben"], clerk: "ann" },
+      actions: { chair: { Brief }, member },
+      actionTimeout: "1m",
+    });
+    expect((await played).result).toBe("ben saw 1 votes: 1");
+  });
+
   it("takes the methods of an object with fields of its own", async () => {
     class Chair {
       readonly topic = "for cy";

@@ -105,7 +105,7 @@ it("refuses the same in a live chain that was not type-checked", () => {
     { by: "a", to: "b" },
     { at: everyone, result: {} },
   ];
-  const untyped = (verb: "send" | "local", options: object) => () =>
+  const untyped = (verb: "send" | "local", options: object) => (): unknown =>
     Reflect.apply(open[verb], open, ["Say", options]);
   expect(untyped("send", { ...send, payload: () => 1 })).toThrow("a schema or event for a payload");
   expect(untyped("send", { ...send, event: {}, schema: {} })).toThrow("Leave schema out");

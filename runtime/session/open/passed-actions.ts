@@ -77,9 +77,9 @@ function bind(script: Script, entries: unknown, path: string, undo: Map<string, 
     const entry = fieldOf(entries, label);
     const isShort = part === "run" && typeof entry === "function";
     const code = isShort ? entry : fieldOf(entry, part);
-    if (typeof code !== "function") return undefined;
+    if (!isFunction(code)) return undefined;
     used.add(`${label}.${part}`);
-    return (...given: unknown[]) => Reflect.apply(code, isShort ? entries : entry, given);
+    return code.bind(isShort ? entries : entry);
   };
   const bindNode = (node: ScriptNode): ScriptNode => {
     const { label = "" } = node;
@@ -101,7 +101,8 @@ function bind(script: Script, entries: unknown, path: string, undo: Map<string, 
   };
   const steps = changedBody(script.steps, (body) => body.map(bindNode));
   // Labels begin with a capital letter. Other fields are the object's own, such as a database handle.
-  for (const [label, entry] of Object.entries<unknown>(Object(entries))) {
+  for (const label of Object.keys(entries ?? {})) {
+    const entry = fieldOf(entries, label);
     if (!/^[A-Z]/.test(label) || used.has(label) || entry === undefined) continue;
     const given = Object.keys(entry ?? {}).filter((part) => fieldOf(entry, part) !== undefined);
     const parts = typeof entry === "object" ? given : ["run"];
@@ -139,6 +140,11 @@ function withCheck(node: ScriptNode, own: AnyAccept | undefined): ScriptNode {
 
 function changed(node: ScriptNode, fields: object): ScriptNode {
   return { ...node, ...fields };
+}
+
+/** The boundary between data and types: a passed function answers what its place in the script expects. */
+function isFunction(code: unknown): code is (this: unknown, ...given: unknown[]) => never {
+  return typeof code === "function";
 }
 
 /** Also a method of a class, but nothing that every object has. */

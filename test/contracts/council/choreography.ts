@@ -1,8 +1,7 @@
 /** Contracts with a family, with a role that passes nothing, and with a role that misses iterations of a loop. */
 import { z } from "zod";
-import { choreography, event, everyone, many, one, type } from "../../../dsl/index.ts";
-
-export const Voted = event("Voted", z.object({ yes: z.boolean() }), "device");
+import { choreography, everyone, many, one, type } from "../../../dsl/index.ts";
+import { Voted } from "./events.ts";
 
 export const council = choreography("council", {
   roles: { chair: one, member: many, clerk: one },
