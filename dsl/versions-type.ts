@@ -115,12 +115,22 @@ type Nested<One> = One extends string | undefined | Run
     ? never
     : One;
 
-/** The private inputs of all versions together. */
-export type DeviceOfAll<Versions> = Versions extends readonly [infer First, ...infer Others]
-  ? TypesOf<First>["device"] & DeviceOfAll<Others>
+/** The private inputs of all versions together. `Inline` are the current version's, unless it is a contract. */
+export type DeviceOfAll<Versions, Inline> = Versions extends readonly [infer First, ...infer Others]
+  ? AddedInputs<TypesOf<First>["device"], Inline> & DeviceOfAll<Others, Inline>
   : Versions extends readonly []
     ? unknown
-    : TypesOf<Versions[number & keyof Versions]>["device"];
+    : AddedInputs<TypesOf<Versions[number & keyof Versions]>["device"], Inline>;
+
+/** An input that an inline version has dropped is optional, since programs for release 0.2 start sessions without it. */
+type AddedInputs<Earlier, Inline> =
+  Fits<Earlier, Inline> extends false
+    ? Earlier
+    : Fits<Inline, Earlier> extends true
+      ? unknown
+      : unknown extends Inline
+        ? unknown
+        : Partial<Earlier>;
 
 /** The actions that serve all versions. `Given` is what every action gets in any of them, as `{ params, device }`. */
 export type ActionsOfAll<Versions, Given> = [Contracts<Versions>] extends [never]

@@ -41,7 +41,11 @@ const greeting = { participants: { host: "ann", guest: "bob" }, params: { name: 
 const greet = withVersions(greet2, greet1);
 agent.start(greet, { ...greeting, inputs: { greeting: "Hi", log: () => true } });
 expectError(agent.start(greet, { ...greeting, inputs: { greeting: "Hi" } }));
-expectError(agent.start(withVersions(greet1, greet2), { ...greeting, inputs: { greeting: "Hi" } }));
+// An input that the current version has dropped can be given, and release 0.2 did not require it.
+const dropped = withVersions(greet1, greet2);
+agent.start(dropped, { ...greeting, inputs: { greeting: "Hi" } });
+agent.start(dropped, { ...greeting, inputs: { greeting: "Hi", log: () => true } });
+expectError(agent.start(dropped, { ...greeting, inputs: { greeting: "Hi", log: 1 } }));
 
 // The protocol of one role stays that.
 expectType<"host" | undefined>(withVersions(hostOnly, greet1)["~role"]);

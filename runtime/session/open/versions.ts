@@ -49,13 +49,16 @@ export function withVersions<
 ): Protocol<
   Params,
   Who,
-  Device & DeviceOfAll<Earlier>,
+  Device & DeviceOfAll<Earlier, unknown extends Actions ? Device : never>,
   Result,
   Input,
   OfOwn<
     ActionsOfAll<
       Protocol<Params, Who, Device, Result, Input, Actions> | Earlier[number],
-      { readonly params: Params; readonly device: Device & DeviceOfAll<Earlier> }
+      {
+        readonly params: Params;
+        readonly device: Device & DeviceOfAll<Earlier, unknown extends Actions ? Device : never>;
+      }
     >,
     Own
   >
