@@ -35,12 +35,29 @@ export function esbuildHooks(build: PluginBuild, options: PluginOptions | undefi
   });
   const isBrowser = platform === undefined || platform === "browser";
   if (isBrowser) build.initialOptions.metafile = true;
-  build.onEnd(({ metafile }) => {
+  build.onEnd(async ({ metafile, warnings }) => {
     const leaks = isBrowser ? scripts.leaks(Object.keys(metafile?.inputs ?? {})) : [];
     // If a source changed before esbuild began to watch it, its new scripts start the next build.
     scripts.refresh();
-    return { warnings: leaks.map((text) => ({ text })) };
+    // esbuild does not print the warnings that this hook returns, except in some modes.
+    const messages = leaks.map((text) => ({
+      id: "",
+      pluginName: "aura",
+      text,
+      location: null,
+      notes: [],
+      detail: undefined,
+    }));
+    warnings.push(...messages);
+    await print(messages, build);
   });
+}
+
+async function print(warnings: PartialMessage[], build: PluginBuild): Promise<void> {
+  const { logLevel, color = process.stderr.isTTY } = build.initialOptions;
+  if (warnings.length === 0 || logLevel === "silent" || logLevel === "error") return;
+  const texts = await build.esbuild.formatMessages(warnings, { kind: "warning", color });
+  process.stderr.write(texts.join(""));
 }
 
 function messageOf({ message: text, place }: Failure, root: string): PartialMessage {
