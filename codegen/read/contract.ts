@@ -8,6 +8,7 @@ import type { AmountCode, GlobalType } from "../../dsl/global.ts";
 import { argument, labelOf } from "./calls.ts";
 import type { Options } from "./calls.ts";
 import { moduleExtension } from "./extension.ts";
+import { requireSchema } from "./mistaken-values.ts";
 import type { Language } from "./modules.ts";
 import { generatedFolder, placeOfNode, refuse, standingFor } from "./source.ts";
 import type { ImportedName, SourceCode } from "./source.ts";
@@ -37,6 +38,7 @@ export function stepEvent(call: CallExpression, options: Options, defaults: Defa
   requireEventName(label, at);
   if (!options.has("schema"))
     return implied(label, label, ownSchema("nothing", "emptyPayload", defaults), at, defaults);
+  requireSchema(options.value("schema"));
   const code = implied(label, label, options.code("schema"), at, defaults);
   return standingFor(options.value("schema"), code);
 }

@@ -21,6 +21,7 @@ import {
 import { passedCode, stepEvent } from "./contract.ts";
 import type { Defaults } from "./contract.ts";
 import { headDefaults } from "./head.ts";
+import { requireResultType } from "./mistaken-values.ts";
 import type { Language } from "./modules.ts";
 import { placeOfNode, refuse } from "./source.ts";
 import type { SourceCode } from "./source.ts";
@@ -88,6 +89,7 @@ function readStep(call: CallExpression, reading: Reading): GlobalStep<SourceCode
       return readEventStep(verb, call, reading);
     case "local": {
       const options = stepOptions(call);
+      if (options.has("result")) requireResultType(options.value("result"));
       const combines = options.has("combines") ? options.text("combines") : undefined;
       const at = readPlace(options, "at", reading);
       const action = readFunction(call, options, "action", at, reading);

@@ -15,6 +15,7 @@ function generated(steps: string, session = "Say", head = 'within: "10s"') {
     `import { choreography, event, everyone, one, type } from "aura-choreography";
 import { integer, text } from "aura-choreography/runtime/schema";
 export const Said = event("Said", text(), "device");
+export const fields = { n: integer() };
 export const talk = choreography("talk", { roles: { a: one, b: one }, session: "${session}", ${head} })
 ${steps}.returns("nothing");`,
   );
@@ -46,6 +47,11 @@ it("gives another digest to another schema, an empty message, and another defaul
   expect(digests).not.toContain(undefined);
 });
 
+it.each(['{ "~standard": text()["~standard"] }', "{ ...text() }", "fields.n"])(
+  "accepts %s as a schema",
+  (schema) => expect(generated(say(`schema: ${schema}`)).refusals).toEqual([]),
+);
+
 const fork = (by: string, yes: string, no: string) => `.choice("Yes | No", { by: ${by}, branches: {
   Yes: (b) => b.broadcast("Yes", { by: "a" })${yes},
   No: (b) => b.broadcast("No", { by: "a" })${no},
@@ -60,6 +66,17 @@ it("lets two branches have one step, however its schema is laid out", () => {
 it.each([
   ["an event and a schema", say("event: Said, schema: text()"), "Say", "Leave schema out"],
   ["a payload without a schema", say("payload: () => 1"), "Say", "a schema or event for a payload"],
+  ["fields as a schema", say("schema: { n: integer() }"), "Say", "Wrap the fields"],
+  ["an array as a schema", say("schema: [integer()]"), "Say", "z.array(z.int())"],
+  ["a string as a schema", say('schema: "string" as never'), "Say", "a plain value"],
+  ["a constant's fields as a schema", say("schema: fields"), "Say", "Wrap the fields"],
+  ["a type as a schema", say("schema: type<number>()"), "Say", "cannot validate"],
+  [
+    "a schema as a result",
+    '.local("Say", { at: "a", result: integer() })',
+    "Say",
+    "type<number>()",
+  ],
   ["a local step without a type", '.local("Say", { at: "a" })', "Say", "action or result"],
   [
     "an open step at everyone",

@@ -1,0 +1,72 @@
+/** Refuses a `schema` that is visibly no schema, and a `result` that is visibly no type. */
+import { ts } from "ts-morph";
+import type { Expression } from "ts-morph";
+import { graphOf } from "../reach/graph.ts";
+import { keyOf, unwrapped } from "../reach/syntax.ts";
+import { targetsOf, valueOf } from "../reach/targets.ts";
+import { refuse } from "./source.ts";
+
+export function requireSchema(option: Expression): void {
+  const value = constantValue(option);
+  if (isTypeMarker(value)) {
+    const what = "the option 'schema' is a type, which cannot validate a message";
+    throw refuse(option, what, "Write a schema, such as z.object({ n: z.int() })", "AURA1020");
+  }
+  if (!isLiteral(value)) return;
+  const todo = ts.isObjectLiteralExpression(value)
+    ? "Wrap the fields in your validator's object schema, as in z.object({ n: z.int() })"
+    : "Write a schema, such as z.string() or z.array(z.int()), or leave it out for an empty message";
+  throw refuse(option, "the option 'schema' is a plain value, not a schema", todo, "AURA1020");
+}
+
+export function requireResultType(option: Expression): void {
+  const value = constantValue(option);
+  const isCall = ts.isCallExpression(value) && value.typeArguments === undefined;
+  if (isTypeMarker(value) || !(isCall || isLiteral(value))) return;
+  const what = "the option 'result' takes a type, not a schema or a value";
+  const todo = 'Write it as in result: type<number>(), with type from "aura-choreography"';
+  throw refuse(option, what, todo, "AURA1020");
+}
+
+/** `option`, or the value of the user's constant that it names. */
+function constantValue(option: Expression): ts.Node {
+  const graph = graphOf(option.getSourceFile());
+  const seen = new Set<ts.Node>();
+  let node = unwrapped(option.compilerNode);
+  while (ts.isIdentifier(node) && !seen.has(node)) {
+    seen.add(node);
+    const [target] = targetsOf(node, graph);
+    if (target?.kind !== "code" || !ts.isVariableDeclaration(target.part)) break;
+    if ((target.part.parent.flags & ts.NodeFlags.Const) === 0) break;
+    node = valueOf(target.part) ?? node;
+  }
+  return node;
+}
+
+/** `type<T>()`. ArkType's function of that name takes an argument. */
+function isTypeMarker(node: ts.Node): boolean {
+  if (!ts.isCallExpression(node) || node.arguments.length > 0) return false;
+  const callee = node.expression;
+  const name = keyOf(ts.isPropertyAccessExpression(callee) ? callee.name : callee) ?? "";
+  const alias = /\btype\s+as\s+([\w$]+)/.exec(node.getSourceFile().text)?.[1];
+  return name === "type" || name === alias;
+}
+
+/** A literal that cannot have the property `~standard`. */
+function isLiteral(node: ts.Node): boolean {
+  if (ts.isObjectLiteralExpression(node))
+    return node.properties.every(({ name }) => (keyOf(name) ?? "~standard") !== "~standard");
+  if (ts.isIdentifier(node)) return /^(?:undefined|String|Number|Boolean)$/.test(node.text);
+  return ts.isLiteralExpression(node) || literalKinds.has(node.kind);
+}
+
+const literalKinds: ReadonlySet<ts.SyntaxKind> = new Set([
+  ts.SyntaxKind.ArrayLiteralExpression,
+  ts.SyntaxKind.TemplateExpression,
+  ts.SyntaxKind.PrefixUnaryExpression,
+  ts.SyntaxKind.ArrowFunction,
+  ts.SyntaxKind.FunctionExpression,
+  ts.SyntaxKind.TrueKeyword,
+  ts.SyntaxKind.FalseKeyword,
+  ts.SyntaxKind.NullKeyword,
+]);
