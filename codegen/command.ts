@@ -79,10 +79,7 @@ export function generateCommand(watch?: Watch): AddCommand {
     const command = program
       .command("generate")
       .description("generate one script per role from choreographies")
-      .argument(
-        "[files...]",
-        "files with choreographies (default: every choreography.ts under this folder, and every file that has generated scripts)",
-      )
+      .argument("[files...]", "files with choreographies (default: search this folder)")
       .option("--check", "write nothing; exit with 1 if a generated file is not current")
       .action(async (files: readonly string[], flags: { check?: boolean; watch?: boolean }) => {
         if (flags.watch === true) return watch?.(files, host);

@@ -120,13 +120,19 @@ function syntaxErrors(file: SourceFile): readonly ProtocolError[] {
   });
 }
 
+/** The same for choreographies whose scripts would share files. */
+export function scriptsKey({ file, global }: SourceChoreography): string {
+  return posix.join(posix.dirname(file), global.name.toLowerCase());
+}
+
 /** Choreographies whose scripts would take the files of another's. */
 function sameNames(
   choreographies: readonly SourceChoreography[],
   taken: Set<string>,
 ): readonly ProtocolError[] {
-  return choreographies.flatMap(({ file, global: { name }, headPlace }) => {
-    const scripts = posix.join(posix.dirname(file), name.toLowerCase());
+  return choreographies.flatMap((choreography) => {
+    const { global, headPlace } = choreography;
+    const [name, scripts] = [global.name, scriptsKey(choreography)];
     if (!taken.has(scripts)) {
       taken.add(scripts);
       return [];

@@ -3,9 +3,12 @@ import { existsSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, extname, join, relative, resolve, sep } from "node:path";
 import type { SourceFile } from "ts-morph";
 import { ProtocolError } from "../dsl/index.ts";
+import { hasScripts, ownCallees } from "./callees.ts";
 import { leakWarnings } from "./check-leaks.ts";
-import { compile, openProject } from "./compile.ts";
+import { compile, openProject, scriptsKey } from "./compile.ts";
 import type { Compilation } from "./compile.ts";
+import { hasLegacyScripts } from "./digest/legacy.ts";
+import { formatterWarnings } from "./check-formatted.ts";
 import {
   entriesOf,
   generatedIn,
@@ -21,6 +24,7 @@ import { ownModules } from "./read/reach.ts";
 import { generatedFolder } from "./read/source.ts";
 import type { SourceChoreography } from "./read/choreography.ts";
 import { roleModulesOf } from "./role-modules.ts";
+import { declaringSources, importedChoreographies } from "./search.ts";
 import { explainedFileError, lookUp, makeFolder, onDisk, readSource } from "./text-file.ts";
 import { warningsIn } from "./warnings.ts";
 import { printEvents } from "./write/events.ts";
@@ -29,7 +33,7 @@ import { scriptFile } from "./script-names.ts";
 import { printScript } from "./write/script.ts";
 
 export interface GenerateOptions {
-  /** Files with choreographies; without any, those that {@link findChoreographies} finds. */
+  /** Files with choreographies; without any, those that {@link searchChoreographies} finds. */
   readonly files?: readonly string[];
   /** Folder that paths are relative to. */
   readonly cwd: string;
@@ -54,6 +58,7 @@ export interface GenerateReport {
 
 /**
  * Projects the choreographies of `options.files` and writes one local script a role beside each.
+ * So it does for the user's choreographies that they call, if those have missing or stale scripts.
  * Nothing is written for a file in which anything is refused.
  *
  * @throws ProtocolError `InvalidInput` for a file that is not there, holds no choreography, or
@@ -62,10 +67,21 @@ export interface GenerateReport {
 export function generate({ files = [], cwd, check = false }: GenerateOptions): GenerateReport {
   try {
     const isNamed = files.length > 0;
-    const paths = existing(isNamed ? files : findChoreographies(resolve(cwd)), cwd);
+    const paths = existing(isNamed ? files : searchChoreographies([resolve(cwd)]), cwd);
+    const imported = isNamed || check ? [] : importedChoreographies(resolve(cwd));
+    const optional = imported.filter((path) => !paths.includes(path));
     const folders = isNamed ? paths.map(dirname) : foldersUnder(resolve(cwd));
-    const { outcomes, problems, warnings } = generateAll({ paths, folders, isNamed, cwd, check });
+    const generation = generateAll({ paths, optional, folders, isNamed, cwd, check });
+    const { outcomes, problems, sources } = generation;
     const named = (path: string) => relative(cwd, path);
+    const skipped = optional
+      .filter((path) => !sources.some((source) => resolve(source.getFilePath()) === path))
+      .map(named)
+      .map(
+        (file) =>
+          `${file} got no scripts, though a source imports them. To see why, run aura generate ${file}`,
+      );
+    const warnings = [...generation.warnings, ...skipped];
     const refused = problems.map((problem) => errorOf(withFiles(problem, named)));
     return { ...(warnings.length > 0 && { warnings }), outcomes, refused };
   } catch (error) {
@@ -75,6 +91,8 @@ export function generate({ files = [], cwd, check = false }: GenerateOptions): G
 
 interface Generating {
   readonly paths: readonly string[];
+  /** Sources that are generated too, unless they are refused. */
+  readonly optional?: readonly string[];
   /** Where to remove the scripts of sources that are gone. */
   readonly folders: readonly string[];
   /** The user named the paths, so each must hold a choreography. */
@@ -91,22 +109,70 @@ export interface Generation {
   readonly locals: Compilation["locals"];
 }
 
-export function generateAll({ paths, folders, isNamed, cwd, check }: Generating): Generation {
+/** A compiled source. */
+interface Compiled extends Compilation {
+  readonly path: string;
+  readonly source: SourceFile;
+}
+
+function compiledOf(source: SourceFile, taken: Set<string>): Compiled {
+  return { path: source.getFilePath(), source, ...compile(source, taken) };
+}
+
+/**
+ * Compiles `paths`, and the other sources whose scripts are needed. A project that works must not fail for a file that
+ * was not asked for, so only a callee without scripts can be refused or outdated.
+ */
+function compileAll({
+  paths,
+  optional = [],
+  isNamed,
+  cwd,
+  check,
+}: Generating): readonly Compiled[] {
   const project = openProject();
+  const open = (path: string) =>
+    onDisk(relative(cwd, path), () => project.addSourceFileAtPath(path));
   // All at once, for every file that is added later makes the compiler begin anew.
-  const sources = paths.map((path) =>
-    onDisk(relative(cwd, path), () => project.addSourceFileAtPath(path)),
-  );
-  for (const source of sources) ownModules(source);
+  const [sources, others] = [paths.map(open), check ? [] : optional.map(open)];
+  for (const source of [...sources, ...others]) ownModules(source);
   const taken = namesTakenBeside(paths);
-  const compiled = [...new Set(sources)].map((source) => {
-    const { choreographies, locals, problems } = compile(source, taken);
-    const path = source.getFilePath();
-    if (isNamed && choreographies.length === 0 && problems.length === 0) {
-      throw noChoreography(relative(cwd, path));
+  const compiled = [...new Set(sources)].map((source) => compiledOf(source, taken));
+  const empty = compiled.find((each) => each.choreographies.length + each.problems.length === 0);
+  if (isNamed && empty !== undefined) throw noChoreography(relative(cwd, empty.path));
+  const further = (source: SourceFile): Compiled => {
+    const names = compiled.flatMap(({ choreographies }) => choreographies.map(scriptsKey));
+    const beside = namesTakenBeside([resolve(source.getFilePath())]);
+    return compiledOf(source, new Set([...beside, ...names]));
+  };
+  for (const other of others) compiled.push(...[further(other)].filter(needsWriting));
+  // The map grows while it is walked.
+  const seen = new Map(compiled.map((each) => [each.path, each]));
+  for (const caller of seen.values()) {
+    for (const callee of caller.problems.length > 0 ? [] : ownCallees(caller.choreographies)) {
+      const found = seen.get(callee.file) ?? further(open(callee.file));
+      seen.set(callee.file, found);
+      if (compiled.includes(found)) continue;
+      const isStale = !check && hasScripts(callee, [".ts"]) && needsWriting(found);
+      if (isStale || !hasScripts(callee)) compiled.push(found);
     }
-    return { path, choreographies, locals, problems };
-  });
+  }
+  return compiled;
+}
+
+/** Whether scripts are missing or stale, and can be written. Those of version 0.1 stay, or their digest would change. */
+function needsWriting({ path, locals, choreographies }: Compiled): boolean {
+  const files = filesOf(path, locals);
+  return (
+    files.some(([file, text]) => !existsSync(file) || readSource(file) !== text) &&
+    !files.some(([file]) => isHandWritten(file)) &&
+    !choreographies.some(hasLegacyScripts)
+  );
+}
+
+export function generateAll(generating: Generating): Generation {
+  const { folders, cwd, check } = generating;
+  const compiled = compileAll(generating);
   const named = (path: string) => relative(cwd, path);
   const accepted = compiled.filter(({ problems }) => problems.length === 0);
   const roles = accepted.flatMap(({ locals }) => locals);
@@ -132,6 +198,7 @@ export function generateAll({ paths, folders, isNamed, cwd, check }: Generating)
       named,
     ),
     ...leakWarnings(roles, wanted, named),
+    ...(check ? formatterWarnings(wanted, named) : []),
   ];
   return {
     outcomes: [
@@ -140,7 +207,7 @@ export function generateAll({ paths, folders, isNamed, cwd, check }: Generating)
     ],
     problems: compiled.flatMap(({ problems }) => problems),
     warnings,
-    sources,
+    sources: compiled.map(({ source }) => source),
     locals: roles,
   };
 }
@@ -176,7 +243,7 @@ export function noChoreography(file: string): ProtocolError {
 export function noneFound(command: string): ProtocolError {
   return new ProtocolError({
     code: "InvalidInput",
-    what: "no choreography was found in files named choreography.ts or files with generated scripts",
+    what: "no choreography was found outside tests, hidden folders and node_modules",
     todo: `Name the file that holds yours: aura ${command} poll.ts`,
   });
 }
@@ -228,6 +295,12 @@ export function findChoreographies(folder: string): readonly string[] {
     if (entry.isDirectory()) return skippedFolders.has(entry.name) ? [] : findChoreographies(path);
     return entry.name.toLowerCase() === "choreography.ts" || known.has(path) ? [path] : [];
   });
+}
+
+/** What {@link findChoreographies} finds in `folders`; if that is nothing, every source that declares a choreography. */
+export function searchChoreographies(folders: readonly string[]): readonly string[] {
+  const found = folders.flatMap(findChoreographies);
+  return found.length > 0 ? found : folders.flatMap(declaringSources);
 }
 
 function foldersUnder(folder: string): readonly string[] {

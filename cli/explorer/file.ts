@@ -1,6 +1,6 @@
 /** The file that holds the choreography of a protocol. */
 import { dirname } from "node:path";
-import { findChoreographies } from "../../codegen/generate.ts";
+import { findChoreographies, searchChoreographies } from "../../codegen/generate.ts";
 import { lookUp, readSource } from "../../codegen/text-file.ts";
 
 /**
@@ -10,7 +10,7 @@ import { lookUp, readSource } from "../../codegen/text-file.ts";
 export function choreographyFile(place: string): string | undefined {
   const found = lookUp(place, ".");
   if (found === undefined) return undefined;
-  if (found === "folder") return findChoreographies(place)[0];
+  if (found === "folder") return searchChoreographies([place])[0];
   const isOne = /\bchoreography\(/.test(readSource(place));
   return isOne
     ? place
