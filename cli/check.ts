@@ -3,10 +3,12 @@ import { existsSync } from "node:fs";
 import { relative, resolve } from "node:path";
 import { Option } from "commander";
 import type { Project } from "ts-morph";
+import { leakWarnings } from "../codegen/check-leaks.ts";
 import type { AddCommand, CommandHost } from "../codegen/command.ts";
 import { compile, compileScribble, openProject } from "../codegen/compile.ts";
 import {
   extensionProblem,
+  filesOf,
   findChoreographies,
   isScribble,
   noChoreography,
@@ -14,8 +16,13 @@ import {
 } from "../codegen/generate.ts";
 import { withFiles } from "../codegen/problem.ts";
 import type { SourceProblem } from "../codegen/problem.ts";
+import { roleModulesOf } from "../codegen/role-modules.ts";
+import { declaringSources } from "../codegen/search.ts";
 import { lookUp, readText } from "../codegen/text-file.ts";
 import { warningsIn } from "../codegen/warnings.ts";
+import { secondsOf } from "../dsl/duration.ts";
+import { allSteps } from "../dsl/global.ts";
+import type { Steps } from "../dsl/global.ts";
 import { lengthOf } from "../dsl/length.ts";
 import { followSources } from "./follow.ts";
 
@@ -30,10 +37,7 @@ interface CheckOptions {
 export const addCheck: AddCommand = (program, host, exit) => {
   program
     .command("check")
-    .argument(
-      "[files...]",
-      "files, or folders to search for choreography.ts (default: this folder)",
-    )
+    .argument("[files...]", "files, or folders to search (default: this folder)")
     .addOption(new Option("--format <format>", "output format").choices(formats).default("text"))
     .option("--json", "print one JSON array: short for --format json")
     .option("--watch", "check again after each change, until you press Ctrl+C")
@@ -81,12 +85,14 @@ interface FileReport {
 interface Length {
   readonly name: string;
   readonly endsWithin: string;
+  /** Its author counts in time units. */
+  readonly hasDurations: boolean;
 }
 
 /**
  * Checks every file, whatever is wrong with the others.
  *
- * @param files files, and folders for every `choreography.ts` below; without any, the folder `cwd`
+ * @param files files, and folders to search; without any, the folder `cwd`
  */
 export function checkFiles(files: readonly string[], cwd: string): readonly FileReport[] {
   const named = namesOf(files, cwd);
@@ -110,7 +116,9 @@ export function checkFiles(files: readonly string[], cwd: string): readonly File
 function namesOf(files: readonly string[], cwd: string): ReadonlyMap<string, string> {
   const named = new Map<string, string>();
   const add = (path: string, name: string) => named.set(path, named.get(path) ?? name);
+  const folders: string[] = [];
   const addFolder = (folder: string) => {
+    folders.push(folder);
     for (const path of findChoreographies(folder)) add(path, relative(cwd, path));
   };
   if (files.length === 0) addFolder(cwd);
@@ -120,6 +128,8 @@ function namesOf(files: readonly string[], cwd: string): ReadonlyMap<string, str
     if (existsSync(`${path}/`) && lookUp(file, cwd) === "folder") addFolder(path);
     else add(path, file);
   }
+  if (named.size === 0)
+    for (const path of folders.flatMap(declaringSources)) add(path, relative(cwd, path));
   return named;
 }
 
@@ -140,14 +150,17 @@ function reportOn(
   if (isScribble(path)) return wrong(compileScribble(text, path).problems);
   const misnamed = extensionProblem(path);
   if (misnamed !== undefined) return wrong([{ code: noText, ...misnamed, places }]);
-  const { choreographies, problems } = compile(project.addSourceFileAtPath(path), taken);
+  const { choreographies, locals, problems } = compile(project.addSourceFileAtPath(path), taken);
   if (problems.length > 0) return wrong(problems);
   if (choreographies.length > 0) {
     const lengths = choreographies.map(({ global }) => ({
       name: global.name,
       endsWithin: lengthOf(global),
+      hasDurations: usesDurations(global.steps),
     }));
-    return { problems, lengths, warnings: warningsIn(choreographies, nameOf) };
+    const generated = new Map([...filesOf(path, locals), ...roleModulesOf(locals, false)]);
+    const leaks = leakWarnings(locals, generated, nameOf);
+    return { problems, lengths, warnings: [...warningsIn(choreographies, nameOf), ...leaks] };
   }
   const { todo } = noChoreography(path);
   return wrong([{ code: noneInside, what: "the file holds no choreography", todo, places }]);
@@ -177,8 +190,31 @@ function printed(
   }
 }
 
-function lengthLine({ name, endsWithin }: Length): string {
-  return `  ${name} ends within ${endsWithin} epoch${endsWithin === "1" ? "" : "s"}.`;
+function lengthLine({ name, endsWithin, hasDurations }: Length): string {
+  const seconds = Number(endsWithin);
+  const time = hasDurations && seconds >= 60 ? ` (${inUnits(seconds)} at one second each)` : "";
+  return `  ${name} ends within ${endsWithin} epoch${endsWithin === "1" ? "" : "s"}${time}.`;
+}
+
+/** As in `1d 2h 30s`. */
+function inUnits(seconds: number): string {
+  const counts = {
+    d: seconds / 86_400,
+    h: (seconds / 3600) % 24,
+    m: (seconds / 60) % 60,
+    s: seconds % 60,
+  };
+  return Object.entries(counts)
+    .flatMap(([unit, count]) => (count >= 1 ? `${Math.floor(count)}${unit}` : []))
+    .join(" ");
+}
+
+function usesDurations(steps: Steps<unknown>): boolean {
+  return allSteps(steps).some((step) => {
+    if ("callee" in step) return usesDurations(step.callee.steps);
+    const wait = step.verb === "wait" ? step.epochs : "within" in step && step.within;
+    return secondsOf(wait) !== undefined;
+  });
 }
 
 /** One problem for a person: what, what to do, its rule, and what else has to do with it. */
@@ -196,7 +232,10 @@ function asJson({ file, problems, lengths }: FileReport) {
   return {
     file,
     accepted: problems.length === 0,
-    choreographies: lengths.length > 0 ? lengths : undefined,
+    choreographies:
+      lengths.length > 0
+        ? lengths.map(({ name, endsWithin }) => ({ name, endsWithin }))
+        : undefined,
     diagnostics: problems.map((problem) => {
       const { code, role, step, places } = problem;
       return { code, message: messageOf(problem), role, step, places };

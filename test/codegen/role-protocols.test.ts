@@ -201,6 +201,15 @@ describe("the warning that a role's protocol gets other code", () => {
     "database.ts": 'export const floor = "SHOP";',
   });
 
+  it("comes from aura check too, before anything is generated", async () => {
+    const bench = workbench();
+    onTestFinished(() => bench.close());
+    bench.write("deal.ts", deal({ before: "export const orders = new Map();", order }));
+    const { errors } = await bench.aura("check", "deal.ts");
+    expect(errors).toEqual([expect.stringContaining("is not free of other roles' code")]);
+    expect((await bench.aura("generate", "deal.ts")).errors).toEqual(errors);
+  });
+
   it("names state in the choreography's file, and its advice works", async () => {
     const state = "export const orders = new Map();";
     expect(project({ "deal.ts": deal({ before: state, order }) }).warnings).toEqual([
