@@ -76,6 +76,7 @@ export function generate({ files = [], cwd, check = false }: GenerateOptions): G
     const named = (path: string) => relative(cwd, path);
     const skipped = optional
       .filter((path) => !sources.some((source) => resolve(source.getFilePath()) === path))
+      .filter((path) => !isEmpty(compile(openProject().addSourceFileAtPath(path))))
       .map(named)
       .map(
         (file) =>
@@ -115,6 +116,11 @@ interface Compiled extends Compilation {
   readonly source: SourceFile;
 }
 
+/** A search by text also finds the source of a choreography inside a string. */
+function isEmpty({ choreographies, problems }: Compilation): boolean {
+  return choreographies.length === 0 && problems.length === 0;
+}
+
 function compiledOf(source: SourceFile, taken: Set<string>): Compiled {
   return { path: source.getFilePath(), source, ...compile(source, taken) };
 }
@@ -138,7 +144,7 @@ function compileAll({
   for (const source of [...sources, ...others]) ownModules(source);
   const taken = namesTakenBeside(paths);
   const compiled = [...new Set(sources)].map((source) => compiledOf(source, taken));
-  const empty = compiled.find((each) => each.choreographies.length + each.problems.length === 0);
+  const empty = compiled.find(isEmpty);
   if (isNamed && empty !== undefined) throw noChoreography(relative(cwd, empty.path));
   const further = (source: SourceFile): Compiled => {
     const names = compiled.flatMap(({ choreographies }) => choreographies.map(scriptsKey));

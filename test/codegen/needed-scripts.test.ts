@@ -75,7 +75,10 @@ describe("a file of any name without scripts", () => {
     await bench.aura("generate");
     for (const name of ["used", "draft"]) bench.write(`src/${name}.ts`, contract(name));
     bench.write("src/bad.ts", contract("bad", { by: "c" }));
-    const imports = ["used", "bad"].map((name) => `import "./src/generated/${name}.protocol.js";`);
+    bench.write("src/quoted.ts", `export const template = \`${contract("quoted")}\`;`);
+    const imports = ["used", "bad", "quoted"].map(
+      (name) => `import "./src/generated/${name}.protocol.js";`,
+    );
     bench.write("main.ts", imports.join("\n"));
     expect(await bench.aura("generate", "--check")).toMatchObject(quiet);
     const errors = [expect.stringContaining("run aura generate src/bad.ts")];
