@@ -194,7 +194,7 @@ export function optionsOf(verb: string, literal: Expression, hasHeadWithin: bool
   }
   const missing = missingOption(verb, [...options.names, ...(hasHeadWithin ? ["within"] : [])]);
   if (missing === undefined) return options;
-  const { what, todo } = lacking(verb);
+  const { what, todo } = lacking(verb, missing);
   const rule = missing === "within" || missing === "epochs" ? "AURA1601" : "AURA1020";
   throw refuse(literal, what, todo, rule);
 }

@@ -131,7 +131,7 @@ function completed(verb: string, label: string, given: StepOptions, within: unkn
 /** What is wrong with a step that leaves out a function that no role can pass, or a type that its function needs. */
 function codeFault(verb: string, options: StepOptions) {
   const has = (name: string): boolean => name in options;
-  if (has("payload") && !has("event") && !has("schema")) return lacking(verb);
+  if (has("payload") && !has("event") && !has("schema")) return lacking(verb, "payload");
   if (verb === "local" && !has("action")) {
     if (options["at"] === everyone) return sharedWithout("action");
     return has("result") ? undefined : lacking(verb);

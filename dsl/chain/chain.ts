@@ -106,9 +106,9 @@ export interface Chain<
     const Given extends EventOption | "only" | "pins",
     const Pins extends string,
     S extends PayloadSchema<unknown> = PayloadSchema<unknown>,
-    E extends EventType<Rest["event"], unknown> = string extends Pins
-      ? SchemaEvent<Rest, S, Given>
-      : PinnedEvent<Rest["event"], Facts, Pins>,
+    E extends EventType<Rest["event"], unknown> = "pins" extends Given
+      ? PinnedEvent<Rest["event"], Facts, Pins>
+      : SchemaEvent<Rest, S, Given>,
     const L = Rest["label"],
   >(
     label: Rest["needs"] | (Given & "payload") extends H["supplies"][Given]

@@ -1,14 +1,17 @@
 /** The options that each verb needs, and the sentence that says so where one is missing. */
 
-const ofEvent =
-  "within here or in the head, a schema or event for a payload, and onTimeout to a step with '?'";
+/** For a step with an event, which has many options, the sentence names the one that is missing. */
+const ofEvent = {
+  by: "by, the role that sends",
+  to: "to, the role that receives",
+  atLeast: "atLeast, the number of members to wait for",
+  within: "within, its deadline, or give the head a within for all steps",
+  payload: "a schema or an event, as the type of its payload",
+  onTimeout: "onTimeout: 'absent', since the session marks the step with '?'",
+} as const;
 
 /** As the sentence names them. A step that the session marks with '?' says so itself, too. */
 const needed = {
-  broadcast: `by, ${ofEvent}`,
-  send: `by, to, ${ofEvent}`,
-  collect: `by, atLeast, ${ofEvent}`,
-  distribute: `by, to, atLeast, ${ofEvent}`,
   local: "at, and action or result",
   wait: "at and epochs",
   check: "at and of",
@@ -23,7 +26,7 @@ const needed = {
 type Needed = typeof needed;
 
 /** The options that every step of a verb has. */
-const required: Readonly<Record<keyof Needed, readonly string[]>> = {
+const required: Readonly<Record<string, readonly string[]>> = {
   broadcast: ["by", "within"],
   send: ["by", "to", "within"],
   collect: ["by", "atLeast", "within"],
@@ -41,9 +44,12 @@ const required: Readonly<Record<keyof Needed, readonly string[]>> = {
 
 const what = "an option is missing";
 
-/** What is wrong where an option of `verb` is missing, and what to do. */
-export function lacking(verb: string) {
-  return { what, todo: `Give ${verb} ${entryOf(needed, verb) ?? ""}` };
+/** What is wrong where `option` of `verb` is missing, and what to do. */
+export function lacking(verb: string, option = "") {
+  return {
+    what,
+    todo: `Give ${verb} ${entryOf(needed, verb) ?? entryOf(ofEvent, option) ?? option}`,
+  };
 }
 
 /** What is wrong where an author writes the event of a pin, and what to do. */
@@ -65,10 +71,10 @@ export function sharedWithout(option: "action" | "decide") {
   return { what: shared, todo: `Give this step its ${option}` };
 }
 
-/** The first option that `verb` needs and that is not among `given`. */
+/** The first option that `verb` needs and that is not among `given`; `"payload"` if that lacks its type. */
 export function missingOption(verb: string, given: readonly string[]): string | undefined {
   const has = (name: string): boolean => given.includes(name);
-  if (has("payload") && !has("event") && !has("schema")) return "schema";
+  if (has("payload") && !has("event") && !has("schema")) return "payload";
   return entryOf(required, verb)?.find(
     (name) => !has(name) && !(name === "action" && has("result")),
   );
@@ -79,6 +85,16 @@ function entryOf<T>(table: Readonly<Record<string, T>>, verb: string): T | undef
 }
 
 /** Type level: the same, as one sentence. */
-export type Lacking<Verb extends keyof Needed> = `${typeof what}: give ${Verb} ${Needed[Verb]}`;
+export type Lacking<Verb extends keyof Needed | keyof NeededForEvent> = Verb extends keyof Needed
+  ? `${typeof what}: give ${Verb} ${Needed[Verb]}`
+  : `${typeof what}: ${Verb} needs ${NeededForEvent[Verb & keyof NeededForEvent]}, and within unless the head has one; a payload needs a schema or event; a step with '?' needs onTimeout`;
+
+/** To name the missing option would cost the compiler a seventh more at every step. */
+interface NeededForEvent {
+  readonly broadcast: "by";
+  readonly send: "by and to";
+  readonly collect: "by and atLeast";
+  readonly distribute: "by, to and atLeast";
+}
 
 export type SharedWithout<Option extends string> = `${typeof shared}: give this step its ${Option}`;

@@ -82,7 +82,7 @@ export function timeFaults<Code>(step: GlobalStep<Code>): readonly Fault<Code>[]
   const isWait = isEventStep(step) || step.verb === "abort";
   const span = isWait ? step.within : step.verb === "wait" ? step.epochs : 1;
   if (span === undefined) {
-    return [{ code: "AURA1601", ...lacking(step.verb) }, ...reasonFaults(step)];
+    return [{ code: "AURA1601", ...lacking(step.verb, "within") }, ...reasonFaults(step)];
   }
   const length = numberOf(span);
   if (typeof span === "string" && length === undefined && LIKE_DURATION.test(span)) {

@@ -89,14 +89,22 @@ export function fleet(...devices: readonly string[]): Fleet {
     const trial = trialOf({ scripts: withActions(protocol.scripts, actions), begin, parties });
     const roles = await simulation.start(trial);
     const ends = await simulation.run(roles);
-    const error = ends.find((end) => end.error !== undefined)?.error;
-    if (error !== undefined) throw error;
+    const errors = ends.flatMap(({ error }) => error ?? []);
+    if (errors[0] !== undefined) throw withOrigin(errors[0], errors);
     if (ends.length < roles.length) throw neverOver(simulation.waiting(), protocol.name);
     requireOneResult(ends, protocol);
     const [{ result, blamed = [] } = { result: undefined }] = ends;
     return { result, epochs: simulation.scheduler.epoch, blamed, events };
   }
   return { play };
+}
+
+/** A device that only heard of an abort does not know why. Its error gets that of the device that failed as `cause`. */
+function withOrigin(error: ProtocolError, all: readonly ProtocolError[]): ProtocolError {
+  const cause = all.find(({ code }) => code !== "Aborted");
+  if (error.code !== "Aborted" || error.cause !== undefined || cause === undefined) return error;
+  const { code, reason, detail, what, todo, where, blamed, missing } = error;
+  return new ProtocolError({ code, reason, detail, what, todo, where, blamed, missing, cause });
 }
 
 /** Also covers what devices do not compare themselves: format 1 scripts, and secrets that they cannot seal. */

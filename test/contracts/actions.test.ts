@@ -72,6 +72,28 @@ describe("a contract", () => {
   });
 });
 
+describe("an action that throws", () => {
+  const down = new Error("the database is down");
+  const Pack = () => Promise.reject(down);
+
+  it("is the cause of fleet's error, whichever device reports first", async () => {
+    await expect(sell({ shop: { ...shop, Pack } })).rejects.toMatchObject({
+      code: "Aborted",
+      cause: { code: "ActionFailed", cause: down },
+    });
+  });
+
+  it("is the error of a device that plays other roles too", async () => {
+    const [ann] = localAgents("ann");
+    const run = ann.start(sale, {
+      params,
+      participants: { customer: "ann", shop: "ann", bank: "ann" },
+      actions: { customer, shop: { ...shop, Pack }, bank },
+    });
+    await expect(run.result).rejects.toMatchObject({ code: "ActionFailed", cause: down });
+  });
+});
+
 describe("a private check", () => {
   it("blames the author of an event that it rejects", async () => {
     const Shipped = { accept: () => rejected("Damaged", "the parcel is wet") };
@@ -162,6 +184,8 @@ describe.each([
   ],
   ["a misspelt undo", { shop: { ...shop, Pack: { run, undoo: run } } }, "this undoo at 'Pack'"],
   ["an undo that is no function", { shop: { ...shop, Pack: { run, undo: 1 } } }, "this undo at"],
+  ["a factory", { shop: () => shop }, "actions.shop is not an object of actions. Call it"],
+  ["a promise", { shop: Promise.resolve(shop) }, "Call it, or await it, first"],
   ["an unknown role", { shop, shopp: shop }, "the protocol has no role 'shopp'"],
   ["labels without their role", shop, "List the actions by role, then by label"],
 ])("a caller without types that passes %s", (_, actions, message) => {

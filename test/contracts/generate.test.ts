@@ -65,7 +65,6 @@ it("lets two branches have one step, however its schema is laid out", () => {
 
 it.each([
   ["an event and a schema", say("event: Said, schema: text()"), "Say", "Leave schema out"],
-  ["a payload without a schema", say("payload: () => 1"), "Say", "a schema or event for a payload"],
   ["fields as a schema", say("schema: { n: integer() }"), "Say", "Wrap the fields"],
   ["an array as a schema", say("schema: [integer()]"), "Say", "z.array(z.int())"],
   ["a string as a schema", say('schema: "string" as never'), "Say", "a plain value"],
@@ -77,6 +76,7 @@ it.each([
     "Say",
     "type<number>()",
   ],
+  ["a payload without a schema", say("payload: () => 1"), "Say", "as the type of its payload"],
   ["a local step without a type", '.local("Say", { at: "a" })', "Say", "action or result"],
   [
     "an open step at everyone",
@@ -109,7 +109,7 @@ it.each([
 
 it("refuses a step without a deadline if the head has none, and warns of milliseconds in the head", () => {
   expect(generated(say(""), "Say", "").refusals).toEqual([
-    expect.stringContaining("within here or in the head"),
+    expect.stringContaining("give the head a within"),
   ]);
   expect(generated(say(""), "Say", "within: 30_000").warnings).toEqual([
     expect.stringContaining("AURA1606"),
@@ -124,7 +124,7 @@ it("refuses the same in a live chain that was not type-checked", () => {
   ];
   const untyped = (verb: "send" | "local", options: object) => (): unknown =>
     Reflect.apply(open[verb], open, ["Say", options]);
-  expect(untyped("send", { ...send, payload: () => 1 })).toThrow("a schema or event for a payload");
+  expect(untyped("send", { ...send, payload: () => 1 })).toThrow("as the type of its payload");
   expect(untyped("send", { ...send, event: {}, schema: {} })).toThrow("Leave schema out");
   expect(untyped("local", local)).toThrow("Give this step its action");
   expect(untyped("local", { at: "a" })).toThrow("action or result");

@@ -2,6 +2,7 @@
 import { expect, it, onTestFinished } from "vitest";
 import { connect } from "../../agent/parties/web/client.ts";
 import { serve } from "../../agent/parties/web/server.ts";
+import { rejected } from "../../dsl/index.ts";
 import { site, stalled, watched } from "../agent/parties/shop.ts";
 import { bank, shop } from "./shop/actions.ts";
 import { payment } from "./shop/generated/payment.protocol.ts";
@@ -45,6 +46,14 @@ it("tells the server why the actions of a session are wrong, and the client only
   await pass(1);
   expect(paid.error).toMatchObject({ code: "Aborted", reason: "ActionFailed" });
   expect(errors.map(String)).toEqual([expect.stringContaining("bank has no action for 'Charge'")]);
+});
+
+it("tells the client the word of a private rejection", async () => {
+  const Bill = { accept: () => rejected("Frozen", "the account is frozen") };
+  const { pay, pass } = openBank({ bank: { ...bank.Pay, Bill } });
+  const paid = pay();
+  await pass(1);
+  expect(paid.error).toMatchObject({ code: "Aborted", reason: "Rejected", detail: "Frozen" });
 });
 
 it("undoes a charge that answers after the client has cancelled", async () => {

@@ -14,7 +14,7 @@ export const timeCases: readonly DiagnosticCase[] = [
     code: "AURA1601",
     name: "a wait without an end",
     global: s.poll("Ask", [s.without(ask, "within")]),
-    says: "Ask: an option is missing. Give broadcast by, within here or in the head, a schema or event for a payload, and onTimeout to a step with '?'.",
+    says: "Ask: an option is missing. Give broadcast within, its deadline, or give the head a within for all steps.",
   },
   {
     code: "AURA1601",

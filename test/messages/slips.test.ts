@@ -50,13 +50,19 @@ describe("a slip in the options of a step", () => {
     240_000,
   );
 
-  it("is told by the generator in the same words, where an option is missing", () => {
+  it("is told by the generator, where an option is missing", () => {
     const project = openProject();
     const missing = slips.filter(({ name }) => / without (?!on)/.test(name));
     for (const [index, { name, text, lines }] of missing.entries()) {
       const { problems } = compile(project.createSourceFile(`/${index}.ts`, text));
       const said = problems.map(({ what, todo, places: [{ line }] }) => ({ what, todo, line }));
-      expect(said, name).toContainEqual({ ...lacking(name.split(" ")[0] ?? ""), line: lines[0] });
+      const [verb = "", , option] = name.split(" ");
+      // In the samples with `only`, the row `event` also holds the other options.
+      const expected = lacking(
+        verb,
+        option !== "event" ? option : text.includes("only:") ? "by" : "payload",
+      );
+      expect(said, name).toContainEqual({ ...expected, line: lines[0] });
     }
   });
 

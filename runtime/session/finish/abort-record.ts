@@ -38,12 +38,16 @@ const causes = new WeakMap<SignedEvent, (AbortCause & Reading) | undefined>();
 export function abortCauseOf(event: SignedEvent): (AbortCause & Reading) | undefined {
   if (!causes.has(event)) {
     const record = readRecord(event);
-    causes.set(
-      event,
-      record.kind === "aborted" ? { ...readAbort(record.reason), author: event.author } : undefined,
-    );
+    causes.set(event, record.kind === "aborted" ? causeIn(record, event.author) : undefined);
   }
   return causes.get(event);
+}
+
+/** The detail of a rejection is the word that `accept` gave, so that the sender can tell its user. */
+function causeIn({ reason, blamed: [blame] }: AbortPayload, author: string): AbortCause & Reading {
+  const reading = readAbort(reason);
+  const isRejection = reading.reason === "Rejected" && blame !== undefined;
+  return { ...reading, ...(isRejection && { detail: peerText(blame.reason) }), author };
 }
 
 /**

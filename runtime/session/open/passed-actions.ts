@@ -72,6 +72,8 @@ function bind(script: Script, entries: unknown, path: string, undo: Map<string, 
   const { role } = script;
   if (script.outline)
     refuse(script, `this protocol lacks the code of ${role}`, `Import the protocol of ${role}`);
+  if (typeof entries === "function" || entries instanceof Promise)
+    refuse(script, `${path} is not an object of actions`, "Call it, or await it, first");
   const used = new Set<string>();
   const take = (label: string, part: Part) => {
     const entry = fieldOf(entries, label);
@@ -109,7 +111,10 @@ function bind(script: Script, entries: unknown, path: string, undo: Map<string, 
     const extra = parts.find((part) => !used.has(`${label}.${part}`));
     if (extra === undefined) continue;
     const what = `${role} has no use for ${extra === "run" ? "an action" : `this ${extra}`} at '${label}'`;
-    const todo = `In ${path}, give functions only: run and undo for its open steps, accept for those that it receives`;
+    const todo =
+      extra === "run"
+        ? `Remove it from ${path}: the step is another role's, has its code in the contract, or does not exist`
+        : "An entry holds functions: run and undo at the role's own step, and accept where it receives";
     refuse(script, what, todo, label);
   }
   return { ...script, steps };

@@ -200,7 +200,9 @@ export class SessionRunner {
     };
     const roleOptions = own.map((script) => ({ ...common, session, script, scripts, inputs }));
     const endings = await Promise.allSettled(roleOptions.map((role) => drive(roleTask(role), off)));
-    const failure = endings.find((ending) => ending.status === "rejected");
+    const failures = endings.filter((ending) => ending.status === "rejected");
+    // The role that failed has the cause. The device's other roles only heard of its abort.
+    const failure = failures.find(({ reason }) => !isAborted(reason)) ?? failures[0];
     const outcomes = endings.flatMap((each) => (each.status === "fulfilled" ? [each.value] : []));
     if (off?.aborted !== true) for (const role of roleOptions) await drive(eraseRoleSecrets(role));
     if (failure !== undefined) throw failure.reason;
@@ -305,4 +307,8 @@ export class SessionRunner {
       where: { protocol, device: id },
     });
   }
+}
+
+function isAborted(error: unknown): boolean {
+  return error instanceof ProtocolError && error.code === "Aborted";
 }
