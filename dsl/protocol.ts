@@ -138,7 +138,7 @@ type PassedTo<P> = P extends { readonly "~types"?: { readonly actions?: infer Ac
 
 /** The option `actions` for all roles that pass any. */
 export type Passing<Actions> = unknown extends Actions
-  ? { readonly actions?: undefined }
+  ? unknown
   : object extends Actions
     ? Partial<WithActions<Actions>>
     : WithActions<Actions>;
@@ -150,7 +150,7 @@ interface WithActions<Actions> {
 
 /** The option `actions` for some roles. It is required unless a role needs none. */
 export type PassingSome<Actions> = unknown extends Actions
-  ? { readonly actions?: undefined }
+  ? unknown
   : true extends {
         [R in keyof Actions]-?: object extends Pick<Actions, R> ? true : false;
       }[keyof Actions]

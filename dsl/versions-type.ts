@@ -140,10 +140,13 @@ export type ActionsOfAll<Versions, Given> = [Contracts<Versions>] extends [never
 /** The protocol of one role takes only that role's actions, even if an earlier version has all roles. */
 export type OfOwn<Actions, Own> = string extends Own ? Actions : OfRoles<Actions, Own>;
 
-type Contracts<Version> = Version extends unknown
-  ? unknown extends TypesOf<Version>["actions"]
+/** It matches `actions` alone, so that the compiler also resolves it for a protocol whose other types are generic. */
+type Contracts<Version> = Version extends {
+  readonly "~types"?: { readonly actions?: infer Actions };
+}
+  ? unknown extends Actions
     ? never
-    : TypesOf<Version>["actions"]
+    : Actions
   : never;
 
 /** Below, `All` is a union with one member for each version. */
@@ -211,7 +214,8 @@ type AcceptIn<One> = One extends string ? never : At<One, "accept">;
 type ChecksIn<One> = Extract<AcceptIn<One>, (payload: never, context: never) => unknown>;
 
 type Check<All, Given, HasInline> = (
-  payload: ArgumentsOf<All>[0],
+  // An inline version's type does not say what its payload is.
+  payload: HasInline extends true ? unknown : ArgumentsOf<All>[0],
   context: Known<
     ArgumentsOf<All>[1] | (HasInline extends true ? Untold<ArgumentsOf<All>[1]> : never),
     Given

@@ -16,6 +16,7 @@ import type {
 import { peerText } from "../../runtime/event/peer-text.ts";
 import { answerInvitations } from "../../runtime/session/open/answer-invitations.ts";
 import { requireProtocol } from "../../runtime/session/open/arguments.ts";
+import { fieldOf } from "../../runtime/session/open/passed-actions.ts";
 import { askWhileWanted } from "../account/asking.ts";
 import type { OpenDevice } from "./lifecycle.ts";
 import type { FromContact } from "../parties/contacts/card.ts";
@@ -150,7 +151,9 @@ export class Handlers {
         );
       if (answer.decline !== undefined) return agent.decline(invitation, answer.decline);
       // The starter chose the roles. One that needs no action is played only if the answer lists it, or lists none.
-      const listed = Object.keys(answer.actions ?? {});
+      const listed = Object.keys(invitation.protocol.roles).filter(
+        (role) => fieldOf(fieldOf(answer, "actions"), role) !== undefined,
+      );
       const unlisted = invitation.roles.find((role) => !listed.includes(role));
       if (listed.length > 0 && unlisted !== undefined && resumed !== true)
         return agent.decline(invitation, `it has no actions for the role ${unlisted}`);

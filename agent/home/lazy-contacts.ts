@@ -2,7 +2,7 @@
 import type { GivenParams, Protocol } from "../../dsl/protocol.ts";
 import type { Participants } from "../../dsl/role.ts";
 import type { SessionRun, Starting } from "../../runtime/index.ts";
-import { requireActions } from "../../runtime/session/open/passed-actions.ts";
+import { fieldOf, requireActions } from "../../runtime/session/open/passed-actions.ts";
 import type { Contacts } from "./contacts.ts";
 import { INBOXES_RECORD } from "../parties/contacts/identity.ts";
 import { openWithContacts, pendingRun } from "../parties/contacts/opening.ts";
@@ -44,7 +44,12 @@ export class LazyContacts {
     starting: Starting<GivenParams<Params, Input>, Who, Inputs, Result, Actions>,
   ): SessionRun<Result> {
     const opening = openWithContacts(protocol, starting, this.#open.device, this.#open.time);
-    requireActions(protocol, opening.session.participants, this.#open.device.id, starting.actions);
+    requireActions(
+      protocol,
+      opening.session.participants,
+      this.#open.device.id,
+      fieldOf(starting, "actions"),
+    );
     return pendingRun(opening.session, async (cancelled) => {
       const signal = AbortSignal.any([cancelled, starting.signal ?? cancelled]);
       return (await this.load()).start<Params, Who, Inputs, Result, Actions>(protocol, opening, {

@@ -5,7 +5,7 @@
  * every step. It is cut from the facts at the end of the step's own chain, by the labels that came before.
  */
 import type { Accept, Addressee, Awaitable } from "../action.ts";
-import type { AnyEvent, InputOf, PayloadOf } from "../event.ts";
+import type { AnyEvent, ByGroup, InputOf, PayloadOf } from "../event.ts";
 import type {
   ChoreographyType,
   HeadType,
@@ -329,10 +329,12 @@ export interface OnlyCheck<_Sentence extends string, S extends AnySite, P extend
   readonly undo?: never;
 }
 
-type CheckAt<S extends AnySite, P extends AnyPasser> = Accept<
-  At<P["declared"], S["step"]["label"]> extends infer E extends AnyEvent ? PayloadOf<E> : never,
-  ContextAt<S, P>
->;
+type CheckAt<S extends AnySite, P extends AnyPasser> =
+  At<P["declared"], S["step"]["label"]> extends infer E extends AnyEvent
+    ? E extends ByGroup
+      ? `the account signs '${S["step"]["label"]}', and its signers would not see a private check: move this accept into the contract`
+      : Accept<PayloadOf<E>, ContextAt<S, P>>
+    : never;
 
 /** With `only`, the other members of the sender's family receive too. */
 type IsReceiver<Step extends AnyStep, Role> = Step extends { readonly to: infer To }

@@ -1,4 +1,5 @@
 /** The local types of a session, as the monitor asks for them: who may write what at which step. */
+import { isPassed } from "../../dsl/contract.ts";
 import { allNodes } from "../../dsl/projection/script.ts";
 import type { Script, ScriptNode } from "../../dsl/projection/script.ts";
 import { rolesPlayedBy } from "../event/session.ts";
@@ -67,4 +68,9 @@ export function calledScripts(scripts: ScriptsByRole, label: string): ScriptsByR
     ),
   );
   return Object.fromEntries(called);
+}
+
+/** Whether these are a contract's scripts, to which a role may add private checks and `undo`. */
+export function hasPassedSteps(scripts: readonly Script[]): boolean {
+  return nodesWithin(scripts).some((node) => Object.values(node).some(isPassed));
 }

@@ -3,7 +3,6 @@ import type { Awaitable, RandomBytes } from "../../dsl/action.ts";
 import type { Blame, ProtocolError } from "../../dsl/errors.ts";
 import { allNodes } from "../../dsl/projection/script.ts";
 import type { ScriptNode } from "../../dsl/projection/script.ts";
-import type { Passing } from "../../dsl/protocol.ts";
 import type { Participants } from "../../dsl/role.ts";
 import type { Device } from "../event/device.ts";
 import type { SignedEvent } from "../event/envelope.ts";
@@ -77,7 +76,7 @@ export type Trial = TrialFor<ScriptsByRole> & {
 
 /** A trial, checked against its scripts: the parameters and inputs are those that their actions take. A contract's trial also has `actions` for its roles. */
 export function trialOf<const Scripts extends ScriptsByRole>(
-  trial: TrialFor<Scripts> & Passing<NoInfer<ActionsOfScripts<Scripts>>>,
+  trial: TrialFor<Scripts> & { readonly actions?: NoInfer<ActionsOfScripts<Scripts>> },
 ): Trial;
 // The boundary between types and data: the ends that a trial is given are those of its own scripts.
 export function trialOf({ actions, ...trial }: Trial & { readonly actions?: unknown }): Trial {

@@ -1,8 +1,10 @@
 /** Passed actions run like inline ones, and a caller without types is refused before the first event. */
 import { describe, expect, it } from "vitest";
-import { accepted, rejected, uncounted } from "../../dsl/index.ts";
+import { accepted, event, rejected, uncounted } from "../../dsl/index.ts";
 import { localAgents } from "../../runtime/index.ts";
 import { fleet } from "../../runtime/simulator/testing.ts";
+import { trialOf } from "../../runtime/simulator/index.ts";
+import { Said, protocolOf, say, scriptOf } from "../runtime/scripts.ts";
 import { chair, member } from "./council/actions.ts";
 import { council } from "./council/generated/council.protocol.ts";
 import { bank, customer, shop } from "./shop/actions.ts";
@@ -72,6 +74,14 @@ describe("a contract", () => {
   });
 });
 
+it("leaves an application's own field `actions` alone, if the protocol is no contract", async () => {
+  const [ann] = localAgents("ann");
+  const options = { participants: { alone: "ann" }, actions: { retry: () => true } };
+  const run = ann.start(protocolOf({ alone: scriptOf("alone", say("Word", "hello")) }), options);
+  await run.result;
+  expect(ann.ledger.state.session(run.session.id)?.status).toBe("Completed");
+});
+
 describe("an action that throws", () => {
   const down = new Error("the database is down");
   const Pack = () => Promise.reject(down);
@@ -100,6 +110,35 @@ describe("a private check", () => {
     await expect(sell({ customer: { ...customer, Shipped } })).rejects.toMatchObject({
       blamed: [{ device: "ben", reason: "Damaged" }],
     });
+  });
+
+  it("blames on real devices too, after reading a value that each device computes", async () => {
+    const [ann, ben] = localAgents("ann", "ben");
+    const accept = (_: unknown, { params: { copies } }: { params: { copies: number } }) =>
+      rejected("Few", `only ${copies}`);
+    const selling = { params: { item: "tea" }, participants: { ...participants, bank: "ben" } };
+    const run = ann.start(sale, {
+      ...selling,
+      actions: { customer: { ...customer, Shipped: { accept } } },
+    });
+    const joined = ben.join(await ben.invitations(sale).next(), { actions: { shop, bank } });
+    await expect(run.result).rejects.toMatchObject({ blamed: [{ device: "ben", reason: "Few" }] });
+    await Promise.allSettled([joined.result]);
+  });
+
+  it("is refused for an event that the account signs", () => {
+    const Sworn = event("Sworn", Said.schema, "threshold");
+    const witness = scriptOf("witness", {
+      instruction: "AwaitEvent",
+      label: "Oath",
+      from: "a",
+      event: Sworn,
+      within: 5,
+    });
+    const actions = { witness: { Oath: { accept: () => accepted } } };
+    expect(() => trialOf({ scripts: { witness }, actions })).toThrow(
+      "Move this accept into the contract",
+    );
   });
 
   it("runs only after the contract's check has accepted", async () => {

@@ -19,7 +19,12 @@ function openBank(actions: unknown) {
     const run = connect(payment, { ...client, actions: { payee } } as never);
     return Object.assign(watched(run.result), { run });
   };
-  return { pass, pay, errors, service };
+  const restart = (): void => {
+    const fresh = serve(payment, { ...options, authenticate: () => "ann", path: "/" } as never);
+    onTestFinished(() => fresh.close());
+    network.drop();
+  };
+  return { pass, pay, errors, service, restart };
 }
 
 it("gives each session the closures that are made for its user", async () => {
@@ -56,6 +61,23 @@ it("tells the client the word of a private rejection", async () => {
   expect(paid.error).toMatchObject({ code: "Aborted", reason: "Rejected", detail: "Frozen" });
 });
 
+const undoable = {
+  bank: { Charge: { run: () => ({ id: 7 }), undo: () => 0 }, Paid: stalled().run },
+};
+
+it.each([
+  ["an undo", undoable, "OutcomeUnknown"],
+  ["actions that are made for each session", () => undoable, "OutcomeUnknown"],
+  ["no side effect", { bank: { ...bank.Pay, Paid: stalled().run } }, "ServerRestarted"],
+])("tells a client that loses a server with %s what is known", async (_, actions, reason) => {
+  const { pay, pass, restart } = openBank(actions);
+  const paid = pay();
+  await pass();
+  restart();
+  await pass(1);
+  expect(paid.error).toMatchObject({ reason });
+});
+
 it("undoes a charge that answers after the client has cancelled", async () => {
   const [charge, undone] = [stalled(), [] as unknown[]];
   const Charge = { run: charge.run, undo: (...given: unknown[]) => undone.push(given) };
@@ -88,7 +110,10 @@ it("undoes a client's action if the server then fails to save", async () => {
   const { network, time, pass } = site();
   const undone: unknown[] = [];
   const service = serve(payment, {
-    ...{ server: network.server, role: "bank", time, authenticate: () => true },
+    server: network.server,
+    role: "bank",
+    time,
+    authenticate: () => true,
     actions: { bank: bank.Pay },
     save: () => Promise.reject(new Error("the disk is full")),
     onError: () => undefined,

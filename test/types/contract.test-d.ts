@@ -109,6 +109,12 @@ expectError(asCustomer({ ...customer, Quote: { accept: () => true } }));
 expectError(asShop({ ...shop, Pack: { run: () => "box", accept: () => accepted } }));
 expectError(asShop({ ...shop, Pack: { undo: () => 1 } }));
 
+const Sworn = event("Sworn", z.string(), "threshold");
+const sworn = timed.send("Say", { ...say, event: Sworn }).returns("nothing");
+declare const asWitness: (actions: RoleActions<ProtocolOf<typeof sworn>, "b">) => void;
+asWitness({});
+expectError(asWitness({ Say: { accept: () => accepted } }));
+
 // Every way to run a session takes them.
 declare const [home, server]: [Home, Server];
 const params = { cents: 1 };
@@ -145,5 +151,5 @@ expectError(home.handle(payment, () => ({ actions: { bank: {} } })));
 void fleet().play(payment, { params, participants, actions: { ...payee, ...paying } });
 expectError(fleet().play(payment, { params, participants, actions: payee }));
 trialOf({ scripts: council.scripts, actions: { chair, member } });
-expectError(trialOf({ scripts: sale.scripts }));
+expectError(trialOf({ scripts: sale.scripts, actions: { customer, shop } }));
 expectError(trialOf({ scripts: sale.scripts, actions: { customer, shop: {}, bank } }));

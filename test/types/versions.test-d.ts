@@ -1,5 +1,8 @@
 /** Which versions one listener can serve, and what its code then knows. */
 import { expectAssignable, expectError, expectType } from "tsd";
+import type { Handler, Home } from "../../agent/index.ts";
+import { trialOf } from "../../runtime/simulator/index.ts";
+import type { Trial, TrialFor } from "../../runtime/simulator/index.ts";
 import type { RoleActions } from "../../dsl/index.ts";
 import type { Protocol } from "../../dsl/protocol.ts";
 import { withVersions } from "../../runtime/index.ts";
@@ -91,3 +94,27 @@ expectError(
 expectError(
   withVersions(version<object>(), version<object, object, unknown, string, { a: string }>()),
 );
+
+// The payload that an inline version sends is not in its type, so a private check must narrow it.
+declare const inline: Protocol<
+  NonNullable<(typeof v2)["~types"]>["params"],
+  NonNullable<(typeof v2)["~types"]>["participants"],
+  unknown,
+  NonNullable<(typeof v2)["~types"]>["result"]
+>;
+const upgraded = withVersions(v2, inline);
+type Check = NonNullable<RoleActions<typeof upgraded, "shop">["Address"]>["accept"];
+declare const checked: Parameters<Check>[0];
+expectType<unknown>(checked);
+
+// Generic code that was written for release 0.2.
+export function serveBoth<P, W extends Participants, D, R>(
+  home: Home,
+  versions: readonly [Protocol<P, W, D, R>, Protocol<P, W, D, R>],
+  handler: Handler<P, W, D, R>,
+): void {
+  home.handle(withVersions(versions[0], versions[1]), handler);
+}
+export const trialFrom = <S extends Trial["scripts"]>(trial: TrialFor<S>): Trial => trialOf(trial);
+const withOwnActions = { ...greeting, inputs: { greeting: "Hi" }, actions: { retry: 1 } };
+agent.start(greet1, withOwnActions);

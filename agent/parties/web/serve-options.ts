@@ -102,11 +102,7 @@ export type ServeOptions<
   /** By role and by label, the functions that a contract leaves out; or a function that returns them for each session. */
   readonly actions?: Listed | ((client: ServedClient<Params, NoInfer<User>>) => Awaitable<Actions>);
 } & (unknown extends Inputs ? unknown : { readonly inputs: unknown }) &
-  (unknown extends Actions
-    ? { readonly actions?: undefined }
-    : object extends Actions
-      ? unknown
-      : { readonly actions: {} });
+  (unknown extends Actions ? unknown : object extends Actions ? unknown : { readonly actions: {} });
 
 /**
  * `Actions`, unless the option is written as a function: the compiler points to a mistake inside a function only if it

@@ -11,7 +11,8 @@ import { Link } from "./link.ts";
 import { LinkBacklog } from "./link-backlog.ts";
 import { ended, refuse } from "./refusals.ts";
 import type { Refusal } from "./refusals.ts";
-import { hasOnceStep, participantsOf } from "./roles.ts";
+import { participantsOf } from "./roles.ts";
+import { mayHaveEffects } from "./served-scripts.ts";
 import { ServerRole } from "./server-role.ts";
 import type { ServerRoleOptions } from "./server-role.ts";
 
@@ -67,7 +68,7 @@ export class ServerSession {
   }
 
   attach(socket: WebSocket, have: number): void {
-    const { device, sealingKey, id, protocol, settings } = this.#options;
+    const { device, sealingKey, id, protocol, served, settings } = this.#options;
     const send = (frame: Frame): void => socket.send(writeFrame(frame));
     this.#socket?.terminate();
     this.#socket = socket;
@@ -82,9 +83,7 @@ export class ServerSession {
       client: id,
       have: this.#link.received,
       key: device.signing.publicKey,
-      hasEffects:
-        settings.save !== undefined ||
-        hasOnceStep([settings.role].flat().flatMap((role) => protocol.scripts[role] ?? [])),
+      hasEffects: mayHaveEffects({ ...served, scripts: protocol.scripts }, settings),
       ...present({ sealingKey }),
     });
     this.#link.attach(send, have);

@@ -31,8 +31,9 @@ import { subprotocolOf } from "./web-frames.ts";
 import type { Frame } from "./web-frames.ts";
 import { SERVER, otherRoles, participantsOf } from "./roles.ts";
 import type { Playing } from "./roles.ts";
-import { bindRoles, ownActions } from "../../../runtime/session/open/passed-actions.ts";
+import { requireCode } from "../../../runtime/session/open/passed-actions.ts";
 import type { IfListed, ServeLimits, ServeOptions, Service, Settings } from "./serve-options.ts";
+import { servedScripts } from "./served-scripts.ts";
 import { ServerSession } from "./server-session.ts";
 import type { Admitted } from "./server-session.ts";
 import { route } from "./upgrades.ts";
@@ -76,12 +77,7 @@ export function serve(protocol: AnyProtocol, settings: Settings): Service {
   for (const version of versionsOf(protocol)) {
     requireAccountless(version);
     otherRoles(version, settings.role);
-    if (typeof settings.actions !== "function")
-      bindRoles(
-        version.scripts,
-        [settings.role].flat(),
-        ownActions({ ...protocol, scripts: version.scripts }, settings.actions),
-      );
+    servedScripts({ ...protocol, scripts: version.scripts }, settings).forEach(requireCode);
   }
   if (typeof settings.authenticate !== "function")
     throw invalid(

@@ -28,6 +28,7 @@ import { requireParams } from "./arguments.ts";
 import { declineUnknownVersion } from "./decline.ts";
 import { Invitations } from "./invitations.ts";
 import type { Invitation } from "./invitations.ts";
+import { fieldOf } from "./passed-actions.ts";
 import { SessionRunner } from "./session-runner.ts";
 import type {
   Joining,
@@ -177,7 +178,11 @@ export class DeviceAgent {
     requireParams(protocol, readOrigin(session.origin)?.params);
     const { earlier } = invitation;
     if (earlier === undefined) return this.#runner.play(protocol, session, joining);
-    const actions = earlier.versions.actionsFor(protocol.scripts, joining.actions, session.params);
+    const actions = earlier.versions.actionsFor(
+      protocol.scripts,
+      fieldOf(joining, "actions"),
+      session.params,
+    );
     return this.#runner.play(protocol, earlier.session, { ...joining, actions });
   }
 

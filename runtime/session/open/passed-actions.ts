@@ -7,6 +7,7 @@ import type { Script, ScriptNode } from "../../../dsl/projection/script.ts";
 import type { Participants } from "../../../dsl/role.ts";
 import { rolesPlayedBy } from "../../event/session.ts";
 import { callAuthor } from "../../interpreter/instruction.ts";
+import { hasPassedSteps } from "../../monitor/local-types.ts";
 import type { ScriptsByRole } from "../../monitor/local-types.ts";
 import { andThen } from "../../task.ts";
 import type { BoundScript, Undo } from "../journal/undo.ts";
@@ -30,7 +31,8 @@ export function bindRoles(
 ): readonly BoundScript[] {
   const all = Object.values(scripts);
   const stray = Object.keys(actions ?? {}).find((role) => !Object.hasOwn(scripts, role));
-  if (stray !== undefined && all[0] !== undefined)
+  // Without a contract, a field named `actions` can be the application's own.
+  if (stray !== undefined && all[0] !== undefined && hasPassedSteps(all))
     refuse(
       all[0],
       `the protocol has no role '${stray}'`,
@@ -70,8 +72,7 @@ export function ownActions({ scripts, versions }: Versioned, actions: unknown): 
 /** @param path how the caller names `entries`; it also names their `undo` functions in the journal */
 function bind(script: Script, entries: unknown, path: string, undo: Map<string, Undo>): Script {
   const { role } = script;
-  if (script.outline)
-    refuse(script, `this protocol lacks the code of ${role}`, `Import the protocol of ${role}`);
+  requireCode(script);
   if (typeof entries === "function" || entries instanceof Promise)
     refuse(script, `${path} is not an object of actions`, "Call it, or await it, first");
   const used = new Set<string>();
@@ -90,7 +91,12 @@ function bind(script: Script, entries: unknown, path: string, undo: Map<string, 
       used.add(label);
       return { ...node, script: bind(node.script, fieldOf(entries, label), name, undo) };
     }
-    const checked = isWait(node) ? withCheck(node, take(label, "accept")) : node;
+    const check = isWait(node) ? take(label, "accept") : undefined;
+    if (check !== undefined && "event" in node && node.event.authorization !== "device") {
+      const what = `the account signs '${label}', and its signers would not see a private check`;
+      refuse(script, what, "Move this accept into the contract", label);
+    }
+    const checked = withCheck(node, check);
     const field = passedField(node);
     if (field === undefined) return checked;
     const run =
@@ -118,6 +124,13 @@ function bind(script: Script, entries: unknown, path: string, undo: Map<string, 
     refuse(script, what, todo, label);
   }
   return { ...script, steps };
+}
+
+/** @throws ProtocolError `InvalidInput` for an outline */
+export function requireCode(script: Script): void {
+  const { role, outline } = script;
+  if (outline)
+    refuse(script, `this protocol lacks the code of ${role}`, `Import the protocol of ${role}`);
 }
 
 /** With `only`, the other members of the author's family wait at the write node. */

@@ -1,4 +1,5 @@
 /** Writes and reads `SessionComputed` records. */
+import { hasPassedSteps } from "../../monitor/local-types.ts";
 import { event } from "../../../dsl/event.ts";
 import { allNodes } from "../../../dsl/projection/script.ts";
 import type { Script } from "../../../dsl/projection/script.ts";
@@ -42,7 +43,9 @@ export function* commitBeforeStep(
   const known = computed.writing.get(slot.label);
   if (known === undefined || (payload === undefined && computed.labels.size === 0)) return;
   const receivers = receiversOf(slot, env);
-  const isChecked = receivers.some(({ node }) => "accept" in node);
+  // The author cannot see a contract's private checks.
+  const isChecked =
+    receivers.some(({ node }) => "accept" in node) || hasPassedSteps(Object.values(scripts));
   const values: NamedValue[] = computed
     .valuesIn(known)
     .filter(({ label }) => computed.labels.has(label) && (isChecked || label === "params"));

@@ -1,10 +1,11 @@
 /** Actions that do not fit their contract. */
 import type { Server } from "node:http";
+import { z } from "zod";
 import type { Home } from "../../../agent/index.ts";
 import { connect } from "../../../agent/parties/web/client.ts";
 import { serve } from "../../../agent/parties/web/server.ts";
-import { accepted } from "../../../dsl/index.ts";
-import type { RoleActions } from "../../../dsl/index.ts";
+import { accepted, choreography, event, one } from "../../../dsl/index.ts";
+import type { ProtocolOf, RoleActions } from "../../../dsl/index.ts";
 import { trialOf } from "../../../runtime/simulator/index.ts";
 import { fleet } from "../../../runtime/simulator/testing.ts";
 import type { survey } from "../../contracts/council/generated/survey.protocol.ts";
@@ -53,3 +54,8 @@ home.start(payment, { params, participants, actions: { payee: {} } }); // mistak
 home.handle(payment, () => ({ actions: { bank: { Charge } } })); // mistake
 void fleet().play(payment, { params, participants, actions: { payee: { Bill } } }); // mistake
 trialOf({ scripts: sale.scripts, actions: { customer, shop: {}, bank } }); // mistake
+
+const oath = choreography("oath", { roles: { a: one, b: one }, session: "Say", within: 5 })
+  .send("Say", { by: "a", to: "b", event: event("Sworn", z.string(), "threshold") })
+  .returns("nothing");
+export const signed: RoleActions<ProtocolOf<typeof oath>, "b"> = { Say: { accept: () => accepted } }; // mistake
