@@ -6,6 +6,7 @@ import type { Collected } from "./action.ts";
 import type { AmountFunction, Delay } from "./amount.ts";
 import type { AnyEvent, PayloadOf, PayloadSchema } from "./event.ts";
 import type { ChoreographyType } from "./global-type.ts";
+import type { OfContract, OfRoles } from "./passing.ts";
 import type { ActionsIn } from "./projection/actions-type.ts";
 import type { Script, ScriptIn } from "./projection/script.ts";
 import type { Participants } from "./role.ts";
@@ -117,50 +118,6 @@ type ProtocolWith<G, Actions> =
         };
       }
     : never;
-
-/** Type level: marks the scripts of a contract, so that a trial, which has only those, knows its actions. */
-export interface OfContract<Actions> {
-  readonly "~actions"?: Actions;
-}
-
-/**
- * The actions that `Role` passes for the contract `P`, to write them in a file of their own. `P` is the type of the
- * generated protocol.
- */
-export type RoleActions<
-  P extends { readonly name: string; readonly digest: string },
-  Role extends keyof PassedTo<P>,
-> = NonNullable<PassedTo<P>[Role]>;
-
-type PassedTo<P> = P extends { readonly "~types"?: { readonly actions?: infer Actions } }
-  ? Actions
-  : unknown;
-
-/** The option `actions` for all roles that pass any. */
-export type Passing<Actions> = unknown extends Actions
-  ? unknown
-  : object extends Actions
-    ? Partial<WithActions<Actions>>
-    : WithActions<Actions>;
-
-interface WithActions<Actions> {
-  /** By role and by label, the functions that the contract leaves out. */
-  readonly actions: Actions;
-}
-
-/** The option `actions` for some roles. It is required unless a role needs none. */
-export type PassingSome<Actions> = unknown extends Actions
-  ? unknown
-  : true extends {
-        [R in keyof Actions]-?: object extends Pick<Actions, R> ? true : false;
-      }[keyof Actions]
-    ? Partial<WithActions<Partial<Actions>>>
-    : WithActions<Partial<Actions>>;
-
-/** The actions of the roles `Role` alone. */
-export type OfRoles<Actions, Role> = unknown extends Actions
-  ? unknown
-  : Pick<Actions, Role & keyof Actions>;
 
 type WhoPlays<Context> = Context extends { readonly participants: infer Who extends Participants }
   ? Who

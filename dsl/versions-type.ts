@@ -9,7 +9,8 @@ import type {
   OneActionPerStep,
   Undone,
 } from "./projection/actions-type.ts";
-import type { OfRoles, Protocol } from "./protocol.ts";
+import type { OfRoles } from "./passing.ts";
+import type { Protocol } from "./protocol.ts";
 import type { Participants } from "./role.ts";
 
 export type AnyVersion = Protocol<unknown, Participants, unknown, unknown>;

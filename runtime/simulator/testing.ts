@@ -2,7 +2,8 @@
 import type { Duration } from "../../dsl/duration.ts";
 import { ProtocolError } from "../../dsl/errors.ts";
 import type { Blame } from "../../dsl/errors.ts";
-import type { GivenParams, Passing, Protocol } from "../../dsl/protocol.ts";
+import type { Passing } from "../../dsl/passing.ts";
+import type { GivenParams, Protocol } from "../../dsl/protocol.ts";
 import type { Participants } from "../../dsl/role.ts";
 import { openingParams, requireProtocol, requireRoles } from "../session/open/arguments.ts";
 import type { Notice } from "../session/observe/notices.ts";

@@ -1,7 +1,8 @@
 /** The client's side of a session with a server. It needs no account, relay or storage. */
 import type { Awaitable } from "../../../dsl/action.ts";
 import type { Duration } from "../../../dsl/duration.ts";
-import type { GivenParams, OfRoles, OnlyFor, Passing, Protocol } from "../../../dsl/protocol.ts";
+import type { OfRoles, Passing } from "../../../dsl/passing.ts";
+import type { GivenParams, OnlyFor, Protocol } from "../../../dsl/protocol.ts";
 import type { Participants } from "../../../dsl/role.ts";
 import type { Receipt } from "../../../runtime/receipt/receipt.ts";
 import { requireParams } from "../../../runtime/session/open/arguments.ts";

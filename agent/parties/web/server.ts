@@ -2,7 +2,8 @@
 import type { IncomingMessage } from "node:http";
 import type { WebSocket } from "ws";
 import { ProtocolError } from "../../../dsl/errors.ts";
-import type { OfRoles, OnlyFor, Protocol } from "../../../dsl/protocol.ts";
+import type { OfRoles } from "../../../dsl/passing.ts";
+import type { OnlyFor, Protocol } from "../../../dsl/protocol.ts";
 import type { Participants } from "../../../dsl/role.ts";
 import { sha256Hex, toHex } from "../../../runtime/crypto/hash.ts";
 import { sealingKeyOf } from "../../../runtime/crypto/hpke.ts";
