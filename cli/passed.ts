@@ -1,9 +1,7 @@
 /** Gives a contract the actions that modules export. It also runs in the explorer's page. */
-import { isPassed } from "../dsl/contract.ts";
 import { ProtocolError } from "../dsl/errors.ts";
-import { allNodes } from "../dsl/projection/script.ts";
-import type { Script } from "../dsl/projection/script.ts";
 import { withActions } from "../runtime/simulator/trial.ts";
+import { hasPassedSteps } from "../runtime/monitor/local-types.ts";
 import type { Trial } from "../runtime/simulator/trial.ts";
 import { parse } from "../runtime/value/parse.ts";
 import type { Exports } from "./exported.ts";
@@ -61,15 +59,7 @@ export function completed(trial: Trial, { modules, params }: Additions): Trial {
 
 /** Those of `roles` that have a step without its function. */
 export function openRoles(scripts: Trial["scripts"], roles = Object.keys(scripts)): string[] {
-  return roles.filter((role) => scripts[role] !== undefined && isOpen(scripts[role]));
-}
-
-function isOpen({ steps }: Script): boolean {
-  return allNodes(steps).some((node) =>
-    node.instruction === "RunSubProtocol"
-      ? isOpen(node.script)
-      : Object.values(node).some(isPassed),
-  );
+  return roles.filter((role) => scripts[role] !== undefined && hasPassedSteps([scripts[role]]));
 }
 
 /** @throws ProtocolError `InvalidInput` if one of `roles` needs actions and has none */

@@ -14,7 +14,7 @@ import { ProtocolError } from "../../dsl/errors.ts";
 import type { SourceLocation } from "../../dsl/errors.ts";
 import { problemLines } from "../check.ts";
 import type { PluginOptions } from "./options.ts";
-import { leakWarnings, servedCode } from "./served-code.ts";
+import { servedRoleWarnings, servedCode } from "./served-code.ts";
 import type { ServedCode } from "./served-code.ts";
 import { SourceIndex, stampOf } from "./sources.ts";
 
@@ -116,7 +116,7 @@ export class LiveScripts {
       this.#options.served ?? [],
     );
     const paths = new Set([...modules].map((id) => resolve(this.root, id.replace(/\?.*/, ""))));
-    return leakWarnings(this.#served, paths, (path) => relative(this.root, path));
+    return servedRoleWarnings(this.#served, paths, (path) => relative(this.root, path));
   }
 
   /** The choreographies under the root, and those elsewhere that its sources use. */

@@ -132,7 +132,7 @@ function fileOf(node: ts.Node): string {
 }
 
 /** @param modules the absolute paths of a browser bundle's modules */
-export function leakWarnings(
+export function servedRoleWarnings(
   served: readonly ServedCode[],
   modules: ReadonlySet<string>,
   named: (path: string) => string,

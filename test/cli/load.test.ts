@@ -1,5 +1,4 @@
 /** What is found of a protocol's own code. The built command reads TypeScript itself: test/package/load.test.ts. */
-import { existsSync, readFileSync } from "node:fs";
 import { dirname, join, relative } from "node:path";
 import { afterAll, describe, expect, it } from "vitest";
 import { loadTrial } from "../../cli/load.ts";
@@ -9,17 +8,10 @@ import { familiesIn } from "../../runtime/simulator/trial.ts";
 import { workbench } from "../codegen/workbench.ts";
 import { root } from "../tidy/source.ts";
 
-/** These contracts get their actions in a `main.ts`, which test/package/examples.test.ts runs. */
-const isRunByItsMain = (path: string): boolean =>
-  relative(root, path).startsWith("examples/") &&
-  !existsSync(join(dirname(path), "trial.ts")) &&
-  !readFileSync(path, "utf8").includes("payload:");
-
 const project = openProject();
 /** Every choreography that has its folder for itself, by folder. */
 const choreographies = ["protocols", "examples", "test/fixtures/protocols"]
   .flatMap((folder) => findChoreographies(join(root, folder)))
-  .filter((path) => !isRunByItsMain(path))
   .map((path) =>
     compile(project.addSourceFileAtPath(path)).choreographies.map((c) => ({ ...c.global, path })),
   )

@@ -29,6 +29,8 @@ timed.local("Say", { at: "a", result: type<string>() });
 expectError(untimed.send("Say", { ...say, schema: z.string() }));
 expectError(timed.send("Say", { ...say, payload: () => "hello" }));
 expectError(timed.send("Say", { ...say, schema: z.string(), payload: () => 1 }));
+expectError(timed.send("Say", { ...say, schema: type<string>() }));
+expectError(timed.local("Say", { at: "a", result: z.string() }));
 expectError(timed.local("Say", { at: "a" }));
 expectError(timed.local("Say", { at: everyone, result: type<string>() }));
 expectError(choreography("slow", { roles, session: "Say", within: "soon" }));

@@ -32,7 +32,11 @@ export function bindRoles(
   const all = Object.values(scripts);
   const stray = Object.keys(actions ?? {}).find((role) => !Object.hasOwn(scripts, role));
   // Without a contract, a field named `actions` can be the application's own.
-  if (stray !== undefined && all[0] !== undefined && hasPassedSteps(all))
+  if (
+    stray !== undefined &&
+    all[0] !== undefined &&
+    hasPassedSteps(all.filter(({ outline }) => !outline))
+  )
     refuse(
       all[0],
       `the protocol has no role '${stray}'`,
