@@ -180,6 +180,7 @@ describe("writing", () => {
       code: 0,
       out: [
         ...[...roles, "protocol"].map((each) => `written trip/generated/trip.${each}.ts`),
+        ...["member", "protocol"].map((each) => `written locking/generated/op-locking.${each}.ts`),
         ...roleModules("op-locking", ["member"]).map((name) => `written locking/generated/${name}`),
         ...roleModules("trip", [...roles]).map((name) => `written trip/generated/${name}`),
       ],
