@@ -7,7 +7,6 @@ import type {
   Fact,
   HeadType,
   Known,
-  Snoc,
   StepAfter,
 } from "../global-type.ts";
 import type { Lacking } from "../check/needed.ts";

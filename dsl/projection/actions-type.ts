@@ -381,7 +381,7 @@ type KnownBefore<Part, P extends AnyPasser, Labels extends keyof KnownIn<Part, P
 
 type KnownIn<Part, P extends AnyPasser> = At<At<P["parts"], Part>, P["role"]>;
 
-type Earlier<Known, Before> = Pick<Known, Before & keyof Known>;
+type Earlier<Values, Before> = Pick<Values, Before & keyof Values>;
 
 type TurnAt<In extends AnyScope, P extends AnyPasser> = [In["loop"]] extends [never]
   ? unknown

@@ -231,7 +231,7 @@ describe.each([
   it("is refused by start, which writes nothing", () => {
     const [, ben] = localAgents("ann", "ben", "cy");
     const written: unknown[] = [];
-    ben.ledger.subscribe((event) => void written.push(event));
+    ben.ledger.subscribe((each) => void written.push(each));
     expect(() => ben.start(sale, { params, participants, actions } as never)).toThrow(message);
     expect(written).toEqual([]);
     expect(ben.playing).toEqual([]);

@@ -3,7 +3,7 @@ import { expectAssignable, expectError, expectType } from "tsd";
 import type { Handler, Home } from "../../agent/index.ts";
 import { trialOf } from "../../runtime/simulator/index.ts";
 import type { Trial, TrialFor } from "../../runtime/simulator/index.ts";
-import type { RoleActions } from "../../dsl/index.ts";
+import type { Agreed, RoleActions } from "../../dsl/index.ts";
 import type { Protocol } from "../../dsl/protocol.ts";
 import { withVersions } from "../../runtime/index.ts";
 import type { DeviceAgent, Participants } from "../../runtime/index.ts";
@@ -23,9 +23,9 @@ expectAssignable<Shop>({
   ...shop,
   Ship: ({ params, Wrap, Coupon, Address }) => {
     expectType<number>(params.copies);
-    expectType<string | undefined>(Wrap);
-    expectType<string | undefined>(Coupon);
-    expectType<string>(Address);
+    expectType<Agreed<string> | undefined>(Wrap);
+    expectType<Agreed<string> | undefined>(Coupon);
+    expectType<Agreed<string>>(Address);
     return "";
   },
 });
