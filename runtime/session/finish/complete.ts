@@ -129,11 +129,12 @@ function* confirm(
   const early = failureOf(role, label);
   if (early !== undefined) return early;
   if (confirmation.isDue || commitment !== undefined) writeConfirmed(role, commitment);
-  const since = env.time.epoch();
+  const compareBy = env.keepDeadline("compare", env.time.epoch() + COMPARE_WITHIN);
+  const confirmBy = Math.max(...all.map((each) => each.confirmation.deadline));
   const error = yield* awaitPeers(role, label, {
     judge,
     missing: () => all.flatMap(unconfirmed),
-    deadline: Math.max(...all.map((each) => each.confirmation.deadline)),
+    deadline: env.keepDeadline("confirm", confirmBy),
   });
   if (error !== undefined) return error;
   const checks = all.map(({ results }) => results);
@@ -145,7 +146,7 @@ function* confirm(
     missing: () =>
       records.finalAborts(confirmation).decided ? [] : checks.flatMap((check) => check.missing()),
     // An offline peer must not turn a finished session into an expired one.
-    deadline: Math.min(since + COMPARE_WITHIN, (env.session.expires ?? Infinity) - 1),
+    deadline: Math.min(compareBy, (env.session.expires ?? Infinity) - 1),
   });
   return late ?? checks.flatMap((check) => check.verdict(placeOf(env, label)) ?? [])[0];
 }

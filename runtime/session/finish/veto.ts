@@ -72,6 +72,8 @@ export function* stayForVetoes(
   const veto = (): ProtocolError | undefined =>
     cooldowns.flatMap((cooldown) => vetoOf(cooldown, wait) ?? [])[0];
   const duration = levels.reduce((sum, { env }) => sum + sessionDuration(env), 0);
+  const after = (name: string, epochs: number): number =>
+    levels[0]?.env.keepDeadline(name, wait.time.epoch() + epochs) ?? 0;
   const stay = (
     awaited: () => readonly Cooldown[],
     deadline: number,
@@ -92,7 +94,7 @@ export function* stayForVetoes(
       missing,
     });
   };
-  const onTime = yield* stay(() => cooldowns, wait.time.epoch() + duration);
+  const onTime = yield* stay(() => cooldowns, after("cooldowns", duration));
   if (onTime !== "over") return onTime;
   // No deadline bounds a sleeper's actions or downtime. Once one sleeper has passed, a veto is too late anyway.
   const notPassed = (): readonly Cooldown[] => {
@@ -102,7 +104,7 @@ export function* stayForVetoes(
     );
   };
   const expires = levels[0]?.env.session.expires;
-  const end = yield* stay(notPassed, expires ?? wait.time.epoch() + maxVetoStay);
+  const end = yield* stay(notPassed, expires ?? after("sleepers", maxVetoStay));
   return end === "over" ? undefined : end;
 }
 

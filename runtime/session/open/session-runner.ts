@@ -45,6 +45,8 @@ export interface RunnerOptions extends EffectsOptions {
   readonly off?: AbortSignal;
   /** Tells the agent while events that were sent to it are still being fetched. */
   readonly backlog?: Backlog | undefined;
+  /** @internal A wait that resumes after a restart ends at its first deadline, instead of beginning again. */
+  readonly keepsDeadlines?: boolean | undefined;
 }
 
 /** The outcomes of the roles that a device played. */

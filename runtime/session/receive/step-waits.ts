@@ -68,6 +68,7 @@ export class StepWaits {
       isOptional: false,
       collector,
       ...this.#limit(
+        `branch ${label} ${alternatives.map(({ wanted }) => wanted.iteration).join()}`,
         instruction,
         alternatives.map(({ wanted }) => wanted.label),
         false,
@@ -84,7 +85,7 @@ export class StepWaits {
     const { label, from } = instruction;
     const wait = this.#hooks.waitAt(label, from);
     const missing = authorsOf({ from }, this.#env.session.participants);
-    const { deadline, silent } = this.#limit(instruction, [label], false);
+    const { deadline, silent } = this.#limit(`abort ${label}`, instruction, [label], false);
     return waitFor({
       ...wait,
       check: () => {
@@ -145,10 +146,11 @@ export class StepWaits {
     if (isWritten) return { ...aborted, check: () => "written" };
     if (open === undefined) return aborted;
     const { wait, iteration, within } = open;
+    const { time, keepDeadline } = this.#env;
     if (wait === undefined) {
       // One deadline covers the step's events to all members of a family.
       const slot = `${label} ${iteration} out`;
-      const deadline = this.#deadlines.get(slot) ?? nowOf(this.#env.time) + within;
+      const deadline = this.#deadlines.get(slot) ?? keepDeadline(slot, nowOf(time) + within);
       this.#deadlines.set(slot, deadline);
       return { ...aborted, deadline, atDeadline: () => "late" };
     }
@@ -161,11 +163,12 @@ export class StepWaits {
     const { collectors, waitAt } = this.#hooks;
     const { wanted } = instruction;
     const quorum = quorumOf(instruction, this.#env.session.participants);
-    const { deadline, silent } = this.#limit(instruction, [wanted.label], quorum.isOptional);
+    const slot = slotKey(wanted);
+    const { deadline, silent } = this.#limit(slot, instruction, [wanted.label], quorum.isOptional);
     return {
       ...waitAt(wanted.label, wanted.from),
       ...quorum,
-      deadline: this.#deadlines.get(slotKey(wanted)) ?? deadline,
+      deadline,
       silent,
       collector: collectors.of(wanted),
       equivocation: () => collectors.equivocation(wanted.label),
@@ -181,14 +184,16 @@ export class StepWaits {
 
   /** When a wait for one of these steps ends, and whom it then reports. */
   #limit(
+    slot: string,
     { within, isDelayed }: Pick<EventsWait, "within" | "isDelayed">,
     labels: readonly string[],
     isOptional: boolean,
   ): Pick<QuorumWait, "deadline" | "silent"> {
-    const { time, minDeadline = 0, call } = this.#env;
+    const { time, minDeadline = 0, call, keepDeadline } = this.#env;
     const delay = Math.max(...labels.map((label) => call?.delayAt?.(label) ?? 0));
+    const fresh = Math.max(nowOf(time) + within + delay, isOptional ? 0 : minDeadline);
     return {
-      deadline: Math.max(nowOf(time) + within + delay, isOptional ? 0 : minDeadline),
+      deadline: this.#deadlines.get(slot) ?? keepDeadline(slot, fresh),
       silent: (missing) => (isDelayed === true ? silentBehind(missing, this.#env) : missing),
     };
   }

@@ -12,6 +12,7 @@ import type { ScriptsByRole } from "../../monitor/local-types.ts";
 import type { SessionMonitor } from "../../monitor/monitor.ts";
 import type { TimeSource } from "../../time/time-source.ts";
 import type { Backlog } from "../../wait/backlog.ts";
+import type { KeepDeadline } from "../journal/deadlines.ts";
 import type { RoleEffects } from "../journal/role-effects.ts";
 import type { RoleSecret } from "../journal/secret.ts";
 import type { CausalPast } from "./causal-past.ts";
@@ -37,6 +38,7 @@ export interface RoleEnv {
   readonly time: TimeSource;
   /** Set by `untilExpiry`. No required wait times out before this epoch, and completion skips devices that never wrote. */
   readonly minDeadline: number | undefined;
+  readonly keepDeadline: KeepDeadline;
   /** Set if another session called this one. */
   readonly call: CallSite | undefined;
 }

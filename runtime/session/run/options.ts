@@ -45,6 +45,8 @@ export interface RoleOptions {
   readonly effects?: Effects;
   /** @internal */
   readonly backlog?: Backlog | undefined;
+  /** @internal */
+  readonly keepsDeadlines?: boolean | undefined;
   /** No required wait times out before this epoch: see `Joining.untilExpiry`. */
   readonly waitUntil?: number | undefined;
   /** Epochs that a vetoer stays for an overdue sleeper. The simulator shortens it, since idle epochs cost heartbeats. */

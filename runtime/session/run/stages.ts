@@ -12,6 +12,7 @@ import { Confirmation } from "../finish/confirmation.ts";
 import { EndRecords } from "../finish/end-records.ts";
 import { ResultCheck } from "../finish/result-check.ts";
 import { vetoesAgainst } from "../finish/veto.ts";
+import { journalledDeadlines } from "../journal/deadlines.ts";
 import { Effects } from "../journal/effects.ts";
 import { RoleEffects } from "../journal/role-effects.ts";
 import { hasEnded } from "../journal/secret.ts";
@@ -155,6 +156,9 @@ function roleEnv(options: DriverOptions, secret: RoleSecret, caller: RoleEnv | u
     // The clock may have gone back during a restart.
     time: clockFrom(options.time, lastEpoch(ledger, device.id, session.id)),
     minDeadline: options.waitUntil,
+    keepDeadline: options.keepsDeadlines
+      ? journalledDeadlines(journal, session.id)
+      : (_, proposed) => proposed,
     call: options.call,
   };
 }
