@@ -22,7 +22,7 @@ export function readAs<Value>(
   bytes: Uint8Array,
   subject: string,
 ): Value | undefined {
-  const reading = readCbor(bytes, { maxBytes: 1 << 20, maxDepth: 4 });
+  const reading = readCbor(bytes, { maxBytes: 1 << 20, maxDepth: 5 });
   if (!reading.ok) return undefined;
   const value: unknown = reading.value;
   refuseNewer(subject, value, VERSION);

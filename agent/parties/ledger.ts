@@ -36,6 +36,12 @@ export class PartyLedger {
     if (admission.status === "admitted") this.#add(admission.event);
   }
 
+  /** Like `receive`, for events that may be malformed. */
+  receiveBytes(encoded: readonly Uint8Array[]): boolean {
+    const read = readEvents(encoded);
+    return read.length === encoded.length && this.receive(read);
+  }
+
   /** Admits the other parties' events of this session and its calls. Returns whether the ledger now has them all. */
   receive(events: readonly SignedEvent[]): boolean {
     const opening = this.session === undefined ? 1 : 0;
@@ -75,7 +81,7 @@ export function readEvents(encoded: readonly Uint8Array[]): readonly SignedEvent
 
 /** The bytes of the first events that fit into one message. */
 export function firstBatch(
-  events: readonly SignedEvent[],
+  events: readonly Pick<SignedEvent, "bytes">[],
   maxBytes: number = 2 * EVENT_LIMITS.maxBytes,
 ): Uint8Array[] {
   let size = 0;

@@ -7,6 +7,7 @@ import { detached } from "../event/detached.ts";
 import { idOf } from "../event/session.ts";
 import type { Session } from "../event/session.ts";
 import { encode } from "../value/cbor.ts";
+import type { CborValue } from "../value/cbor.ts";
 import { fromWire } from "../value/wire.ts";
 import { paramsToWire, parsedParams } from "./params.ts";
 import type { ScriptHead } from "./params.ts";
@@ -39,8 +40,12 @@ export interface SessionSpec {
  *   encoded
  */
 export function openSession(spec: SessionSpec): Session {
+  return openWired(spec, paramsToWire(spec.script, spec.params));
+}
+
+/** Like {@link openSession}, with the params in their wire form. */
+export function openWired(spec: Omit<SessionSpec, "params">, wire: CborValue): Session {
   const { roster, script, nonce } = spec;
-  const wire = paramsToWire(script, spec.params);
   const [params, participants] = [
     parsedParams(script, fromWire(wire)),
     detached(spec.participants),

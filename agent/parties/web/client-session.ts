@@ -14,6 +14,7 @@ import type { TimeSource } from "../../../runtime/time/time-source.ts";
 import { wallClock } from "../../../runtime/time/wall-clock.ts";
 import { withSealingSecret } from "../../../runtime/parties/sealing.ts";
 import type { AnyProtocol } from "../../../runtime/parties/requirements.ts";
+import { PartyLedger } from "../ledger.ts";
 import { inSeconds, secondAfter } from "../seconds.ts";
 import {
   cancelled,
@@ -53,6 +54,7 @@ interface Joined {
   /** The id that the server gave this client. */
   readonly id: string;
   readonly link: Link;
+  readonly party: PartyLedger;
   readonly runner: SessionRunner;
 }
 
@@ -84,7 +86,7 @@ export class ClientSession {
     } catch (thrown) {
       const joined = this.#joined;
       const mayHaveActed =
-        joined?.link.party.session !== undefined &&
+        joined?.party.session !== undefined &&
         (this.#hasEffects !== false || joined.runner.effects.hasBegun);
       const error = finalError(this.#failure ?? thrown, mayHaveActed);
       void this.#leave();
@@ -94,7 +96,7 @@ export class ClientSession {
 
   /** Call once `run` has ended. Returns nothing if no session was opened. */
   async receipt(): Promise<Receipt | undefined> {
-    const party = this.#joined?.link.party;
+    const party = this.#joined?.party;
     if (party?.session === undefined) return undefined;
     await this.#until(() => false);
     const { makeReceipt } = await import("./client-receipt.ts");
@@ -125,12 +127,12 @@ export class ClientSession {
     return this.#joined;
   }
 
-  async #play({ id, link, runner }: Joined): Promise<unknown> {
+  async #play({ id, link, party, runner }: Joined): Promise<unknown> {
     const [{ role, signal }, protocol] = [this.#options, this.#protocol];
     const roles = [role].flat();
     const requireCompleted = (): void => {
       if (this.#hasServerCompleted()) return;
-      const written = link.party.ledger.events({ session: run.session.id, authors: [SERVER] });
+      const written = party.ledger.events({ session: run.session.id, authors: [SERVER] });
       throw link.isPeerDone ? unfinished(written) : cancelled(signal);
     };
     // The answers of this side's `once` actions are orphans unless the server completes too.
@@ -193,7 +195,7 @@ export class ClientSession {
           (this.#joined ??= this.#join(frame, sealingKey)).link.attach(send, frame.have);
         }
         if (frame.type === "events" && this.#joined !== undefined)
-          this.#receive(this.#joined.link, frame);
+          this.#receive(this.#joined, frame);
         this.#changes.notify();
       },
     });
@@ -203,7 +205,10 @@ export class ClientSession {
     const [id, signing] = [welcome.client, this.#signing];
     const backlog = new LinkBacklog(this.#time, () => this.#socket?.isOpen === true);
     const self = { id, key: signing.publicKey, sealingKey };
-    const link = new Link(self, { ...welcome, id: SERVER }, backlog);
+    const link = new Link(backlog);
+    const party = new PartyLedger([self, { ...welcome, id: SERVER }], id, (events) =>
+      link.offer(events.filter(({ author }) => author === id)),
+    );
     const device = withSealingSecret(
       { id, signing, random, erasable: memorySecrets() },
       this.#sealingSecret,
@@ -211,9 +216,10 @@ export class ClientSession {
     return {
       id,
       link,
+      party,
       runner: new SessionRunner({
         device,
-        ledger: link.party.ledger,
+        ledger: party.ledger,
         time: this.#time,
         backlog,
         isVolatile: true,
@@ -232,8 +238,10 @@ export class ClientSession {
     }
   }
 
-  #receive(link: Link, frame: Frame<"events">): void {
-    if (!link.receive(frame))
+  #receive({ link, party }: Joined, frame: Frame<"events">): void {
+    link.receive(frame);
+    link.received += frame.events.length;
+    if (!party.receiveBytes(frame.events))
       throw new ProtocolError({
         code: "NotAdmitted",
         what: "the server sent an invalid event",
@@ -243,7 +251,7 @@ export class ClientSession {
   }
 
   #hasServerCompleted(): boolean {
-    const { session, ledger } = this.#joined?.link.party ?? {};
+    const { session, ledger } = this.#joined?.party ?? {};
     return (
       session !== undefined &&
       rolesPlayedBy(session.participants, SERVER).every((role) => {

@@ -1,41 +1,47 @@
-/** Replicates a private ledger between two parties, over one connection after another. */
+/** Exchanges the events of a private ledger with one peer, over one connection after another. */
 import { EVENT_LIMITS } from "../../../runtime/event/envelope.ts";
 import type { SignedEvent } from "../../../runtime/event/envelope.ts";
-import { PartyLedger, firstBatch, readEvents } from "../ledger.ts";
-import type { Party } from "../../../runtime/parties/roster.ts";
+import { firstBatch } from "../ledger.ts";
 import type { LinkBacklog } from "./link-backlog.ts";
 import type { Frame } from "./web-frames.ts";
 
 export class Link {
-  readonly party: PartyLedger;
   readonly backlog: LinkBacklog;
+  /** How many of the peer's events this side has, and so acknowledges. */
   received = 0;
   isDone = false;
   isPeerDone = false;
-  readonly #own: SignedEvent[] = [];
-  #send: ((frame: Frame) => void) | undefined;
+  readonly #outbound: Pick<SignedEvent, "bytes">[] = [];
+  #send: ((frame: Frame<"events">) => void) | undefined;
   #sent = 0;
   #acknowledged = 0;
   #isFlushDue = false;
-  #wasAttached = false;
+  #wasAttached: boolean;
 
-  constructor(self: Party, peer: Party, backlog: LinkBacklog) {
-    this.backlog = backlog;
-    this.party = new PartyLedger([self, peer], self.id, (events) => {
-      const own = events.filter(({ author }) => author === self.id);
-      this.#own.push(...own);
-      if (own.length > 0) this.flush();
-    });
+  /** @param isResumed whether the peer may have written events before the first connection */
+  constructor(backlog: LinkBacklog, isResumed = false) {
+    [this.backlog, this.#wasAttached] = [backlog, isResumed];
   }
 
   get isDelivered(): boolean {
-    return this.#acknowledged === this.#own.length;
+    return this.#acknowledged === this.#outbound.length;
+  }
+
+  /** How many events have been offered. */
+  get offered(): number {
+    return this.#outbound.length;
+  }
+
+  /** Queues events for the peer. A side that can restart offers only those that it has stored. */
+  offer(events: readonly Pick<SignedEvent, "bytes">[]): void {
+    for (const event of events) this.#outbound.push(event);
+    if (events.length > 0) this.flush();
   }
 
   /** Continues on a new connection, after the events that the peer has. */
-  attach(send: (frame: Frame) => void, have: number): void {
+  attach(send: (frame: Frame<"events">) => void, have: number): void {
     this.#send = send;
-    this.#sent = Math.min(have, this.#own.length);
+    this.#sent = Math.min(have, this.#outbound.length);
     if (this.#wasAttached) {
       // Each side learns from the other's first message whether it has missed anything.
       this.backlog.expect();
@@ -50,14 +56,11 @@ export class Link {
     this.#send = undefined;
   }
 
-  /** Returns whether all events were valid. */
-  receive({ events, have, isDone, hasMore }: Frame<"events">): boolean {
+  /** Takes note of a message. Its events are for the caller to admit. */
+  receive({ have, isDone, hasMore }: Frame<"events">): void {
     if (hasMore === true) this.backlog.expect();
     else this.backlog.drain();
-    const read = readEvents(events);
-    this.received += events.length;
     [this.#acknowledged, this.isPeerDone] = [have, isDone];
-    return read.length === events.length && this.party.receive(read);
   }
 
   /** This side will write no more events. */
@@ -70,18 +73,18 @@ export class Link {
   flush(): void {
     if (this.#isFlushDue) return;
     this.#isFlushDue = true;
-    void Promise.resolve().then(() => this.#sendAll());
+    void Promise.resolve().then(() => this.sendNow());
   }
 
-  #sendAll(): void {
+  sendNow(): void {
     this.#isFlushDue = false;
     do {
       // No longer than one event can be: on a slow link, a browser hears nothing until a message is whole.
-      const events = firstBatch(this.#own.slice(this.#sent), EVENT_LIMITS.maxBytes);
+      const events = firstBatch(this.#outbound.slice(this.#sent), EVENT_LIMITS.maxBytes);
       this.#sent += events.length;
-      const hasMore = this.#sent < this.#own.length;
+      const hasMore = this.#sent < this.#outbound.length;
       const isDone = this.isDone && !hasMore;
       this.#send?.({ type: "events", events, have: this.received, isDone, hasMore });
-    } while (this.#sent < this.#own.length);
+    } while (this.#sent < this.#outbound.length);
   }
 }

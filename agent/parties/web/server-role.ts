@@ -18,6 +18,7 @@ import { Cancellation, cancelled } from "../../../runtime/session/run/cancel.ts"
 import type { TimeSource } from "../../../runtime/time/time-source.ts";
 import { waitUntil } from "../../../runtime/time/wait-until.ts";
 import { sameValue } from "../../../runtime/value/canonical.ts";
+import type { PartyLedger } from "../ledger.ts";
 import type { Link } from "./link.ts";
 import { Reporter } from "./reporter.ts";
 import { SERVER } from "./roles.ts";
@@ -58,14 +59,14 @@ export class ServerRole {
   #client: Client | undefined;
   #save: "unused" | "running" | "over" = "unused";
 
-  constructor(options: ServerRoleOptions, link: Link) {
+  constructor(options: ServerRoleOptions, link: Link, party: PartyLedger) {
     const { device, time, settings } = options;
     const { observe } = settings;
     const reporter = new Reporter(settings);
     [this.#options, this.#link, this.#reporter] = [options, link, reporter];
     this.#agent = new DeviceAgent({
       device,
-      ledger: link.party.ledger,
+      ledger: party.ledger,
       time,
       backlog: link.backlog,
       isVolatile: true,

@@ -4,6 +4,7 @@ import type { ProtocolErrorReason } from "../../../dsl/errors.ts";
 import { present } from "../../../dsl/present.ts";
 import type { AnyProtocol } from "../../../runtime/parties/requirements.ts";
 import { hasEnded } from "../../../runtime/session/journal/secret.ts";
+import { PartyLedger } from "../ledger.ts";
 import { secondAfter } from "../seconds.ts";
 import { FINISHED, RESUME_SECONDS, readFrame, writeFrame } from "./web-frames.ts";
 import type { Frame } from "./web-frames.ts";
@@ -45,6 +46,7 @@ const [OPEN_SECONDS, FINISH_SECONDS] = [30, 3600];
 export class ServerSession {
   readonly #options: ServerSessionOptions;
   readonly #link: Link;
+  readonly #party: PartyLedger;
   readonly #role: ServerRole;
   #socket: WebSocket | undefined;
   #bytes = 0;
@@ -57,12 +59,12 @@ export class ServerSession {
   constructor(options: ServerSessionOptions) {
     const { device, sealingKey, hello, id, time } = options;
     this.#options = options;
-    this.#link = new Link(
-      { id: device.id, key: device.signing.publicKey, sealingKey },
-      { ...hello, id },
-      new LinkBacklog(time, () => this.#socket?.readyState === WebSocket.OPEN),
+    const self = { id: device.id, key: device.signing.publicKey, sealingKey };
+    this.#party = new PartyLedger([self, { ...hello, id }], self.id, (events) =>
+      this.#link.offer(events.filter(({ author }) => author === self.id)),
     );
-    this.#role = new ServerRole(options, this.#link);
+    this.#link = new Link(new LinkBacklog(time, () => this.#socket?.readyState === WebSocket.OPEN));
+    this.#role = new ServerRole(options, this.#link, this.#party);
     this.#heardAt = time.epoch();
     this.#cancelTimer = time.at(this.#heardAt + OPEN_SECONDS, () => this.#watch());
   }
@@ -147,7 +149,7 @@ export class ServerSession {
     if (!this.#charge(bytes.length)) return;
     try {
       const frame = readFrame(new Uint8Array(bytes));
-      if (frame?.type !== "events" || !link.receive(frame))
+      if (frame?.type !== "events" || !this.#admit(frame))
         return this.#end("Rejected", "the client sent an invalid message");
       // During a long upload, the client's pings wait behind its events.
       if (frame.isDone || frame.events.length === 0 || time.epoch() > this.#heardAt) link.flush();
@@ -155,12 +157,18 @@ export class ServerSession {
     } catch {
       return this.#end("Rejected", "the client sent an unreadable message");
     }
-    const { session, ledger } = link.party;
+    const { session, ledger } = this.#party;
     if (session === undefined) return;
     const isOver = (role: string): boolean => hasEnded({ device: id, ledger }, session.id, role);
     if (link.isPeerDone && !hello.roles.some(isOver))
       return this.#end("Failed", "the client's role failed");
     this.#playing ??= this.#play();
+  }
+
+  #admit(frame: Frame<"events">): boolean {
+    this.#link.receive(frame);
+    this.#link.received += frame.events.length;
+    return this.#party.receiveBytes(frame.events);
   }
 
   async #play(): Promise<void> {

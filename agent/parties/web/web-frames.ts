@@ -11,10 +11,15 @@ export const RESUME_SECONDS = 150;
 /** The close code by which a client says that it has everything. */
 export const FINISHED = 4000;
 
-/** How many of the receiver's events the sender has. */
+/** The longest name of a room, in characters. */
+export const MAX_ROOM_NAME = 256;
+
+/** How many of the receiver's events the sender has. In a room, the server's are those of all other parties. */
 const have = v.pipe(v.number(), v.safeInteger(), v.minValue(0));
 const keys = { key: binary(32), sealingKey: v.optional(binary(SEALING_KEY_BYTES)) };
 const token = binary(32);
+const id = v.pipe(v.string(), v.regex(DEVICE_ID));
+const names = v.array(v.string());
 /** Version 0.2 sends none of these, and ignores them. */
 const flag = v.optional(v.boolean());
 const frame = v.union([
@@ -25,23 +30,42 @@ const frame = v.union([
     isDone: v.boolean(),
     /** The sender has more events than fit into this message. */
     hasMore: flag,
+    /** From a client in a room: its latest wait. `seconds` remain until its deadline. */
+    waiting: v.optional(v.object({ step: v.string(), from: names, seconds: have })),
+    /** From the server of a room: every party has ended its roles. */
+    isOver: flag,
   }),
   v.object({
     type: v.literal("hello"),
     token,
     digest: v.string(),
-    roles: v.array(v.string()),
+    roles: names,
     credential: v.optional(v.string()),
+    room: v.optional(v.string()),
+    /** In a room, the params that this client insists on. */
+    params: v.optional(binary()),
+    /** The client has a folder, and may come back after any time. */
+    isDurable: flag,
     ...keys,
   }),
   v.object({ type: v.literal("resume"), token, have }),
   v.object({
     type: v.literal("welcome"),
-    client: v.pipe(v.string(), v.regex(DEVICE_ID)),
+    client: id,
     have,
     /** The server has a `once` step or a `save`. */
     hasEffects: flag,
+    /** The server has a store, and keeps the session while the client is offline. */
+    isDurable: flag,
+    /** A roster follows, on every connection, once the room is complete. Until then, messages have no events. */
+    isRoom: flag,
     ...keys,
+  }),
+  v.object({
+    type: v.literal("roster"),
+    /** With the server only if it plays a role. */
+    parties: v.array(v.object({ id, roles: names, ...keys })),
+    params: binary(),
   }),
   v.object({
     type: v.literal("refusal"),
@@ -52,6 +76,8 @@ const frame = v.union([
     todo: v.string(),
     /** A `once` action or `save` has begun on the server. Absent if the server does not know. */
     hasActed: flag,
+    /** Only this process refuses, and only for now. The session, if there is one, is unharmed. */
+    isTemporary: flag,
   }),
 ]);
 

@@ -1,0 +1,98 @@
+/** How a server's sessions are stored. Each has a head, which every write replaces, and a log, to which a write may add. */
+
+/** Times are in seconds. Bytes are opaque: the caller has encrypted them. */
+export interface SessionWrite {
+  readonly id: string;
+  /** 1 creates the session. Any other write takes effect only if the stored version is one less. */
+  readonly version: number;
+  /** The protocol's version and the server's key. A process runs only sessions of the kinds that it has. */
+  readonly kind: string;
+  /** A hash of the room's name. At most one open session of a service has it: creating a second one fails. */
+  readonly room: string | undefined;
+  /** The id on the ledger, once it is known. */
+  readonly session: string | undefined;
+  /** An open session is counted and listed. A closed one never opens again. */
+  readonly isOpen: boolean;
+  /** When some process must look at the session. */
+  readonly due: number | undefined;
+  /** When the session may be deleted. */
+  readonly expires: number | undefined;
+  readonly head: Uint8Array;
+  /** These two are added to the log, under the write's version. */
+  readonly events: Uint8Array | undefined;
+  readonly secrets: Uint8Array | undefined;
+  /** Removes `secrets` from the whole log, including those of this write. */
+  readonly erasesSecrets: boolean;
+  /** If given, it replaces the session's seats. */
+  readonly seats: readonly StoredSeat[] | undefined;
+}
+
+export interface StoredSeat {
+  /** A hash of the client's resumption token. */
+  readonly token: string;
+  /** A hash of the user. */
+  readonly owner: string | undefined;
+}
+
+export interface StoredHead {
+  readonly id: string;
+  readonly version: number;
+  readonly kind: string;
+  readonly head: Uint8Array;
+}
+
+export interface StoredEntry {
+  readonly version: number;
+  readonly events: Uint8Array | undefined;
+  readonly secrets: Uint8Array | undefined;
+}
+
+export interface DueSession {
+  readonly id: string;
+  readonly due: number;
+}
+
+export interface TablesListener {
+  /** Another `SessionTables` of this service, in this process or another, has written this version. */
+  readonly onWrite: (id: string, version: number) => void;
+  /** Calls of `onWrite` may have been missed. */
+  readonly onReconnect: () => void;
+}
+
+/** The sessions of one service. Every call has a deadline, and fails with a `ProtocolError` of the code `Storage`. */
+export interface SessionTables {
+  /** Whether other processes may use the database. */
+  readonly isShared: boolean;
+  /**
+   * The same for all tables that this process has open on a SQLite folder, and different after they have all closed.
+   * Since no other process can have the folder open, a lease from another opening is void.
+   */
+  readonly opening: string;
+  /** Atomic, and durable when it resolves. Returns false, having changed nothing, if the version or the room is taken. */
+  readonly write: (write: SessionWrite) => Promise<boolean>;
+  /** The head, and the entries of the versions above `after`, in order and from one snapshot. */
+  readonly read: (
+    id: string,
+    after: number,
+  ) => Promise<(StoredHead & { readonly entries: readonly StoredEntry[] }) | undefined>;
+  /** The id of the session with this seat, of this room's open session, or of the session with this id on the ledger. */
+  readonly find: (by: "token" | "room" | "session", value: string) => Promise<string | undefined>;
+  /** The sessions of this kind that have a `due`, ordered by it and then by id. */
+  readonly due: (
+    kind: string,
+    after: DueSession | undefined,
+    limit: number,
+  ) => Promise<readonly DueSession[]>;
+  /** The open sessions, ordered by id. */
+  readonly list: (after: string, limit: number) => Promise<readonly StoredHead[]>;
+  /** The number of open sessions, by kind. */
+  readonly counts: () => Promise<ReadonlyMap<string, number>>;
+  /** The number of open sessions in which this user has a seat. */
+  readonly countOf: (owner: string) => Promise<number>;
+  /** Deletes the sessions that expire at `now` or earlier, in batches, and gives much unused space back. */
+  readonly expire: (now: number) => Promise<void>;
+  /** A value that all services and processes on the database share. With `initial`, it is stored unless there is one. */
+  readonly setting: (name: string, initial?: string) => Promise<string | undefined>;
+  /** Calls in progress may fail. It can be called again. */
+  readonly close: () => Promise<void>;
+}
