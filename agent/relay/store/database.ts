@@ -1,6 +1,4 @@
 /** What differs between SQLite and PostgreSQL. All other queries are shared. */
-import { ProtocolError } from "../../../dsl/errors.ts";
-import type { Fault } from "../../../dsl/file-error.ts";
 import type { TimeSource } from "../../../runtime/time/time-source.ts";
 import type { Lifetime } from "../../network/log/log-client.ts";
 
@@ -79,16 +77,6 @@ export function tables(bytesType: string): string {
     CREATE UNIQUE INDEX aura_digests ON aura_messages (digest);
     CREATE INDEX aura_expiry ON aura_messages (stored_at) WHERE lifetime = 'retention';
     INSERT INTO aura_settings VALUES ('version', '${SCHEMA_VERSION}');`;
-}
-
-export const CLOSED: Fault = { what: "the relay has been closed", todo: "Start it again" };
-
-export function unusable(database: string, { what, todo }: Fault): ProtocolError {
-  return new ProtocolError({
-    code: "Storage",
-    what: `the relay cannot use its database ${database}: ${what}`,
-    todo,
-  });
 }
 
 export function pause(clock: TimeSource, milliseconds: number): Promise<void> {

@@ -1,11 +1,10 @@
-/** LISTEN and NOTIFY between relay processes: wake-ups for stored messages, and messages that are never stored. */
+/** LISTEN and NOTIFY between processes: wake-ups for stored data, and messages that are never stored. */
 import type { Notification } from "pg";
 import { toHex } from "../../../runtime/crypto/hash.ts";
 import { systemEntropy } from "../../../runtime/crypto/system-entropy.ts";
 import { Notifier } from "../../../runtime/time/notifier.ts";
 import type { TimeSource } from "../../../runtime/time/time-source.ts";
 import { waitUntil } from "../../../runtime/time/wait-until.ts";
-import type { PeerListener } from "./database.ts";
 import type { PostgresPool, PostgresSession } from "./postgres-pool.ts";
 
 /** A payload must be shorter than 8,000 bytes. */
@@ -17,6 +16,15 @@ const [CHECK_MS, RETRY_MS] = [2000, 500];
 const NOTIFY = `
   SELECT set_config('synchronous_commit', 'off', true), count(pg_notify('aura_broadcast', piece))
   FROM unnest($1::text[]) AS piece`;
+
+export interface Subscriber {
+  /** A payload on it is a sender, a word and any text, with a space between them. The sender `process` is ignored. */
+  readonly channel: string;
+  readonly onNotice: (word: string, text: string, sender: string) => void;
+  readonly onBroadcast?: (text: string) => void;
+  /** Notifications may have been missed. */
+  readonly onReconnect: () => void;
+}
 
 export class Notifications {
   readonly process: string = toHex(systemEntropy(6));
@@ -37,7 +45,7 @@ export class Notifications {
   }
 
   /** Rejects if the first attempt fails. Otherwise it reconnects until `close`. */
-  async listen(listener: PeerListener): Promise<void> {
+  async listen(listener: Subscriber): Promise<void> {
     void this.#stayConnected(await this.#connect(listener), listener);
   }
 
@@ -60,12 +68,13 @@ export class Notifications {
     this.#changes.notify();
   }
 
-  async #connect(listener: PeerListener): Promise<PostgresSession> {
+  async #connect(listener: Subscriber): Promise<PostgresSession> {
     const session = await this.#pool.session();
     this.#partial = "";
     session.client.on("notification", (notification) => this.#receive(notification, listener));
     try {
-      await session.query({ text: "LISTEN aura_append; LISTEN aura_broadcast" });
+      const broadcasts = listener.onBroadcast === undefined ? "" : "; LISTEN aura_broadcast";
+      await session.query({ text: `LISTEN ${listener.channel}${broadcasts}` });
     } catch (error) {
       session.discard();
       throw error;
@@ -75,7 +84,7 @@ export class Notifications {
     return session;
   }
 
-  async #stayConnected(first: PostgresSession, listener: PeerListener): Promise<void> {
+  async #stayConnected(first: PostgresSession, listener: Subscriber): Promise<void> {
     await this.#send(first);
     while (!(await this.#wait(RETRY_MS, () => this.#state === "closed")))
       await this.#connect(listener).then(
@@ -112,14 +121,14 @@ export class Notifications {
     return batch;
   }
 
-  #receive({ channel, payload = "" }: Notification, listener: PeerListener): void {
+  #receive({ channel, payload = "" }: Notification, listener: Subscriber): void {
     const [sender = "", head = ""] = payload.split(" ", 2);
     if (sender === this.process) return;
     const rest = payload.slice(sender.length + head.length + 2);
-    if (channel === "aura_append") return listener.onAppend(head, rest);
+    if (channel === listener.channel) return listener.onNotice(head, rest, sender);
     const text = this.#partial + rest;
     this.#partial = head.startsWith("more") ? text : "";
-    if (this.#partial === "") listener.onBroadcast(text);
+    if (this.#partial === "") listener.onBroadcast?.(text);
   }
 
   #wait(milliseconds: number, condition: () => boolean): Promise<boolean> {

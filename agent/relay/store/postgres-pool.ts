@@ -10,8 +10,9 @@ import { Client, DatabaseError, Pool } from "pg";
 import type { ClientBase, PoolClient, QueryConfig } from "pg";
 import { systemEntropy } from "../../../runtime/crypto/system-entropy.ts";
 import type { TimeSource } from "../../../runtime/time/time-source.ts";
-import { CLOSED, DEADLINE_MS, pause } from "./database.ts";
-import { PostgresErrors, SILENT, urlError } from "./postgres-errors.ts";
+import { DEADLINE_MS, pause } from "./database.ts";
+import type { DatabaseOwner } from "./owner.ts";
+import { PostgresErrors, urlError } from "./postgres-errors.ts";
 
 /** The seventh of the documented connections is the one that ends the sessions of a replaced pool. */
 const POOL_SIZE = 6;
@@ -32,7 +33,7 @@ const SESSION = `
     ('statement_timeout', '${STATEMENT_MS}'), ('idle_in_transaction_session_timeout', '${DEADLINE_MS}'),
     ('idle_session_timeout', '${2 * IDLE_MS}'), ('tcp_user_timeout', '${DEADLINE_MS + 2000}'),
     ('tcp_keepalives_idle', '4'), ('tcp_keepalives_interval', '1'), ('tcp_keepalives_count', '3'),
-    ('enable_seqscan', 'off'), ('jit', 'off'),
+    ('enable_seqscan', 'off'), ('jit', 'off'), ('default_transaction_isolation', 'read committed'),
     ('synchronous_commit', replace(current_setting('synchronous_commit'), 'off', 'on'))
   ) AS wanted(name, value) USING (name)`;
 const END_OLD_SESSIONS = `
@@ -61,6 +62,7 @@ interface Generation {
 
 export class PostgresPool {
   readonly #url: string;
+  readonly #application: string;
   readonly #clock: TimeSource;
   readonly #errors: PostgresErrors;
   readonly #owner: number = Buffer.from(systemEntropy(4)).readUInt32BE() >>> 1;
@@ -68,12 +70,13 @@ export class PostgresPool {
   #current: Generation | undefined;
   #closing: Promise<void> | undefined;
 
-  constructor(url: string, clock: TimeSource) {
+  constructor(url: string, clock: TimeSource, owner: DatabaseOwner) {
+    this.#application = `aura-${owner.program}`;
     this.#url = url;
     this.#clock = clock;
     try {
       const { host, port, database } = new Client(url);
-      this.#errors = new PostgresErrors(url, `${database} at ${host}:${port}`);
+      this.#errors = new PostgresErrors(url, `${database} at ${host}:${port}`, owner);
     } catch (error) {
       throw urlError(url, error);
     }
@@ -113,7 +116,7 @@ export class PostgresPool {
   async #close(): Promise<void> {
     const generation = this.#current;
     if (generation === undefined) return;
-    this.#stop(generation, this.#errors.with(CLOSED));
+    this.#stop(generation, this.#errors.closed());
     const closed = [...generation.sockets].map(
       (socket) => new Promise((resolve) => socket.once("close", resolve)),
     );
@@ -124,7 +127,7 @@ export class PostgresPool {
 
   async #connect(): Promise<readonly [Generation, PoolClient]> {
     try {
-      if (this.#closing !== undefined) throw this.#errors.with(CLOSED);
+      if (this.#closing !== undefined) throw this.#errors.closed();
       const generation = (this.#current ??= this.#newGeneration());
       await generation.ready;
       return [generation, await this.#acquire(generation)];
@@ -137,7 +140,7 @@ export class PostgresPool {
     const key = [this.#owner, (this.#generations += 1)];
     const pool = new Pool({
       connectionString: this.#url,
-      application_name: "aura-relay",
+      application_name: this.#application,
       keepAlive: true,
       max: POOL_SIZE,
       idleTimeoutMillis: IDLE_MS,
@@ -208,7 +211,7 @@ export class PostgresPool {
       calls.add(reject);
       done.push(
         () => calls.delete(reject),
-        this.#after(milliseconds, () => reject(this.#errors.with(SILENT))),
+        this.#after(milliseconds, () => reject(this.#errors.silent())),
       );
       work.then(resolve, reject);
     }).finally(() => done.forEach((each) => each()));

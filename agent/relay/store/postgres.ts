@@ -11,6 +11,7 @@ import {
   tables,
 } from "./database.ts";
 import type { Appended, Database, NewMessage } from "./database.ts";
+import { RELAY } from "./owner.ts";
 import { Notifications } from "./postgres-notifications.ts";
 import { PostgresPool } from "./postgres-pool.ts";
 
@@ -62,7 +63,7 @@ const COLUMNS: readonly (keyof NewMessage)[] = ["account", "channel", "digest", 
 const SCHEMA_LOCK = 0x61757261;
 
 export async function openPostgres(url: string, clock: TimeSource): Promise<Database> {
-  const pool = new PostgresPool(url, clock);
+  const pool = new PostgresPool(url, clock, RELAY);
   await createSchema(pool).catch(async (error: unknown) => {
     await pool.close();
     throw error;
@@ -93,7 +94,13 @@ export async function openPostgres(url: string, clock: TimeSource): Promise<Data
       if (isThorough) await query("VACUUM (SKIP_LOCKED) aura_messages").catch(() => undefined);
     },
     incarnation: async () => JSON.stringify(await query(INCARNATION)),
-    listen: (listener) => notifications.listen(listener),
+    listen: ({ onAppend, onBroadcast, onReconnect }) =>
+      notifications.listen({
+        channel: "aura_append",
+        onNotice: onAppend,
+        onBroadcast,
+        onReconnect,
+      }),
     wake: async (account, channel) => {
       await query("SELECT pg_notify('aura_append', $1)", [
         `${notifications.process} ${account} ${channel}`,

@@ -1,19 +1,21 @@
-/** What SQLite's result codes mean for a relay's operator. */
+/** What SQLite's result codes mean for an operator. */
 import { ProtocolError } from "../../../dsl/errors.ts";
 import { fileFault } from "../../../dsl/file-error.ts";
 import type { Fault } from "../../../dsl/file-error.ts";
 import { errorCode } from "../../../runtime/store/node-host.ts";
-import { unusable } from "./database.ts";
+import { unusable } from "./owner.ts";
+import type { DatabaseOwner } from "./owner.ts";
 
-export const NO_ROOM_FOR_MESSAGES: Fault = {
-  what: "the disk is full",
-  todo: "Free space on that disk, or delete an account's messages with `aura relay revoke NAME --purge`",
-};
-export const REPLACED: Fault = {
-  what: "the file was moved, replaced or deleted while it was open",
-  todo: "Restart the relay. Stop it before you replace its files",
-};
-const RESTORE = "Stop the relay, and restore its folder from a backup or move the file away";
+export function noRoomToGrow({ makeRoom }: DatabaseOwner): Fault {
+  return { what: "the disk is full", todo: `Free space on that disk, or ${makeRoom}` };
+}
+
+export function replaced({ program }: DatabaseOwner): Fault {
+  return {
+    what: "the file was moved, replaced or deleted while it was open",
+    todo: `Restart the ${program}. Stop it before you replace its files`,
+  };
+}
 
 /** By primary result code: https://www.sqlite.org/rescode.html */
 const [BUSY, READONLY, IOERR, CORRUPT, FULL, CANTOPEN, NOTADB] = [5, 8, 10, 11, 13, 14, 26];
@@ -38,9 +40,11 @@ const FAULTS: ReadonlyMap<number, Fault> = new Map([
       todo: "Check the disk, its free space and this user's disk quota",
     },
   ],
-  [CORRUPT, { what: "it is damaged", todo: RESTORE }],
-  [NOTADB, { what: "it is not a SQLite database", todo: RESTORE }],
   [FULL, noRoomToWrite(0)],
+]);
+const DAMAGE: ReadonlyMap<number, string> = new Map([
+  [CORRUPT, "it is damaged"],
+  [NOTADB, "it is not a SQLite database"],
 ]);
 
 /** A checkpoint may need as much space again as the log has. */
@@ -62,10 +66,20 @@ export function mayLackSpace(error: unknown): boolean {
   );
 }
 
-export function sqliteError(path: string, cause: unknown): ProtocolError {
+export function sqliteError(owner: DatabaseOwner, path: string, cause: unknown): ProtocolError {
   if (cause instanceof ProtocolError) return cause;
   const code = resultCode(cause);
-  return unusable(path, FAULTS.get(code) ?? (code === 0 ? fileFault(cause) : unexpected(cause)));
+  const what = DAMAGE.get(code);
+  if (what !== undefined)
+    return unusable(owner, path, {
+      what,
+      todo: `Stop the ${owner.program}, and restore its folder from a backup or move the file away`,
+    });
+  return unusable(
+    owner,
+    path,
+    FAULTS.get(code) ?? (code === 0 ? fileFault(cause) : unexpected(cause)),
+  );
 }
 
 function unexpected(cause: unknown): Fault {

@@ -5,18 +5,29 @@
  * meanwhile later writes on the connection report success without being committed. So only `exec` takes locks here, and
  * prepared statements run in a transaction that already has them.
  */
-import { accessSync, closeSync, constants, existsSync, openSync, statSync } from "node:fs";
+import {
+  accessSync,
+  closeSync,
+  constants,
+  existsSync,
+  lstatSync,
+  openSync,
+  realpathSync,
+  statSync,
+} from "node:fs";
 import Sqlite from "libsql";
 import * as v from "valibot";
 import { getOrMake } from "../../../runtime/get-or-make.ts";
 import type { TimeSource } from "../../../runtime/time/time-source.ts";
-import { CLOSED, DEADLINE_MS, pause, unusable } from "./database.ts";
+import { DEADLINE_MS, pause } from "./database.ts";
+import { unusable } from "./owner.ts";
+import type { DatabaseOwner } from "./owner.ts";
 import {
-  NO_ROOM_FOR_MESSAGES,
-  REPLACED,
   isBusy,
   mayLackSpace,
+  noRoomToGrow,
   noRoomToWrite,
+  replaced,
   sqliteError,
 } from "./sqlite-errors.ts";
 import { DiskSpace, RESERVE_FILE_BYTES } from "./sqlite-space.ts";
@@ -42,6 +53,7 @@ export type Access = "serve" | "manage" | "exclusive";
 export class SqliteFile {
   readonly #path: string;
   readonly #clock: TimeSource;
+  readonly #owner: DatabaseOwner;
   readonly #space: DiskSpace;
   readonly #sqlite: Sqlite.Database;
   readonly #identity: string;
@@ -50,12 +62,13 @@ export class SqliteFile {
   #writes: Promise<unknown> = Promise.resolve();
   #uncheckpointedBytes = 0;
 
-  constructor(path: string, clock: TimeSource) {
+  constructor(path: string, clock: TimeSource, owner: DatabaseOwner) {
     // Closing any descriptor of an existing file would drop this process's locks on it.
     if (!existsSync(path) || statSync(path).isDirectory()) closeSync(openSync(path, "a", 0o600));
     accessSync(path, constants.R_OK | constants.W_OK);
     this.#path = path;
     this.#clock = clock;
+    this.#owner = owner;
     this.#space = new DiskSpace(path);
     this.#identity = identityOf(path);
     // SQLite's own busy timeout would block the event loop.
@@ -68,7 +81,7 @@ export class SqliteFile {
       if (statSync(this.#path).size === 0) this.exec("PRAGMA auto_vacuum = INCREMENTAL");
       this.exec("PRAGMA journal_mode = WAL; PRAGMA synchronous = FULL");
       this.exec(`PRAGMA journal_size_limit = ${MAX_KEPT_LOG_BYTES}`);
-      // The first read creates the index file, for which only a relay takes the reserve.
+      // The first read creates the index file, for which only a serving process takes the reserve.
       this.#transaction(READ, () => undefined);
     });
   }
@@ -96,7 +109,7 @@ export class SqliteFile {
     return this.#inTurn(false, () => {
       const result = this.#transaction(WRITE, () => {
         if (!this.#space.canStore(bytes, () => this.#usage()))
-          throw unusable(this.#path, NO_ROOM_FOR_MESSAGES);
+          throw unusable(this.#owner, this.#path, noRoomToGrow(this.#owner));
         return work();
       });
       // The reserve must cover a checkpoint, should another program fill the disk.
@@ -118,7 +131,7 @@ export class SqliteFile {
       if (canShrink !== 0) await this.#freePages();
       else if (total - unused <= QUICK_VACUUM_BYTES) await this.#vacuum(total - unused);
     }
-    if (this.#space.logBytes > MAX_KEPT_LOG_BYTES) await this.#truncateFiles();
+    if (this.#space.logBytes > MAX_KEPT_LOG_BYTES) await this.truncateFiles();
     this.#space.holdReserve();
   }
 
@@ -141,7 +154,7 @@ export class SqliteFile {
       const sql = `PRAGMA incremental_vacuum(${await this.nextBatch()})`;
       freed = await this.write(() => this.#sqlite.prepare(sql).all([]).length);
     }
-    await this.#truncateFiles();
+    await this.truncateFiles();
   }
 
   /** A file from an earlier release must be rewritten once, before it can shrink in steps. */
@@ -153,11 +166,11 @@ export class SqliteFile {
         `PRAGMA temp_store = ${store}; PRAGMA auto_vacuum = INCREMENTAL; VACUUM; PRAGMA temp_store = DEFAULT`,
       ),
     );
-    await this.#truncateFiles();
+    await this.truncateFiles();
   }
 
-  /** The database file shrinks at a checkpoint. */
-  #truncateFiles(): Promise<void> {
+  /** The database file shrinks at a checkpoint, and the log loses its copies of deleted data. */
+  truncateFiles(): Promise<void> {
     return this.#inTurn(true, () => this.#emptyLog());
   }
 
@@ -179,17 +192,19 @@ export class SqliteFile {
     deadline: number = this.#clock.epoch() + DEADLINE_MS,
   ): Promise<T> {
     for (;;) {
-      if (!this.#sqlite.open) throw unusable(this.#path, CLOSED);
-      if (identityOf(this.#path) !== this.#identity) throw unusable(this.#path, REPLACED);
+      if (!this.#sqlite.open) throw unusable(this.#owner, this.#path, this.#owner.closed);
+      if (identityOf(this.#path) !== this.#identity)
+        throw unusable(this.#owner, this.#path, replaced(this.#owner));
       try {
         return work();
       } catch (error) {
         if (mayLackSpace(error)) {
           if (mayUseReserve && this.#space.releaseReserve()) continue;
           if (this.#space.freeBytes < RESERVE_FILE_BYTES)
-            throw unusable(this.#path, noRoomToWrite(this.#space.logBytes));
+            throw unusable(this.#owner, this.#path, noRoomToWrite(this.#space.logBytes));
         }
-        if (!isBusy(error) || this.#clock.epoch() >= deadline) throw sqliteError(this.#path, error);
+        if (!isBusy(error) || this.#clock.epoch() >= deadline)
+          throw sqliteError(this.#owner, this.#path, error);
       }
       await pause(this.#clock, POLL_MS);
     }
@@ -227,6 +242,11 @@ export class SqliteFile {
   #usage(): Usage {
     return v.parse(usage, this.prepared(USAGE).all([]))[0];
   }
+}
+
+/** SQLite keeps its log beside the target of a link, so the space that counts is there. */
+export function targetOf(path: string): string {
+  return existsSync(path) && lstatSync(path).isSymbolicLink() ? realpathSync(path) : path;
 }
 
 function worthReclaiming(totalBytes: number): number {

@@ -1,28 +1,27 @@
-/** Keeps a second relay off a SQLite database: the two would not forward messages between their devices. */
+/** Keeps a second process from serving a SQLite database: neither would hear of the other's writes. */
 import { dirname } from "node:path";
-import { ProtocolError } from "../../../dsl/errors.ts";
+import type { ProtocolError } from "../../../dsl/errors.ts";
 import { fileError } from "../../../dsl/file-error.ts";
 import { lockFolder } from "../../../runtime/store/folder-lock.ts";
 import { nodeFiles } from "../../../runtime/store/node-files.ts";
 import type { TimeSource } from "../../../runtime/time/time-source.ts";
 import { pause } from "./database.ts";
+import type { DatabaseOwner } from "./owner.ts";
 import { mayLackSpace } from "./sqlite-errors.ts";
 import { DiskSpace } from "./sqlite-space.ts";
 
-/** A relay that is stopping gives its connections two seconds to close. */
-const [WAIT_MS, POLL_MS] = [2500, 250];
+const POLL_MS = 250;
 
 /** Returns how to unlock. */
-export async function lockForServing(path: string, clock: TimeSource): Promise<() => void> {
-  const deadline = clock.epoch() + WAIT_MS;
+export async function lockForServing(
+  path: string,
+  clock: TimeSource,
+  owner: DatabaseOwner,
+): Promise<() => void> {
+  const deadline = clock.epoch() + owner.lockWaitMs;
   let refusal: ProtocolError | undefined;
-  const inUse = (holder: string): ProtocolError =>
-    (refusal = new ProtocolError({
-      code: "InvalidInput",
-      what: `another relay (${holder}) is using ${dirname(path)}`,
-      todo: "Stop it, or use another folder. Several relay processes can share only a PostgreSQL database",
-    }));
-  // A folder of its own, since the relay's may also hold a ledger.
+  const inUse = (holder: string): ProtocolError => (refusal = owner.inUse(holder, dirname(path)));
+  // A folder of its own, since the database's may also hold a ledger.
   nodeFiles.makeFolder(`${path}.lock`);
   for (;;) {
     try {
@@ -30,7 +29,11 @@ export async function lockForServing(path: string, clock: TimeSource): Promise<(
     } catch (error) {
       if (mayLackSpace(error) && new DiskSpace(path).releaseReserve()) continue;
       if (error !== refusal || clock.epoch() >= deadline)
-        throw fileError("Storage", `the relay cannot take its lock in ${path}.lock`, error);
+        throw fileError(
+          "Storage",
+          `the ${owner.program} cannot take its lock in ${path}.lock`,
+          error,
+        );
     }
     await pause(clock, POLL_MS);
   }

@@ -1,5 +1,4 @@
 /** The embedded database, for one relay process. */
-import { existsSync, lstatSync, realpathSync } from "node:fs";
 import * as v from "valibot";
 import { refuseNewer } from "../../../runtime/format.ts";
 import type { TimeSource } from "../../../runtime/time/time-source.ts";
@@ -12,8 +11,9 @@ import {
   tables,
 } from "./database.ts";
 import type { Appended, Database, NewMessage } from "./database.ts";
+import { RELAY } from "./owner.ts";
 import { sqliteError } from "./sqlite-errors.ts";
-import { SqliteFile } from "./sqlite-file.ts";
+import { SqliteFile, targetOf } from "./sqlite-file.ts";
 import type { Access } from "./sqlite-file.ts";
 import { lockForServing } from "./sqlite-lock.ts";
 import { DiskSpace } from "./sqlite-space.ts";
@@ -54,8 +54,7 @@ export async function openSqlite(
   clock: TimeSource,
   use: "serve" | "manage",
 ): Promise<Database> {
-  // SQLite keeps its log beside the target of a link, so the space that counts is there.
-  const path = existsSync(name) && lstatSync(name).isSymbolicLink() ? realpathSync(name) : name;
+  const path = targetOf(name);
   const file = await openFile(path, clock, use)
     .catch((error: unknown) => {
       // Without room for SQLite's index file, a command can still have the database to itself.
@@ -63,9 +62,9 @@ export async function openSqlite(
         return openFile(path, clock, "exclusive");
       throw error;
     })
-    .catch((error: unknown) => Promise.reject(sqliteError(path, error)));
+    .catch((error: unknown) => Promise.reject(sqliteError(RELAY, path, error)));
   if (use === "manage") return databaseOf(file, undefined);
-  const unlock = await lockForServing(path, clock).catch((error: unknown) => {
+  const unlock = await lockForServing(path, clock, RELAY).catch((error: unknown) => {
     file.close();
     throw error;
   });
@@ -77,7 +76,7 @@ export async function openSqlite(
 
 /** An existing database is only read, so that it opens while it is locked or the disk is full. */
 async function openFile(path: string, clock: TimeSource, access: Access): Promise<SqliteFile> {
-  const file = new SqliteFile(path, clock);
+  const file = new SqliteFile(path, clock, RELAY);
   const hasTables = (): boolean => {
     if (file.prepared(HAS_SETTINGS).all([]).length === 0) return false;
     const [stored] = file.prepared(SELECT_VERSION).all([]);
