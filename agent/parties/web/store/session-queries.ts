@@ -1,0 +1,83 @@
+/** The queries of `SessionTables` that are the same on both databases. */
+import * as v from "valibot";
+import type { SessionDatabase } from "./session-database.ts";
+import type { SessionTables } from "./session-tables.ts";
+
+/** The head comes once, before the entries. */
+const READ = `
+  SELECT 0 AS place, version, kind, head AS bytes, NULL AS secrets FROM aura_sessions WHERE service = $1 AND id = $2
+  UNION ALL
+  SELECT version, version, '', events, secrets FROM aura_session_log WHERE service = $1 AND id = $2 AND version > $3
+  ORDER BY place`;
+const FIND = {
+  token: "SELECT id FROM aura_session_seats WHERE service = $1 AND token = $2 ORDER BY id LIMIT 1",
+  room: "SELECT id FROM aura_sessions WHERE service = $1 AND room = $2 AND is_open",
+  session: "SELECT id FROM aura_sessions WHERE service = $1 AND session = $2",
+};
+const DUE = `
+  SELECT id, due FROM aura_sessions WHERE service = $1 AND kind = $2 AND due IS NOT NULL AND (due, id) > ($3, $4)
+  ORDER BY due, id LIMIT $5`;
+const LIST = `
+  SELECT id, version, kind, head FROM aura_sessions WHERE service = $1 AND id > $2 AND is_open ORDER BY id LIMIT $3`;
+const COUNTS = `
+  SELECT kind, CAST(count(*) AS INTEGER) AS count FROM aura_sessions WHERE service = $1 AND is_open GROUP BY kind`;
+const COUNT_OF = `
+  SELECT CAST(count(DISTINCT id) AS INTEGER) AS count FROM aura_session_seats WHERE service = $1 AND owner = $2`;
+const SETTING = "SELECT value FROM aura_session_settings WHERE name = $1";
+const INIT_SETTING = "INSERT INTO aura_session_settings VALUES ($1, $2) ON CONFLICT DO NOTHING";
+
+/** libsql returns an `ArrayBuffer`, and pg a `Buffer` that may be a part of a larger one. */
+const bytes = v.pipe(
+  v.union([v.instance(ArrayBuffer), v.instance(Uint8Array)]),
+  v.transform((value): Uint8Array => new Uint8Array(value)),
+);
+const [text, number, maybeBytes] = [v.string(), v.number(), v.nullable(bytes)];
+const parts = v.array(
+  v.object({ version: number, kind: text, bytes: maybeBytes, secrets: maybeBytes }),
+);
+const ids = v.array(v.object({ id: text }));
+const dues = v.array(v.object({ id: text, due: number }));
+const heads = v.array(v.object({ id: text, version: number, kind: text, head: bytes }));
+const kinds = v.array(v.object({ kind: text, count: number }));
+const total = v.tuple([v.object({ count: number })]);
+const values = v.array(v.object({ value: text }));
+
+type Queries = Pick<
+  SessionTables,
+  "read" | "find" | "due" | "list" | "counts" | "countOf" | "setting"
+>;
+
+export function sessionQueries(query: SessionDatabase["query"], service: string): Queries {
+  /** A key may come from a user. None that is stored has a NUL, which PostgreSQL refuses. */
+  const lookUp = async (sql: string, key: string, ...more: number[]): Promise<readonly unknown[]> =>
+    key.includes("\0") ? [] : query(sql, [service, key, ...more]);
+  const setting = async (name: string): Promise<string | undefined> =>
+    v.parse(values, await query(SETTING, [name]))[0]?.value;
+  return {
+    read: async (id, after) => {
+      const [first, ...rest] = v.parse(parts, await lookUp(READ, id, after));
+      if (!first?.bytes) return undefined;
+      const entries = rest.map((row) => ({
+        version: row.version,
+        events: row.bytes ?? undefined,
+        secrets: row.secrets ?? undefined,
+      }));
+      return { id, version: first.version, kind: first.kind, head: first.bytes, entries };
+    },
+    find: async (by, value) => v.parse(ids, await lookUp(FIND[by], value))[0]?.id,
+    due: async (kind, { due, id } = { due: -Number.MAX_VALUE, id: "" }, limit) =>
+      v.parse(dues, await query(DUE, [service, kind, due, id, limit])),
+    list: async (after, limit) => v.parse(heads, await query(LIST, [service, after, limit])),
+    counts: async () =>
+      new Map(
+        v.parse(kinds, await query(COUNTS, [service])).map(({ kind, count }) => [kind, count]),
+      ),
+    countOf: async (owner) => v.parse(total, await query(COUNT_OF, [service, owner]))[0].count,
+    setting: async (name, initial) => {
+      const stored = await setting(name);
+      if (stored !== undefined || initial === undefined) return stored;
+      await query(INIT_SETTING, [name, initial]);
+      return setting(name);
+    },
+  };
+}
