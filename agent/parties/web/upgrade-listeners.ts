@@ -1,0 +1,83 @@
+/**
+ * Takes some of an HTTP server's upgrades, and hides them from its other listeners.
+ *
+ * Node calls every `upgrade` listener, and the WebSocket plugins of frameworks answer every call, with a 404 if need be. So
+ * each listener is wrapped, as `once` wraps one: `off` and `listeners` still know it. Wrapping the server's `emit` would
+ * not do, because Fastify binds it early, to forward the upgrades of its second address.
+ */
+import type { EventEmitter } from "node:events";
+import type { IncomingMessage } from "node:http";
+import type { Duplex } from "node:stream";
+
+export type Upgrade = (request: IncomingMessage, stream: Duplex, head: Buffer) => void;
+
+interface Taker {
+  /** Returns whether it has taken the upgrade. */
+  readonly take: (...upgrade: Parameters<Upgrade>) => boolean;
+  /** Gets an upgrade for which the server has no other listener. */
+  readonly onUnwanted: (stream: Duplex) => void;
+}
+
+export class UpgradeListeners {
+  readonly #server: EventEmitter;
+  readonly #taker: Taker;
+  readonly #taken = new WeakSet<IncomingMessage>();
+  readonly #wrappers = new WeakSet<object>();
+  #isAttached = false;
+
+  constructor(server: EventEmitter, taker: Taker) {
+    this.#server = server;
+    this.#taker = taker;
+  }
+
+  attach(): void {
+    this.#isAttached = true;
+    this.#arrange();
+    this.#server.on("newListener", this.#onChange).on("removeListener", this.#onChange);
+  }
+
+  /** The wrappers stay, and pass everything on while `take` takes nothing. */
+  detach(): void {
+    this.#isAttached = false;
+    this.#server.off("newListener", this.#onChange).off("removeListener", this.#onChange);
+    this.#server.off("upgrade", this.#own);
+  }
+
+  /** `newListener` comes before the listener is added. */
+  readonly #onChange = (event: unknown): void => {
+    if (event === "upgrade") queueMicrotask(() => this.#isAttached && this.#arrange());
+  };
+
+  readonly #own: Upgrade = (request, stream, head) => {
+    if (!this.#takes(request, stream, head) && this.#server.listenerCount("upgrade") === 1)
+      this.#taker.onUnwanted(stream);
+  };
+
+  /** `#own` listens only if no wrapper does, since Hono refuses an unknown path only if it is the one listener. */
+  #arrange(): void {
+    const server = this.#server;
+    const others = server
+      .rawListeners("upgrade")
+      .filter((each): each is Upgrade => each !== this.#own);
+    const wrapped = others.map((each) => ("listener" in each ? each : this.#wrap(each)));
+    if (wrapped.some((each, at) => each !== others[at])) {
+      server.removeAllListeners("upgrade");
+      for (const each of wrapped) server.on("upgrade", each);
+    }
+    if (wrapped.some((each) => this.#wrappers.has(each))) server.off("upgrade", this.#own);
+    else if (!server.listeners("upgrade").includes(this.#own)) server.on("upgrade", this.#own);
+  }
+
+  #wrap(listener: Upgrade): Upgrade {
+    const wrapper: Upgrade = (...upgrade) =>
+      this.#takes(...upgrade) || listener.apply(this.#server, upgrade);
+    this.#wrappers.add(wrapper);
+    return Object.assign(wrapper, { listener });
+  }
+
+  #takes(request: IncomingMessage, stream: Duplex, head: Buffer): boolean {
+    if (!this.#taken.has(request) && this.#taker.take(request, stream, head))
+      this.#taken.add(request);
+    return this.#taken.has(request);
+  }
+}
