@@ -8,6 +8,7 @@ import { abortCauseOf } from "../../../runtime/session/finish/abort-record.ts";
 import { CHECK_FIRST, CONNECT_AGAIN } from "./advice.ts";
 import type { Frame } from "./web-frames.ts";
 
+const RESUME = "Call connect again with the same folder and params to resume the session";
 /** The client has not seen how the session ended on the server. */
 const LOST: ReadonlySet<unknown> = new Set(["Disconnected", "ServerRestarted", "ServerClosing"]);
 /** The codes whose advice is to start again. */
@@ -66,4 +67,44 @@ export function slowHandshake(seconds: number): ProtocolError {
     what: `the handshake timed out: the server did not admit this client within ${seconds} s`,
     todo: "Check the server and its authenticate, or raise handshakeTimeout",
   });
+}
+
+export function invalidMessage(kind: "event" | "roster"): ProtocolError {
+  return new ProtocolError({
+    code: "NotAdmitted",
+    what: `the server sent an invalid ${kind}`,
+    todo: "Check the URL, and connect with TLS",
+  });
+}
+
+export function noRooms(): ProtocolError {
+  return new ProtocolError({
+    code: "Outdated",
+    what: "the server's version of aura-choreography has no rooms",
+    todo: "Upgrade the server",
+  });
+}
+
+/** @param hasBegun whether the stored session may have had a side effect */
+export function otherVersion(protocol: string, hasBegun: boolean): ProtocolError {
+  return new ProtocolError({
+    code: "Outdated",
+    what: `the stored session runs another version of ${protocol}, and was ended`,
+    todo: `${hasBegun ? CHECK_FIRST : CONNECT_AGAIN}. To finish such sessions, pass their version with withVersions`,
+  });
+}
+
+export function paused(): ProtocolError {
+  return new ProtocolError({
+    code: "Aborted",
+    reason: "Paused",
+    what: "the run was closed",
+    todo: RESUME,
+  });
+}
+
+/** For a failure that leaves the session in its folder. */
+export function resumable({ code, reason, what, todo, cause }: ProtocolError): ProtocolError {
+  const advice = [CONNECT_AGAIN, CHECK_FIRST].includes(todo) ? RESUME : `${todo}. ${RESUME}`;
+  return new ProtocolError({ code, reason, what, todo: advice, cause });
 }

@@ -1,119 +1,291 @@
 /** One client session: the handshake, the run, and the exchange of the last events. */
-import type { Duration } from "../../../dsl/duration.ts";
 import { ProtocolError } from "../../../dsl/errors.ts";
 import { present } from "../../../dsl/present.ts";
+import type { Participants } from "../../../dsl/role.ts";
 import { sealingKeyOf } from "../../../runtime/crypto/hpke.ts";
 import { signatures } from "../../../runtime/crypto/signature.ts";
 import { systemEntropy as random } from "../../../runtime/crypto/system-entropy.ts";
+import type { Device } from "../../../runtime/event/device.ts";
 import { memorySecrets } from "../../../runtime/event/erasable.ts";
-import type { Receipt } from "../../../runtime/receipt/receipt.ts";
-import { SessionRunner } from "../../../runtime/session/open/session-runner.ts";
-import type { Notice, Observer } from "../../../runtime/session/observe/notices.ts";
-import { isSealed } from "../../../runtime/session/sealing/offers.ts";
-import type { TimeSource } from "../../../runtime/time/time-source.ts";
-import { wallClock } from "../../../runtime/time/wall-clock.ts";
-import { withSealingSecret } from "../../../runtime/parties/sealing.ts";
 import type { AnyProtocol } from "../../../runtime/parties/requirements.ts";
-import { PartyLedger } from "../ledger.ts";
-import { inSeconds, secondAfter } from "../seconds.ts";
+import { withSealingSecret } from "../../../runtime/parties/sealing.ts";
+import type { Receipt } from "../../../runtime/receipt/receipt.ts";
+import type { Notice } from "../../../runtime/session/observe/notices.ts";
+import { cancelRun } from "../../../runtime/session/run/cancel.ts";
+import { isSealed } from "../../../runtime/session/sealing/offers.ts";
+import { epochsOf } from "../../../runtime/time/durations.ts";
+import { Notifier } from "../../../runtime/time/notifier.ts";
+import { waitUntil } from "../../../runtime/time/wait-until.ts";
+import { sameValue } from "../../../runtime/value/canonical.ts";
+import { secondAfter } from "../seconds.ts";
 import {
   cancelled,
   finalError,
   invalid,
-  refused,
-  slowHandshake,
-  unfinished,
+  invalidMessage,
+  noRooms,
+  otherVersion,
 } from "./client-errors.ts";
+import { paused, refused, resumable, slowHandshake, unfinished } from "./client-errors.ts";
+import type { ClientOptions } from "./client-options.ts";
+import { ClientRoles } from "./client-roles.ts";
+import { isValidRoster, pairRoster } from "./client-roster.ts";
 import { ClientSocket } from "./client-socket.ts";
-import { FINISHED, subprotocolOf } from "./web-frames.ts";
-import type { Frame } from "./web-frames.ts";
+import { openFolder } from "./folder-open.ts";
+import type { StoredSession } from "./folder-session.ts";
 import { Link } from "./link.ts";
 import { LinkBacklog } from "./link-backlog.ts";
-import { SERVER, hasOnceStep, participantsOf } from "./roles.ts";
-import { completedStep } from "../../../runtime/event/record.ts";
-import { rolesPlayedBy } from "../../../runtime/event/session.ts";
-import { epochsOf } from "../../../runtime/time/durations.ts";
-import { Notifier } from "../../../runtime/time/notifier.ts";
-import { waitUntil } from "../../../runtime/time/wait-until.ts";
-import { bindRoles } from "../../../runtime/session/open/passed-actions.ts";
-import { cancelRun } from "../../../runtime/session/run/cancel.ts";
+import { encodeParams } from "./opening.ts";
+import { SERVER, hasOnceStep } from "./roles.ts";
+import { FINISHED, subprotocolOf } from "./web-frames.ts";
+import type { Frame } from "./web-frames.ts";
 
-export interface ClientSessionOptions {
-  readonly url: string;
-  readonly role: string | readonly string[];
-  readonly credential?: string | undefined;
-  readonly params?: unknown;
-  readonly actions?: unknown;
-  readonly signal: AbortSignal;
-  readonly handshakeTimeout?: number | Duration;
-  readonly observe?: Observer;
-  readonly time?: TimeSource;
+/** Who takes part in a session. */
+export interface ClientRoster<Params = unknown, Who = Participants> {
+  /** The session's id. It covers every party's keys and roles, so people who compare it rule out a server in the middle. */
+  readonly session: string;
+  /** This client's id in `participants`. */
+  readonly self: string;
+  readonly participants: Who;
+  readonly params: Params;
 }
 
-interface Joined {
-  /** The id that the server gave this client. */
-  readonly id: string;
-  readonly link: Link;
-  readonly party: PartyLedger;
-  readonly runner: SessionRunner;
+/** What a client has before the server admits it. */
+interface Applicant {
+  /** The protocol, or the earlier version of a stored session. */
+  readonly version: AnyProtocol;
+  readonly hello: Frame<"hello">;
+  readonly device: Device;
 }
 
-/** How long a client whose session has failed keeps reconnecting, to tell the server. */
+/** How long a client whose run has ended stays, to tell the server and to get the others' last events. */
 const FAREWELL_SECONDS = 10;
+/** How long the roles get to fail with a recorded abort, which says more than the refusal that follows it. */
+const ABORT_SECONDS = 3;
 
 export class ClientSession {
   readonly #protocol: AnyProtocol;
-  readonly #options: ClientSessionOptions;
-  readonly #time: TimeSource;
-  readonly #signing = signatures.keyPair(random(32));
-  readonly #sealingSecret = random(32);
+  readonly #options: ClientOptions;
+  readonly #link: Link;
   readonly #changes = new Notifier();
+  readonly #pausing = new AbortController();
+  #stored: StoredSession | undefined;
   #socket: ClientSocket | undefined;
-  #joined: Joined | undefined;
-  #failure: unknown;
+  #welcome: Frame<"welcome"> | undefined;
+  #roles: ClientRoles | undefined;
+  #failure: ProtocolError | undefined;
+  #cancelTimer: (() => void) | undefined;
+  /** The current connection has been admitted. */
+  #isOnline = false;
+  /** The roles have nothing left to do but wait for the server. */
+  #isSaving = false;
+  /** Every party of the room has ended its roles. */
+  #isOver = false;
+  /** The run's outcome is decided. */
+  #isEnded = false;
+  /** No connection follows. */
   #isClosed = false;
   /** Whether the server's session can have a side effect, or has had one. A server of version 0.2 does not say. */
   #hasEffects: boolean | undefined;
 
-  constructor(protocol: AnyProtocol, options: ClientSessionOptions) {
+  constructor(protocol: AnyProtocol, options: ClientOptions) {
     [this.#protocol, this.#options] = [protocol, options];
-    this.#time = inSeconds(options.time ?? wallClock({ epochMs: 1000 }));
+    const backlog = new LinkBacklog(options.time, () => this.#socket?.isOpen === true);
+    this.#link = new Link(backlog, options.folder !== undefined || options.room !== undefined);
   }
 
   async run(): Promise<unknown> {
     try {
-      return await this.#play(await this.#handshake());
+      await this.#handshake();
+      return await this.#play();
     } catch (thrown) {
-      const joined = this.#joined;
-      const mayHaveActed =
-        joined?.party.session !== undefined &&
-        (this.#hasEffects !== false || joined.runner.effects.hasBegun);
-      const error = finalError(this.#failure ?? thrown, mayHaveActed);
+      throw this.#pausing.signal.reason ?? this.#errorFor(thrown);
+    } finally {
+      this.#isEnded = true;
+      this.#cancelTimer?.();
+      this.#changes.notify();
       void this.#leave();
-      throw error;
+      // An invalid option of this call must not cost a stored session.
+      const isUntouched = this.#socket === undefined && this.#welcome !== undefined;
+      if (this.#stored !== undefined)
+        await this.#stored.close(!this.#pausing.signal.aborted && !isUntouched);
     }
+  }
+
+  /** Stops the run, and leaves its session to the next one. Returns false if it has no folder to leave it in. */
+  pause(): boolean {
+    const { folder, signal } = this.#options;
+    if (folder !== undefined && !signal.aborted && !this.#isEnded) this.#pause(paused());
+    return folder !== undefined;
+  }
+
+  /** Returns nothing if the run ends before its session begins. */
+  async roster(): Promise<ClientRoster | undefined> {
+    await waitUntil(() => this.#roles?.run !== undefined || this.#isEnded, this.#changes);
+    if (this.#roles?.run === undefined || this.#welcome === undefined) return undefined;
+    const { id, participants, params } = this.#roles.session;
+    return { session: id, self: this.#welcome.client, participants, params };
   }
 
   /** Call once `run` has ended. Returns nothing if no session was opened. */
   async receipt(): Promise<Receipt | undefined> {
-    const party = this.#joined?.party;
+    const party = this.#roles?.party;
     if (party?.session === undefined) return undefined;
     await this.#until(() => false);
     const { makeReceipt } = await import("./client-receipt.ts");
     return makeReceipt(party.ledger, party.session.id);
   }
 
-  async #handshake(): Promise<Joined> {
-    const [{ signal, handshakeTimeout = 60 }, time] = [this.#options, this.#time];
+  async #handshake(): Promise<void> {
+    const { signal, time, handshakeTimeout = 60 } = this.#options;
     const seconds = epochsOf("handshakeTimeout", handshakeTimeout, time);
     const deadline = secondAfter(time, seconds);
     // An invalid clock must throw here, and not in a socket's listener.
     time.at(deadline, () => undefined)();
-    const sealingKey = isSealed(Object.values(this.#protocol.scripts))
-      ? await sealingKeyOf(this.#sealingSecret)
-      : undefined;
+    const applicant = await this.#prepare();
+    const isKnown = applicant.hello.digest === applicant.version.digest;
+    const roster = this.#stored?.roster;
+    if (isKnown && roster !== undefined) this.#begin(applicant, roster);
+    // Even a cancelled run tells the server of a stored session.
+    if (!this.#isClosed && (!signal.aborted || this.#welcome !== undefined))
+      this.#connect(applicant);
+    if (!isKnown && !this.#isClosed) {
+      this.#isEnded = true;
+      await this.#stored?.reportOrphans(applicant.device, this.#options);
+      await this.#leave();
+      throw otherVersion(this.#protocol.name, roster !== undefined);
+    }
+    if (await this.#until(() => this.#isOnline, signal, deadline)) return;
+    const isUnreachable = this.#welcome !== undefined && this.#socket?.isOpen === false;
+    if (!signal.aborted)
+      this.#lose(isUnreachable ? this.#socket?.failure : slowHandshake(seconds), true);
+  }
+
+  /** Opens the folder. A new session's secrets are durable before the server hears of it. */
+  async #prepare(): Promise<Applicant> {
+    const [protocol, { folder, room, roles, credential, params, time, signal }] = [
+      this.#protocol,
+      this.#options,
+    ];
+    if (folder !== undefined)
+      this.#stored = await openFolder({
+        folder,
+        name: [protocol.name, room, roles, params ?? {}],
+        time,
+        isLeaving: () => signal.aborted || this.#isClosed || this.#isEnded,
+        onError: (error) => this.#pause(resumable(error)),
+      });
+    const stored = this.#stored;
+    this.#welcome = stored?.welcome;
+    this.#hasEffects = this.#welcome?.hasEffects;
+    let identity = stored?.identity;
+    if (
+      identity === undefined ||
+      (this.#welcome === undefined && identity.digest !== protocol.digest)
+    ) {
+      identity = {
+        token: random(32),
+        seed: random(32),
+        sealingSecret: random(32),
+        digest: protocol.digest,
+      };
+      if (stored !== undefined) await stored.keepIdentity(identity);
+    }
+    const { token, seed, sealingSecret, digest } = identity;
+    const version =
+      protocol.earlier?.find((each) => each.digest === digest && digest !== protocol.digest) ??
+      protocol;
+    const signing = signatures.keyPair(seed);
+    const optional = {
+      credential,
+      room,
+      sealingKey: isSealed(Object.values(version.scripts))
+        ? await sealingKeyOf(sealingSecret)
+        : undefined,
+      params:
+        room === undefined || params === undefined ? undefined : encodeParams(version, params),
+      isDurable: stored && true,
+    };
+    const erasable = stored?.erasable ?? memorySecrets();
+    return {
+      version,
+      hello: { type: "hello", token, digest, roles, key: signing.publicKey, ...present(optional) },
+      device: withSealingSecret({ id: "", signing, random, erasable }, sealingSecret),
+    };
+  }
+
+  async #play(): Promise<unknown> {
+    const [{ signal, room }, link] = [this.#options, this.#link];
+    const isNew = (): boolean =>
+      this.#roles !== undefined && this.#roles.party.session === undefined;
+    await this.#until(() => isNew() || this.#roles?.run !== undefined, signal);
+    this.#pausing.signal.throwIfAborted();
+    if (this.#roles === undefined || (isNew() && this.#isClosed)) throw cancelled(signal);
+    const result = await this.#roles.start().result.finally(() => link.finish());
+    const isAccepted = (): boolean => room !== undefined && link.isDelivered;
+    await this.#until(() => isAccepted() && link.isPeerDone, signal);
+    this.#pausing.signal.throwIfAborted();
+    // This side has completed, so it can write no abort. Only leaving stops the server.
+    if (room === undefined) this.#close();
+    this.#requireServerCompleted();
+    if (!isAccepted() && !this.#hasAllEvents()) throw this.#failure ?? cancelled(signal);
+    return result;
+  }
+
+  #errorFor(thrown: unknown): ProtocolError {
+    const roles = this.#roles;
+    const hasOthersActions = this.#options.room !== undefined || this.#stored?.roster !== undefined;
+    const mayHaveActed =
+      roles?.party.session !== undefined &&
+      (this.#hasEffects !== false ||
+        roles.runner.effects.hasBegun ||
+        (hasOthersActions && hasOnceStep(Object.values(this.#protocol.scripts))));
+    const isExplained = this.#cancelTimer !== undefined;
+    return finalError(isExplained ? thrown : (this.#failure ?? thrown), mayHaveActed);
+  }
+
+  /** The connection stays until the server has the abort. A lost one is restored only if someone depends on it. */
+  async #leave(): Promise<void> {
+    const [link, { room, time, folder }] = [this.#link, this.#options];
+    const isAwaited =
+      this.#hasEffects === true ||
+      this.#welcome?.isDurable === true ||
+      (room ?? folder) !== undefined;
+    if (this.#welcome && this.#socket && (isAwaited || this.#socket.isOpen)) {
+      const isTold = (): boolean =>
+        link.isDone ? room === undefined && link.isDelivered : this.#isOnline;
+      if ((await this.#until(isTold, undefined, time.epoch() + FAREWELL_SECONDS)) && link.isDone)
+        return;
+    }
+    this.#close();
+  }
+
+  #connect(applicant: Applicant): void {
+    const [{ url, time }, { hello }, link] = [this.#options, applicant, this.#link];
     try {
-      if (!signal.aborted) this.#connect(sealingKey);
+      this.#socket = new ClientSocket({
+        url,
+        subprotocol: subprotocolOf(this.#protocol),
+        time,
+        greeting: () =>
+          this.#welcome === undefined
+            ? hello
+            : { type: "resume", token: hello.token, have: link.received },
+        ping: () => link.flush(),
+        isPatient: (wasAdmitted) =>
+          wasAdmitted
+            ? this.#welcome?.isDurable === true && this.#isPlaying()
+            : this.#welcome !== undefined && !this.#hasAllEvents(),
+        onLoss: () => {
+          this.#isOnline = false;
+          link.detach();
+        },
+        onFailure: (error, isTemporary) => this.#lose(error, isTemporary),
+        onFrame: (frame, send) => {
+          if (!this.#isClosed) this.#receive(applicant, frame, send);
+          this.#changes.notify();
+        },
+      });
     } catch (error) {
       throw invalid(
         "cannot open a WebSocket",
@@ -121,111 +293,67 @@ export class ClientSession {
         error,
       );
     }
-    await this.#until(() => this.#joined !== undefined, signal, deadline);
-    if (signal.aborted) throw cancelled(signal);
-    if (this.#joined === undefined || this.#isClosed) throw slowHandshake(seconds);
-    return this.#joined;
   }
 
-  async #play({ id, link, party, runner }: Joined): Promise<unknown> {
-    const [{ role, signal }, protocol] = [this.#options, this.#protocol];
-    const roles = [role].flat();
-    const requireCompleted = (): void => {
-      if (this.#hasServerCompleted()) return;
-      const written = party.ledger.events({ session: run.session.id, authors: [SERVER] });
-      throw link.isPeerDone ? unfinished(written) : cancelled(signal);
-    };
-    // The answers of this side's `once` actions are orphans unless the server completes too.
-    const save = (): Promise<void> =>
-      this.#until(() => link.isPeerDone, signal).then(requireCompleted);
-    const starting: object = {
-      ...this.#options,
-      ...(hasOnceStep(bindRoles(protocol.scripts, roles, this.#options.actions)) && { save }),
-    };
-    const participants = participantsOf(protocol, roles, id);
-    const run = runner.start(protocol, { ...starting, participants });
-    const result = await run.result.finally(() => link.finish());
-    await this.#until(() => false, signal);
-    // This side has completed, so it can write no abort. Only leaving stops the server.
-    this.#close();
-    requireCompleted();
-    return result;
-  }
-
-  /** The connection stays until the server has the abort. A lost one is restored only if that can prevent a side effect. */
-  async #leave(): Promise<void> {
-    const link = this.#joined?.link;
-    if (link?.isDone === true && (this.#socket?.isOpen === true || this.#hasEffects === true)) {
-      const deadline = this.#time.epoch() + FAREWELL_SECONDS;
-      if (await this.#until(() => link.isDelivered, undefined, deadline)) return;
+  #receive(applicant: Applicant, frame: Frame, send: (frame: Frame) => void): void {
+    const [{ version, hello }, welcome, roles] = [applicant, this.#welcome, this.#roles];
+    if (frame.type === "refusal") {
+      this.#hasEffects = frame.hasActed ?? this.#hasEffects;
+      throw refused(frame);
     }
-    this.#close();
+    if (frame.type === "welcome") this.#admitted(applicant, frame, send);
+    // A run that has ended without a session only waits to say so.
+    else if (welcome === undefined || (this.#isEnded && roles === undefined)) return;
+    if (frame.type === "events") this.#take(frame);
+    if (frame.type === "roster" && welcome !== undefined) {
+      const isValid =
+        roles === undefined
+          ? isValidRoster(version, hello, welcome, frame)
+          : sameValue([frame.parties, frame.params], [roles.roster.parties, roles.roster.params]);
+      if (!isValid) throw invalidMessage("roster");
+      if (roles === undefined) this.#begin(applicant, frame);
+    }
   }
 
-  #connect(sealingKey: Uint8Array | undefined): void {
-    const { url, role, credential } = this.#options;
-    const { digest } = this.#protocol;
-    const [token, key] = [random(32), this.#signing.publicKey];
-    const hello: Frame = {
-      type: "hello",
-      token,
-      digest,
-      roles: [role].flat(),
-      key,
-      ...present({ credential, sealingKey }),
-    };
-    this.#socket = new ClientSocket({
-      url,
-      subprotocol: subprotocolOf(this.#protocol),
-      time: this.#time,
-      greeting: () =>
-        this.#joined === undefined
-          ? hello
-          : { type: "resume", token, have: this.#joined.link.received },
-      ping: () => this.#joined?.link.flush(),
-      onLoss: () => this.#joined?.link.detach(),
-      onFailure: (error) => this.#close(error),
-      onFrame: (frame, send) => {
-        if (frame.type === "refusal") {
-          this.#hasEffects = frame.hasActed ?? this.#hasEffects;
-          throw refused(frame);
-        }
-        if (frame.type === "welcome") {
-          this.#hasEffects = frame.hasEffects;
-          (this.#joined ??= this.#join(frame, sealingKey)).link.attach(send, frame.have);
-        }
-        if (frame.type === "events" && this.#joined !== undefined)
-          this.#receive(this.#joined, frame);
-        this.#changes.notify();
+  #admitted(applicant: Applicant, frame: Frame<"welcome">, send: (frame: Frame) => void): void {
+    const [{ version, hello }, { room, params }] = [applicant, this.#options];
+    if (room !== undefined && frame.isRoom !== true) throw noRooms();
+    if (this.#welcome === undefined) this.#stored?.keepFrame(frame);
+    const welcome = (this.#welcome ??= frame);
+    [this.#hasEffects, this.#isOnline] = [frame.hasEffects, true];
+    if (this.#isEnded && this.#roles === undefined) return;
+    if (room === undefined && this.#roles === undefined)
+      this.#begin(
+        applicant,
+        pairRoster(version, hello, welcome, encodeParams(version, params ?? {})),
+      );
+    // The server hears of no event, and gets no acknowledgement, that a restart could lose.
+    this.#link.attach((events) => {
+      const waiting = room === undefined ? undefined : this.#roles?.waiting;
+      this.#afterWriting(() => send({ ...events, ...present({ waiting }) }));
+    }, frame.have);
+  }
+
+  #begin({ version, device }: Applicant, roster: Frame<"roster">): void {
+    const [stored, link] = [this.#stored, this.#link];
+    if (stored?.roster === undefined) stored?.keepFrame(roster);
+    this.#roles = new ClientRoles({
+      protocol: this.#protocol,
+      version,
+      options: this.#options,
+      roster,
+      device: { ...device, id: this.#welcome?.client ?? "" },
+      link,
+      stored,
+      off: this.#pausing.signal,
+      isOffline: () => !this.#isOnline && !this.#isClosed,
+      observe: (notice) => this.#observe(notice),
+      save: async () => {
+        this.#isSaving = true;
+        await this.#until(() => link.isPeerDone, this.#options.signal);
+        this.#requireServerCompleted();
       },
     });
-  }
-
-  #join(welcome: Frame<"welcome">, sealingKey: Uint8Array | undefined): Joined {
-    const [id, signing] = [welcome.client, this.#signing];
-    const backlog = new LinkBacklog(this.#time, () => this.#socket?.isOpen === true);
-    const self = { id, key: signing.publicKey, sealingKey };
-    const link = new Link(backlog);
-    const party = new PartyLedger([self, { ...welcome, id: SERVER }], id, (events) =>
-      link.offer(events.filter(({ author }) => author === id)),
-    );
-    const device = withSealingSecret(
-      { id, signing, random, erasable: memorySecrets() },
-      this.#sealingSecret,
-    );
-    return {
-      id,
-      link,
-      party,
-      runner: new SessionRunner({
-        device,
-        ledger: party.ledger,
-        time: this.#time,
-        backlog,
-        isVolatile: true,
-        observe: (notice) => this.#observe(notice),
-      }),
-    };
   }
 
   #observe(notice: Notice): void {
@@ -238,46 +366,84 @@ export class ClientSession {
     }
   }
 
-  #receive({ link, party }: Joined, frame: Frame<"events">): void {
+  #take(frame: Frame<"events">): void {
+    const [link, roles] = [this.#link, this.#roles];
+    // A party writes the opening itself before it admits any event, so that no other can open another session.
+    if (roles?.party.session === undefined) roles?.start();
     link.receive(frame);
     link.received += frame.events.length;
-    if (!party.receiveBytes(frame.events))
-      throw new ProtocolError({
-        code: "NotAdmitted",
-        what: "the server sent an invalid event",
-        todo: "Check the URL, and connect with TLS",
-      });
-    if (link.isDone && link.isPeerDone && link.isDelivered) this.#close();
+    if (frame.events.length > 0 && roles?.party.receiveBytes(frame.events) !== true)
+      throw invalidMessage("event");
+    this.#isOver = frame.isOver === true && frame.hasMore !== true;
+    // A resumed session waits until here, so that it acts on nothing outdated.
+    roles?.start();
+    const isLast = this.#options.room === undefined ? link.isPeerDone : this.#isOver;
+    if (link.isDone && link.isDelivered && isLast) this.#close();
   }
 
-  #hasServerCompleted(): boolean {
-    const { session, ledger } = this.#joined?.party ?? {};
+  /** Whether the roles are still working towards a deadline. */
+  #isPlaying(): boolean {
+    const isHeld = this.#stored !== undefined && this.#roles?.isOverdue === true;
+    return this.#roles !== undefined && !this.#link.isDone && !this.#isSaving && !isHeld;
+  }
+
+  /** Whether this side can finish alone. */
+  #hasAllEvents(): boolean {
     return (
-      session !== undefined &&
-      rolesPlayedBy(session.participants, SERVER).every((role) => {
-        const slot = { session: session.id, step: completedStep(role), authors: [SERVER] };
-        return ledger?.events(slot)[0] !== undefined;
-      })
+      this.#isOver || this.#roles?.haveCompleted((id) => id !== this.#welcome?.client) === true
     );
   }
 
+  #requireServerCompleted(): void {
+    const roles = this.#roles;
+    if (roles?.haveCompleted((id) => id === SERVER) !== false) return;
+    if (!this.#link.isPeerDone) throw this.#failure ?? cancelled(this.#options.signal);
+    throw unfinished(roles.party.ledger.events({ session: roles.session.id, authors: [SERVER] }));
+  }
+
+  /** @param isTemporary whether the server may still have the session */
+  #lose(failure: unknown, isTemporary: boolean): void {
+    const isOpen = isTemporary && !this.#isEnded && !this.#hasAllEvents();
+    if (isOpen && this.#stored !== undefined && failure instanceof ProtocolError)
+      this.#pause(resumable(failure));
+    else this.#close(failure);
+  }
+
+  #pause(error: ProtocolError): void {
+    if (!this.#isEnded) this.#pausing.abort(error);
+    this.#socket?.close();
+    this.#isClosed = true;
+    this.#link.backlog.clear();
+    this.#changes.notify();
+  }
+
   #close(failure?: unknown): void {
+    const [roles, { time }] = [this.#roles, this.#options];
     if (this.#isClosed) return;
     this.#isClosed = true;
-    this.#socket?.close(FINISHED);
-    // Once the server has completed, this side has every event and finishes alone.
-    if (!this.#hasServerCompleted()) {
-      this.#failure = failure;
-      for (const run of this.#joined?.runner.playing.values() ?? [])
-        cancelRun(run, "Disconnected", "the connection was lost");
+    this.#afterWriting(() => this.#socket?.close(FINISHED));
+    if (failure !== undefined && !this.#isEnded && !this.#hasAllEvents()) {
+      const stop = (): void => {
+        this.#cancelTimer = undefined;
+        if (roles?.party.session !== undefined)
+          cancelRun(roles.start(), "Disconnected", "the connection was lost");
+      };
+      this.#failure = finalError(failure, false);
+      if (roles?.hasAbort === true) this.#cancelTimer = time.at(time.epoch() + ABORT_SECONDS, stop);
+      else stop();
     }
-    this.#joined?.link.backlog.clear();
+    this.#link.backlog.clear();
     this.#changes.notify();
+  }
+
+  #afterWriting(send: () => void): void {
+    if (this.#stored === undefined) send();
+    else this.#stored.afterWriting(send);
   }
 
   /** Also returns true when the session is closed. */
   #until(condition: () => boolean, signal?: AbortSignal, epoch = Infinity): Promise<boolean> {
-    const [{ watch }, deadline] = [this.#changes, { time: this.#time, epoch }];
+    const [{ watch }, deadline] = [this.#changes, { time: this.#options.time, epoch }];
     return waitUntil(() => condition() || this.#isClosed, { watch, signal, deadline });
   }
 }

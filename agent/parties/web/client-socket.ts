@@ -4,6 +4,7 @@ import { printable } from "../../../runtime/event/show.ts";
 import type { TimeSource } from "../../../runtime/time/time-source.ts";
 import { ReconnectingSocket } from "../../network/reconnecting-socket.ts";
 import type { ConnectionLoss } from "../../network/reconnecting-socket.ts";
+import { refused } from "./client-errors.ts";
 import { MAX_FRAME_BYTES, RESUME_SECONDS, readFrame, writeFrame } from "./web-frames.ts";
 import type { Frame } from "./web-frames.ts";
 
@@ -17,12 +18,21 @@ interface ClientSocketOptions {
   readonly ping: () => void;
   /** A connection was lost. Another may follow. */
   readonly onLoss: () => void;
-  readonly onFailure: (error: unknown) => void;
+  /**
+   * Whether to keep dialling beyond the usual limit.
+   *
+   * @param wasAdmitted whether the server has ever answered this socket
+   */
+  readonly isPatient: (wasAdmitted: boolean) => boolean;
+  /** No connection follows. If the failure is temporary, the server may still have the session. */
+  readonly onFailure: (error: unknown, isTemporary: boolean) => void;
 }
 
 const PING_SECONDS = 5;
 /** For so long after the last frame, the client dials every second. */
 const EAGER_SECONDS = 15;
+/** How long temporary refusals may last, before admission and afterwards. */
+const [REFUSED_SECONDS, REFUSED_RESUME_SECONDS] = [4, 15];
 const [PATIENCE, FIRST_ATTEMPTS, MAX_RETRY_SECONDS] = [4, 3, 2];
 const OPTIONS = { maxPayload: MAX_FRAME_BYTES, perMessageDeflate: false, closeTimeout: 1000 };
 
@@ -30,6 +40,10 @@ export class ClientSocket {
   readonly #options: ClientSocketOptions;
   readonly #socket: ReconnectingSocket;
   #heardAt = -Infinity;
+  /** When the latest unbroken series of temporary refusals began. */
+  #refusedAt: number | undefined;
+  /** Why the latest connection failed. */
+  #cause = "";
 
   constructor(options: ClientSocketOptions) {
     const { url, subprotocol, time, greeting, ping } = options;
@@ -56,6 +70,17 @@ export class ClientSocket {
     return this.#socket.isOpen;
   }
 
+  /** The error for a server that cannot be reached. */
+  get failure(): ProtocolError {
+    const cause = this.#cause && ` (${printable(this.#cause)})`;
+    return new ProtocolError({
+      code: "InvalidState",
+      reason: "Disconnected",
+      what: `cannot connect to the server at ${new URL(this.#options.url).host}${cause}`,
+      todo: "Check that it is running, serves this protocol at that URL (ws or wss), and is below its limits.handshakes",
+    });
+  }
+
   close(code?: number): void {
     this.#socket.close(code);
   }
@@ -65,27 +90,39 @@ export class ClientSocket {
     try {
       const frame = readFrame(bytes);
       if (frame === undefined) return false;
+      if (frame.type === "refusal" && frame.isTemporary === true) {
+        this.#retry(frame);
+        return true;
+      }
       this.#heardAt = time.epoch();
-      if (frame.type === "events") this.#socket.failures = 0;
+      if (frame.type === "events") [this.#socket.failures, this.#refusedAt] = [0, undefined];
       onFrame(frame, (answer) => reply(writeFrame(answer)));
     } catch (error) {
-      onFailure(error);
+      onFailure(error, false);
     }
     return true;
   }
 
+  /** The next connection may reach another process. */
+  #retry(refusal: Frame<"refusal">): void {
+    const { time, greeting, onLoss } = this.#options;
+    const seconds = greeting().type === "hello" ? REFUSED_SECONDS : REFUSED_RESUME_SECONDS;
+    this.#socket.reconnect();
+    if (time.epoch() < (this.#refusedAt ??= time.epoch()) + seconds) onLoss();
+    else this.#giveUp(refused(refusal));
+  }
+
   #lost({ cause = "" }: ConnectionLoss): void {
-    const { url, time, onLoss, onFailure } = this.#options;
-    if (this.#socket.failures < FIRST_ATTEMPTS || time.epoch() < this.#heardAt + RESUME_SECONDS)
-      return onLoss();
+    const { time, isPatient, onLoss } = this.#options;
+    [this.#cause, this.#refusedAt] = [cause, undefined];
+    const isEarly =
+      this.#socket.failures < FIRST_ATTEMPTS || time.epoch() < this.#heardAt + RESUME_SECONDS;
+    if (isEarly || isPatient(this.#heardAt > -Infinity)) onLoss();
+    else this.#giveUp(this.failure);
+  }
+
+  #giveUp(error: ProtocolError): void {
     this.close();
-    onFailure(
-      new ProtocolError({
-        code: "InvalidState",
-        reason: "Disconnected",
-        what: `cannot connect to the server at ${new URL(url).host}${cause && ` (${printable(cause)})`}`,
-        todo: "Check that it is running, serves this protocol at that URL (ws or wss), and is below its limits.handshakes",
-      }),
-    );
+    this.#options.onFailure(error, true);
   }
 }

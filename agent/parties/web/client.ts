@@ -5,26 +5,33 @@ import type { OfRoles, Passing } from "../../../dsl/passing.ts";
 import type { GivenParams, OnlyFor, Protocol } from "../../../dsl/protocol.ts";
 import type { Participants } from "../../../dsl/role.ts";
 import type { Receipt } from "../../../runtime/receipt/receipt.ts";
-import { requireParams } from "../../../runtime/session/open/arguments.ts";
-import { bindRoles, ownActions } from "../../../runtime/session/open/passed-actions.ts";
 import type { Orphan } from "../../../runtime/session/journal/orphan.ts";
 import type { Observer } from "../../../runtime/session/observe/notices.ts";
 import type { TimeSource } from "../../../runtime/time/time-source.ts";
-import { requireAccountless } from "../../../runtime/parties/requirements.ts";
 import type { AnyProtocol } from "../../../runtime/parties/requirements.ts";
-import { finalError, invalid } from "./client-errors.ts";
+import { finalError } from "./client-errors.ts";
+import { checked } from "./client-options.ts";
+import type { GivenOptions } from "./client-options.ts";
 import { ClientSession } from "./client-session.ts";
-import type { ClientSessionOptions } from "./client-session.ts";
-import { otherRoles } from "./roles.ts";
+import type { ClientRoster } from "./client-session.ts";
 import type { Playing, RolesOf } from "./roles.ts";
+
+export type { ClientRoster } from "./client-session.ts";
 
 interface ClientSettings<Who> {
   /** The server's URL: `wss://` or `https://`. `ws://` and `http://` are not encrypted. */
   readonly url: string | URL;
-  /** The role or roles that the client plays. The server plays the rest. */
+  /** The role or roles that the client plays. Without a `room`, the server plays the rest. */
   readonly role: RolesOf<Who>;
   /** Passed to the server's `authenticate`. It is not written to the ledger. */
   readonly credential?: string | undefined;
+  /** Clients that pass the same room share one session. At most 256 characters. */
+  readonly room?: string | undefined;
+  /**
+   * Stores the session, so that a later call with the same protocol, room, roles and params resumes it. In a browser it
+   * names an IndexedDB database.
+   */
+  readonly folder?: string | undefined;
   /** Cancels the session. */
   readonly signal?: AbortSignal;
   /** How long the server has to admit this client: a duration, or seconds. Defaults to `"60s"`. */
@@ -45,10 +52,16 @@ export type ConnectOptions<Params, Who, Inputs, Actions = unknown> = ClientSetti
         /** The session's public parameters. */
         readonly params?: Params;
       }
-    : {
-        /** The session's public parameters. */
-        readonly params: Params;
-      }) &
+    :
+        | {
+            /** The session's public parameters. */
+            readonly params: Params;
+          }
+        | {
+            readonly room: string;
+            /** The session's public parameters. The first client that passes them sets them for the room. */
+            readonly params?: Params;
+          }) &
   (unknown extends Inputs
     ? { readonly inputs?: undefined }
     : {
@@ -57,21 +70,18 @@ export type ConnectOptions<Params, Who, Inputs, Actions = unknown> = ClientSetti
       });
 
 /** A session that `connect` has started. */
-export interface ClientRun<Result> {
+export interface ClientRun<Result, Params = unknown, Who = Participants> {
   /** The session's result. It resolves once the server has completed its role too. */
   readonly result: Promise<Result>;
   /** Aborts the session. The server can read the reason. */
   readonly cancel: (reason?: string) => void;
+  /** Stops the run as a reload does: `result` rejects with the reason `Paused`. Without a `folder`, it cancels the session. */
+  readonly close: () => Promise<void>;
+  /** Resolves when the session begins: in a room, once every role is taken. */
+  readonly roster: () => Promise<ClientRoster<Params, Who>>;
   /** The signed record of the session, once both sides have ended. */
   readonly receipt: () => Promise<Receipt>;
 }
-
-const MAX_CREDENTIAL = 16_384;
-
-type Given = Omit<ClientSessionOptions, "url" | "signal"> & {
-  readonly url: string | URL;
-  readonly signal?: AbortSignal;
-};
 
 /**
  * Runs one session against a server that calls `serve`. It never throws: for an invalid option, or a protocol that needs
@@ -92,8 +102,8 @@ export function connect<
     ConnectOptions<GivenParams<Params, Input>, Who, Inputs, OfRoles<Actions, Role>>
   > &
     Playing<Role>,
-): ClientRun<Result>;
-export function connect(protocol: AnyProtocol, options: Given): ClientRun<unknown> {
+): ClientRun<Result, Params, Who>;
+export function connect(protocol: AnyProtocol, options: GivenOptions): ClientRun<unknown> {
   const cancelling = new AbortController();
   let session: ClientSession | undefined;
   let result: Promise<unknown>;
@@ -103,42 +113,20 @@ export function connect(protocol: AnyProtocol, options: Given): ClientRun<unknow
   } catch (error) {
     result = Promise.reject(finalError(error, false));
   }
-  result.catch(() => undefined);
+  const failure = result.catch((error: unknown) => error);
+  const orFailure = async <Value>(value: Value | undefined): Promise<Value> =>
+    value ?? Promise.reject(await failure);
   return {
     result,
     cancel: (reason) => cancelling.abort(reason),
+    close: async () => {
+      if (session?.pause() === false) cancelling.abort();
+      await failure;
+    },
+    roster: async () => orFailure(await session?.roster()),
     receipt: async () => {
-      const failure = await result.catch((error: unknown) => error);
-      const receipt = await session?.receipt();
-      if (receipt === undefined) throw failure;
-      return receipt;
+      await failure;
+      return orFailure(await session?.receipt());
     },
   };
-}
-
-function checked(protocol: AnyProtocol, options: Given, cancel: AbortSignal): ClientSessionOptions {
-  if (![protocol, options].every(Boolean))
-    throw invalid("an argument is missing", "Call connect(protocol, { url, role })");
-  const { credential = "", signal = cancel } = options;
-  const url = String(options.url).trim().replace(/^http/i, "ws").replace(/#.*/, "");
-  requireAccountless(protocol);
-  otherRoles(protocol, options.role);
-  const actions = ownActions(protocol, options.actions);
-  bindRoles(protocol.scripts, [options.role].flat(), actions);
-  requireParams(protocol, options.params ?? {});
-  if (!/^wss?:/i.test(url) || !URL.canParse(url))
-    throw invalid(
-      "invalid server URL",
-      "Pass a whole URL, such as wss://shop.example or location.origin",
-    );
-  if (
-    typeof credential !== "string" ||
-    credential.length > MAX_CREDENTIAL ||
-    /\p{Cs}/u.test(credential)
-  )
-    throw invalid(
-      "invalid credential",
-      `Pass a string of at most ${MAX_CREDENTIAL} characters, without lone surrogates`,
-    );
-  return { ...options, actions, url, signal: AbortSignal.any([cancel, signal]) };
 }

@@ -15,24 +15,30 @@ export interface Playing<Role> {
   readonly role: Role | readonly Role[];
 }
 
-/** @throws ProtocolError `InvalidInput` for an unknown role, or if either side would have none */
+/**
+ * @param isRoom whether the other side may have no role
+ * @throws ProtocolError `InvalidInput` for an unknown role, or if either side would have none
+ */
 export function otherRoles(
   { name, roles }: AnyProtocol,
   role: string | readonly string[],
+  isRoom = false,
 ): readonly string[] {
   const [own, all] = [[role].flat(), Object.keys(roles)];
   const [unknown, rest] = [
     own.filter((each) => !all.includes(each)),
     all.filter((each) => !own.includes(each)),
   ];
-  if (unknown.length === 0 && own.length > 0 && rest.length > 0) return rest;
+  if (unknown.length === 0 && own.length > 0 && (isRoom || rest.length > 0)) return rest;
   throw new ProtocolError({
     code: "InvalidInput",
     what:
       unknown.length > 0
         ? `the protocol has no role '${unknown[0]}'`
-        : "the client and the server each need a role",
-    todo: `Divide these roles between them: ${all.join(", ")}`,
+        : isRoom
+          ? "a client needs a role"
+          : "the client and the server each need a role",
+    todo: `${isRoom ? "Choose from these roles" : "Divide these roles between them"}: ${all.join(", ")}`,
     where: { protocol: name },
   });
 }

@@ -1,0 +1,151 @@
+/** Runs a client's roles on the session's ledger, and answers what that ledger says of the other parties. */
+import type { Device } from "../../../runtime/event/device.ts";
+import type { SignedEvent } from "../../../runtime/event/envelope.ts";
+import { completedStep } from "../../../runtime/event/record.ts";
+import { readOrigin } from "../../../runtime/event/session.ts";
+import type { Session } from "../../../runtime/event/session.ts";
+import type { AnyProtocol } from "../../../runtime/parties/requirements.ts";
+import { abortCauseOf } from "../../../runtime/session/finish/abort-record.ts";
+import type { Notice } from "../../../runtime/session/observe/notices.ts";
+import { bindRoles } from "../../../runtime/session/open/passed-actions.ts";
+import { SessionRunner } from "../../../runtime/session/open/session-runner.ts";
+import type { SessionRun } from "../../../runtime/session/open/session-runner.ts";
+import { PartyLedger } from "../ledger.ts";
+import type { ClientOptions } from "./client-options.ts";
+import type { StoredSession } from "./folder-session.ts";
+import type { Link } from "./link.ts";
+import { sessionOf } from "./opening.ts";
+import type { Roster } from "./opening.ts";
+import { hasOnceStep } from "./roles.ts";
+import type { Frame } from "./web-frames.ts";
+
+interface ClientRolesOptions {
+  /** With all versions. */
+  readonly protocol: AnyProtocol;
+  readonly version: AnyProtocol;
+  readonly options: ClientOptions;
+  readonly roster: Roster;
+  readonly device: Device;
+  readonly link: Link;
+  readonly stored: StoredSession | undefined;
+  /** Stops the roles so that they can resume. */
+  readonly off: AbortSignal;
+  /** Whether the server may have events that cannot be fetched now. */
+  readonly isOffline: () => boolean;
+  readonly observe: (notice: Notice) => void;
+  /** Resolves when the server has completed. The answers of `once` actions are orphans unless it does. */
+  readonly save: () => Promise<void>;
+}
+
+type Waiting = Extract<Notice, { readonly kind: "waiting" }>;
+
+export class ClientRoles {
+  readonly party: PartyLedger;
+  readonly runner: SessionRunner;
+  /** With the params as the application reads them. */
+  readonly session: Session;
+  readonly roster: Roster;
+  run: SessionRun<unknown> | undefined;
+  readonly #options: ClientRolesOptions;
+  readonly #opened: Session;
+  #waiting: Waiting | undefined;
+  /** Of the current waits. Each of them is announced again after every event. */
+  #deadline = Infinity;
+
+  constructor(given: ClientRolesOptions) {
+    const { protocol, version, options, roster, device, link, stored, off, isOffline } = given;
+    const offer = (events: readonly SignedEvent[]): void =>
+      link.offer(events.filter(({ author }) => author === device.id));
+    [this.#options, this.roster] = [given, roster];
+    const party = (this.party = new PartyLedger(roster.parties, device.id, (events) => {
+      for (const { bytes } of events) stored?.keepEvent(bytes);
+      this.#deadline = Infinity;
+      offer(events);
+    }));
+    for (const bytes of stored?.events ?? []) party.restore(bytes);
+    offer(party.events);
+    link.received = party.events.length - link.offered;
+    const session = (this.#opened = sessionOf(version, party.ledger, roster));
+    const versions = version === protocol ? undefined : protocol.versions;
+    const params = versions?.paramsFor(session.params, readOrigin(session.origin)?.params);
+    this.session = { ...session, params: params ?? session.params };
+    this.runner = new SessionRunner({
+      device,
+      ledger: party.ledger,
+      time: options.time,
+      off,
+      backlog: {
+        watch: link.backlog.watch,
+        // A timeout would end a session whose outcome a later connection can still fetch.
+        isUnread: () =>
+          link.backlog.isUnread() || (stored !== undefined && isOffline() && this.isOverdue),
+      },
+      keepsDeadlines: stored !== undefined,
+      // Only a paused session stays in the folder.
+      get isVolatile() {
+        return !off.aborted;
+      },
+      observe: (notice) => this.#observe(notice),
+    });
+  }
+
+  get isOverdue(): boolean {
+    return this.#options.options.time.epoch() >= this.#deadline;
+  }
+
+  /** The latest wait, as a room's server is told of it. */
+  get waiting(): Frame<"events">["waiting"] {
+    if (this.#waiting === undefined) return undefined;
+    const { step, from, deadline } = this.#waiting;
+    const seconds = Math.min(deadline - this.#options.options.time.epoch(), 2 ** 31);
+    return { step, from: [...from], seconds: Math.max(seconds, 0) };
+  }
+
+  get hasAbort(): boolean {
+    const events = this.party.ledger.events({ session: this.session.id });
+    return events.some((event) => abortCauseOf(event) !== undefined);
+  }
+
+  /** Whether each of these parties has completed all of its roles. */
+  haveCompleted(isMeant: (id: string) => boolean): boolean {
+    const [{ ledger }, session] = [this.party, this.session.id];
+    return this.roster.parties.every(
+      ({ id, roles }) =>
+        !isMeant(id) ||
+        roles.every(
+          (role) => ledger.events({ session, step: completedStep(role), authors: [id] }).length > 0,
+        ),
+    );
+  }
+
+  /** Starts or resumes the roles, unless they have been started. */
+  start(): SessionRun<unknown> {
+    if (this.run !== undefined) return this.run;
+    const { protocol, version, options, device, save } = this.#options;
+    const { inputs, onOrphan, signal } = options;
+    const params = version === protocol ? undefined : this.session.params;
+    const actions =
+      protocol.versions?.actionsFor(version.scripts, options.actions, params) ?? options.actions;
+    return (this.run = this.runner.play(version, this.#opened, {
+      inputs,
+      actions,
+      onOrphan,
+      // Roles that have completed only compute their result again, and cannot be cancelled.
+      ...(!this.haveCompleted((id) => id === device.id) && { signal }),
+      ...(hasOnceStep(bindRoles(version.scripts, options.roles, actions)) && { save }),
+    }));
+  }
+
+  #observe(notice: Notice): void {
+    const { options, link, observe } = this.#options;
+    if (notice.kind === "waiting") {
+      const [before, { step, from, deadline }] = [this.#waiting, notice];
+      this.#waiting = notice;
+      this.#deadline = this.isOverdue ? deadline : Math.min(this.#deadline, deadline);
+      const isSame =
+        before?.step === step && before.deadline === deadline && before.from.join() === from.join();
+      if (options.room !== undefined && !isSame) link.flush();
+    }
+    observe(notice);
+  }
+}

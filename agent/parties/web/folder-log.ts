@@ -1,0 +1,38 @@
+/** Where a platform keeps the records of one client session. */
+import { ProtocolError } from "../../../dsl/errors.ts";
+import type { TimeSource } from "../../../runtime/time/time-source.ts";
+
+/** It is locked until it is closed. */
+export interface SessionLog {
+  /** As they were when the log was opened. */
+  readonly records: readonly Uint8Array[];
+  /** Durable when it resolves. A crash leaves a prefix of appended records, and the old or the new ones of a replacement. */
+  write(records: readonly Uint8Array[], isReplacement: boolean): Promise<void>;
+  close(isRemoved: boolean): Promise<void>;
+}
+
+/**
+ * Opens a session's log, and removes the folder's other logs that have not been written for {@link UNUSED_MS}.
+ *
+ * @throws ProtocolError with the reason `AlreadyOpen` if it is locked
+ */
+export type OpenLog = (folder: string, key: string, time: TimeSource) => Promise<SessionLog>;
+
+export const UNUSED_MS: number = 90 * 86_400_000;
+
+export function damaged(folder: string, key: string): ProtocolError {
+  return new ProtocolError({
+    code: "Storage",
+    what: `the stored ${key} in ${folder} is damaged`,
+    todo: "Find out from the server how the session ended. Then delete it, or pass another folder",
+  });
+}
+
+export function alreadyOpen(holder: string, folder: string): ProtocolError {
+  return new ProtocolError({
+    code: "Storage",
+    reason: "AlreadyOpen",
+    what: `${holder} is running this session from ${folder}`,
+    todo: "Continue there, or close that run first. For a second session, pass other params or another folder",
+  });
+}

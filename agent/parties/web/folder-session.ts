@@ -1,0 +1,213 @@
+/** What a client with a folder stores of one session, so that it can resume. It is a log of named values. */
+import * as v from "valibot";
+import { ProtocolError } from "../../../dsl/errors.ts";
+import { sha256Hex } from "../../../runtime/crypto/hash.ts";
+import type { ErasableSecrets } from "../../../runtime/event/erasable.ts";
+import { Effects } from "../../../runtime/session/journal/effects.ts";
+import { eraseRole } from "../../../runtime/session/journal/erase.ts";
+import { drive } from "../../../runtime/task.ts";
+import type { Device } from "../../../runtime/event/device.ts";
+import { WriteBehind } from "../../../runtime/store/write-behind.ts";
+import type { TimeSource } from "../../../runtime/time/time-source.ts";
+import { canonicalText } from "../../../runtime/value/canonical.ts";
+import { encode } from "../../../runtime/value/cbor.ts";
+import { VERSION, binary, readAs } from "../encoding.ts";
+import { PartyLedger } from "../ledger.ts";
+import type { ClientOptions } from "./client-options.ts";
+import { readFrame, writeFrame } from "./web-frames.ts";
+import type { Frame } from "./web-frames.ts";
+import { alreadyOpen, damaged } from "./folder-log.ts";
+import type { OpenLog, SessionLog } from "./folder-log.ts";
+
+export interface StoredSessionOptions {
+  readonly folder: string;
+  /** Equal values name the same session. */
+  readonly name: unknown;
+  readonly time: TimeSource;
+  /** Whether the run has been closed or cancelled, so that the next one may wait for it. */
+  readonly isLeaving: () => boolean;
+  /** Writing has failed. Nothing is written or sent afterwards. */
+  readonly onError: (error: ProtocolError) => void;
+}
+
+/** A client's secrets for one session, and the version that it runs. */
+export interface Identity {
+  readonly token: Uint8Array;
+  readonly seed: Uint8Array;
+  readonly sealingSecret: Uint8Array;
+  readonly digest: string;
+}
+
+interface Holder extends Pick<StoredSessionOptions, "isLeaving"> {
+  readonly released: Promise<void>;
+}
+
+const recordShape = v.object({ name: v.string(), value: binary() });
+const identityShape = v.object({
+  token: binary(32),
+  seed: binary(32),
+  sealingSecret: binary(32),
+  digest: v.string(),
+});
+/** The log is rewritten when replaced values take more than this, and more than the current ones. */
+const MAX_WASTE = 256 * 1024;
+
+/** The sessions that this process or page is running. */
+const holders = new Map<string, Holder>();
+
+/** @throws ProtocolError `Storage` if it is locked, damaged or cannot be stored; `Outdated` if a later release wrote it */
+export async function openStored(
+  openLog: OpenLog,
+  options: StoredSessionOptions,
+): Promise<StoredSession> {
+  const { folder, name, time, isLeaving } = options;
+  const key = `session-${sha256Hex(encode(canonicalText(name))).slice(0, 32)}`;
+  const place = `${folder}/${key}`;
+  for (let holder = holders.get(place); holder !== undefined; holder = holders.get(place)) {
+    if (!holder.isLeaving()) throw alreadyOpen("another call of connect", folder);
+    await holder.released;
+  }
+  let release: (() => void) | undefined;
+  const released = new Promise<void>((resolve) => {
+    release = () => (holders.delete(place), resolve());
+  });
+  holders.set(place, { isLeaving, released });
+  let log: SessionLog | undefined;
+  const close = async (isRemoved: boolean): Promise<void> => {
+    // A session that could not be removed is found to have ended when it is next opened.
+    await log?.close(isRemoved).catch(() => undefined);
+    release?.();
+  };
+  try {
+    log = await openLog(folder, key, time);
+    return new StoredSession({ ...log, close }, key, options);
+  } catch (error) {
+    await close(false);
+    throw error;
+  }
+}
+
+export class StoredSession {
+  /** These four are as an earlier run left them. */
+  readonly identity: Identity | undefined;
+  readonly welcome: Frame<"welcome"> | undefined;
+  readonly roster: Frame<"roster"> | undefined;
+  readonly events: readonly Uint8Array[];
+  /** It erases nothing until the whole session is removed: a missed result is computed again from the journal. */
+  readonly erasable: ErasableSecrets = {
+    load: (name) => this.#values.get(name),
+    save: (name, secret) => (this.#put(name, secret), this.#writing.settle()),
+    erase: () => undefined,
+  };
+  readonly #log: SessionLog;
+  readonly #values = new Map<string, Uint8Array>();
+  readonly #writing: WriteBehind<Uint8Array>;
+  #size = 0;
+  #waste = 0;
+  #isNew: boolean;
+  #isClosed = false;
+
+  constructor(log: SessionLog, key: string, { folder, onError }: StoredSessionOptions) {
+    const read = <Value>(shape: v.GenericSchema<Value>, bytes: Uint8Array): Value => {
+      const value = readAs(shape, bytes, `the stored ${key} in ${folder}`);
+      if (value === undefined) throw damaged(folder, key);
+      return value;
+    };
+    for (const record of log.records) {
+      const { name, value } = read(recordShape, record);
+      this.#set(name, value);
+    }
+    const [identity, welcome, roster] = ["identity", "welcome", "roster"].map((name) =>
+      this.#values.get(name),
+    );
+    const [first, second] = [welcome, roster].map((bytes) => bytes && readFrame(bytes));
+    this.identity = identity && read(identityShape, identity);
+    this.welcome = first?.type === "welcome" ? first : undefined;
+    this.roster = second?.type === "roster" ? second : undefined;
+    this.events = [...this.#values].flatMap(([name, value]) =>
+      name.startsWith("event ") ? [value] : [],
+    );
+    [this.#log, this.#isNew] = [log, identity === undefined];
+    this.#writing = new WriteBehind(
+      (records) => this.#write(records),
+      (error) => onError(unwritten(folder, error)),
+    );
+  }
+
+  /** Durable when it resolves. */
+  keepIdentity(identity: Identity): Promise<void> {
+    this.#put("identity", encode({ ...identity }));
+    return this.#writing.settle();
+  }
+
+  keepFrame(frame: Frame<"welcome" | "roster">): void {
+    this.#put(frame.type, writeFrame(frame));
+  }
+
+  keepEvent(bytes: Uint8Array): void {
+    this.#put(`event ${this.#values.size}`, bytes);
+  }
+
+  /** Calls `send` once everything that was kept so far is durable, and never if that fails. */
+  afterWriting(send: () => void): void {
+    this.#writing.after(send);
+  }
+
+  /** Reports the `once` actions of a session that cannot resume, because the client lacks its version. */
+  async reportOrphans(
+    device: Device,
+    { roles, onOrphan }: Pick<ClientOptions, "roles" | "onOrphan">,
+  ): Promise<void> {
+    const { roster, welcome } = this;
+    if (roster === undefined || welcome === undefined) return;
+    const party = new PartyLedger(roster.parties, welcome.client);
+    for (const bytes of this.events) party.restore(bytes);
+    const eraser = {
+      device: { ...device, id: welcome.client },
+      ledger: party.ledger,
+      effects: new Effects({ onOrphan }),
+    };
+    for (const role of roles)
+      if (party.session) await drive(eraseRole(eraser, party.session.id, role));
+  }
+
+  /** Finishes writing, and releases the lock. Never rejects. */
+  async close(isRemoved: boolean): Promise<void> {
+    this.#isClosed = true;
+    await this.#writing.settle().catch(() => undefined);
+    await this.#log.close(isRemoved);
+  }
+
+  #set(name: string, value: Uint8Array): void {
+    const replaced = this.#values.get(name)?.length ?? 0;
+    this.#waste += replaced;
+    this.#size += value.length - replaced;
+    this.#values.set(name, value);
+  }
+
+  #put(name: string, value: Uint8Array): void {
+    this.#set(name, value);
+    if (!this.#isClosed) this.#writing.add(recordOf([name, value]));
+  }
+
+  #write(records: readonly Uint8Array[]): Promise<void> {
+    if (!this.#isNew && this.#waste <= Math.max(MAX_WASTE, this.#size))
+      return this.#log.write(records, false);
+    [this.#isNew, this.#waste] = [false, 0];
+    return this.#log.write([...this.#values].map(recordOf), true);
+  }
+}
+
+function recordOf([name, value]: readonly [string, Uint8Array]): Uint8Array {
+  return encode({ version: VERSION, name, value });
+}
+
+function unwritten(folder: string, error: unknown): ProtocolError {
+  const cause = error instanceof Error ? (error.cause ?? error) : error;
+  return new ProtocolError({
+    code: "Storage",
+    what: `the session cannot be written to ${folder} (${String(cause)})`,
+    todo: "Free some space",
+    cause,
+  });
+}
