@@ -62,7 +62,8 @@ export function tables(text: string, bytes: string): string {
       head ${bytes} NOT NULL, PRIMARY KEY (service, id));
     CREATE UNIQUE INDEX aura_sessions_room ON aura_sessions (service, room) WHERE is_open AND room IS NOT NULL;
     CREATE INDEX aura_sessions_session ON aura_sessions (service, session) WHERE session IS NOT NULL;
-    CREATE INDEX aura_sessions_open ON aura_sessions (service, id, kind) WHERE is_open;
+    CREATE INDEX aura_sessions_open ON aura_sessions (service, id) WHERE is_open;
+    CREATE INDEX aura_sessions_kinds ON aura_sessions (service, kind, is_open) WHERE is_open;
     CREATE INDEX aura_sessions_due ON aura_sessions (service, kind, due, id) WHERE due IS NOT NULL;
     CREATE INDEX aura_sessions_expires ON aura_sessions (service, expires) WHERE expires IS NOT NULL;
     CREATE TABLE aura_session_log (
