@@ -3,5 +3,5 @@ export { Home, createAccount, hasAccount, joinAccount, needsPassphrase } from ".
 export type { OpenHomeOptions, Policy } from "./agent/index.ts";
 export { choreography, event, everyone, many, one, type } from "./dsl/index.ts";
 export { ProtocolError, accepted, rejected, uncounted } from "./dsl/index.ts";
-export type { ProtocolErrorReason, RoleActions } from "./dsl/index.ts";
-export { localAgents, wallClock } from "./runtime/index.ts";
+export type { Prompt, PromptOf, ProtocolErrorReason, RoleActions } from "./dsl/index.ts";
+export { ask, localAgents, wallClock } from "./runtime/index.ts";

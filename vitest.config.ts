@@ -4,7 +4,7 @@ import manifest from "./package.json" with { type: "json" };
 
 /** Long end-to-end scenarios. `npm test` keeps shorter ones of each area; CI and `npm run soak` run these too. */
 const long = [
-  "agent/{account-device,apart,killing,lost,replaced-key,tab,react/react}",
+  "agent/{account-device,apart,killing,lost,replaced-key,tab,react/react,react/use-run}",
   "agent/account/{crashes,interference,key-changes,recovery,absence,removals,recovery-set,returning}",
   "agent/home/{ageing,audit,backup,lost}",
   "agent/lives/{follow-ups,stories,documents/stories}",

@@ -2,7 +2,7 @@
 import { relative } from "node:path";
 import type { CommandHost } from "../codegen/command.ts";
 import type { AnyProtocol } from "../runtime/parties/requirements.ts";
-import { bindRoles } from "../runtime/session/open/passed-actions.ts";
+import { bindRoles, unattended } from "../runtime/session/open/passed-actions.ts";
 import { loadActions, trialBeside } from "./load.ts";
 import { actionsInAll, actionsOfTrial, openRoles, requirePassed } from "./passed.ts";
 import type { ActionsByRole } from "./passed.ts";
@@ -28,7 +28,7 @@ export async function actionsToPlay(
       ? await fromTrial(protocol, roles, file, host)
       : actionsInAll(await loadActions(modules, Object.keys(scripts), host.cwd), roles);
   requirePassed(scripts, roles, actions);
-  bindRoles(scripts, roles, actions);
+  unattended(bindRoles(scripts, roles, actions));
   // A handler declines a role that its actions do not list.
   return { ...Object.fromEntries(roles.map((role) => [role, {}])), ...actions };
 }

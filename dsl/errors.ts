@@ -63,6 +63,14 @@ export interface ErrorPlace {
   readonly source?: SourceLocation;
 }
 
+/** One reason why the answer to a prompt was refused. */
+export interface AnswerIssue {
+  /** The keys that lead to the field. Empty for the answer as a whole. */
+  readonly path: readonly PropertyKey[];
+  /** The schema's message. It may quote the answer. */
+  readonly message: string;
+}
+
 /** The argument of `new ProtocolError`. */
 export interface ProtocolErrorInit {
   readonly code: ProtocolErrorCode;
@@ -78,6 +86,7 @@ export interface ProtocolErrorInit {
   readonly blamed?: readonly Blame[];
   /** Ids of the devices that did not respond. */
   readonly missing?: readonly string[];
+  readonly issues?: readonly AnswerIssue[];
   readonly cause?: unknown;
 }
 
@@ -102,6 +111,8 @@ export class ProtocolError extends Error {
   readonly blamed: readonly Blame[];
   /** Ids of the devices that did not respond. Silence proves no fault, so they are not blamed. */
   readonly missing: readonly string[];
+  /** Why the answer to a prompt was refused. Other errors have none. */
+  declare readonly issues?: readonly AnswerIssue[];
 
   constructor(init: ProtocolErrorInit) {
     super(render(init), init.cause === undefined ? undefined : { cause: init.cause });
@@ -114,6 +125,7 @@ export class ProtocolError extends Error {
     this.where = init.where ?? {};
     this.blamed = init.blamed ?? [];
     this.missing = init.missing ?? [];
+    if (init.issues !== undefined) this.issues = init.issues;
   }
 }
 

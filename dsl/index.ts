@@ -8,6 +8,8 @@ export { everyone, many, one } from "./role.ts";
 // To write its actions.
 export { accepted, rejected, uncounted } from "./action.ts";
 export { ProtocolError } from "./errors.ts";
+export type { Prompt, PromptOf } from "./prompt.ts";
+export type { AnswerIssue } from "./errors.ts";
 export type { ProtocolErrorReason } from "./errors.ts";
 // By way of types.ts: so the compiler has read it where it needs a name for the type of a chain.
 export type {

@@ -14,7 +14,7 @@ export type RoleActions<
   Role extends keyof PassedTo<P>,
 > = NonNullable<PassedTo<P>[Role]>;
 
-type PassedTo<P> = P extends { readonly "~types"?: { readonly actions?: infer Actions } }
+export type PassedTo<P> = P extends { readonly "~types"?: { readonly actions?: infer Actions } }
   ? Actions
   : unknown;
 

@@ -52,7 +52,9 @@ function expectNone(findings: readonly tree.Finding[]): void {
 
 describe("folders", () => {
   it("import along the arrows only", () => {
-    const dependencies = new Set(Object.keys(manifest.dependencies));
+    const dependencies = new Set(
+      Object.keys({ ...manifest.dependencies, ...manifest.peerDependencies }),
+    );
     expectNone(all.flatMap((source) => wrongImports(source, dependencies)));
   });
 
@@ -181,6 +183,7 @@ describe("the package", () => {
       "./automerge",
       "./client",
       "./server",
+      "./react",
       "./relay",
       "./simulator",
       "./testing",

@@ -5,18 +5,12 @@ import { present } from "../../dsl/present.ts";
 import type { Protocol } from "../../dsl/protocol.ts";
 import type { Participants } from "../../dsl/role.ts";
 import type { Asking } from "../../protocols/index.ts";
-import type {
-  DeviceAgent,
-  Invitation,
-  Joining,
-  Orphan,
-  Session,
-  SessionRun,
-} from "../../runtime/index.ts";
+import type { DeviceAgent, Invitation, Joining, Orphan, Session } from "../../runtime/index.ts";
 import { peerText } from "../../runtime/event/peer-text.ts";
 import { answerInvitations } from "../../runtime/session/open/answer-invitations.ts";
 import { requireProtocol } from "../../runtime/session/open/arguments.ts";
 import { fieldOf } from "../../runtime/session/open/passed-actions.ts";
+import type { RunWith } from "../../runtime/session/open/session-runner.ts";
 import { askWhileWanted } from "../account/asking.ts";
 import type { OpenDevice } from "./lifecycle.ts";
 import type { FromContact } from "../parties/contacts/card.ts";
@@ -28,8 +22,8 @@ import type { Starts } from "./starts.ts";
 /** The options of `DeviceAgent.join`, or the reason for declining, which all members can read. */
 export type HandlerAnswer<Inputs, Result, Actions = unknown> =
   | (Joining<Inputs, Result, FromContact, Actions> & {
-      /** Receives the run. Without it, a failure of the session goes to `onError`. */
-      readonly onRun?: (run: SessionRun<Result>) => Awaitable<void>;
+      /** Receives the run, with its prompts. Without it, `ask` is refused, and a failure of the session goes to `onError`. */
+      readonly onRun?: (run: RunWith<Result, Actions>) => Awaitable<void>;
       readonly decline?: undefined;
     })
   | {
@@ -122,7 +116,7 @@ export class Handlers {
     const signal = AbortSignal.any([stopped, this.#open.closing]);
     const { session, from, outdated, resumed } = invitation;
     if (this.#starts.hasFailed(session.id)) return;
-    let run: SessionRun<Result> | undefined;
+    let run: RunWith<Result, Actions> | undefined;
     try {
       if (outdated === true) {
         const what = `${from} runs version ${peerText(session.digest)} of ${session.protocol}, which this device does not handle`;
@@ -158,10 +152,8 @@ export class Handlers {
       if (listed.length > 0 && unlisted !== undefined && resumed !== true)
         return agent.decline(invitation, `it has no actions for the role ${unlisted}`);
       const { onOrphan = this.#open.options.onOrphan } = answer;
-      run = agent.join(
-        invitation,
-        withContact<Inputs, Result, Actions>({ ...answer, onOrphan }, invitation),
-      );
+      const joining = { ...answer, onOrphan, isUnattended: answer.onRun === undefined };
+      run = agent.join(invitation, withContact<Inputs, Result, Actions>(joining, invitation));
       onJoined?.();
       await (answer.onRun === undefined ? run.result : answer.onRun(run));
     } catch (error) {

@@ -9,9 +9,9 @@ import type {
   Member,
   PresenceTicket,
   Receipt,
-  SessionRun,
   Starting,
 } from "../../runtime/index.ts";
+import type { RunWith } from "../../runtime/session/open/session-runner.ts";
 import { makeReceipt } from "../../runtime/receipt/make.ts";
 import type { ApprovalOptions, CallOptions } from "../account/calls.ts";
 import type { AccountDevice } from "../account/device.ts";
@@ -182,7 +182,7 @@ export class Home {
   start<Params, Who extends Participants, Inputs, Result, Input = unknown, Actions = unknown>(
     protocol: Protocol<Params, Who, Inputs, Result, Input, Actions>,
     starting: NoInfer<Starting<GivenParams<Params, Input>, Who, Inputs, Result, Actions>>,
-  ): SessionRun<Result> {
+  ): RunWith<Result, Actions> {
     this.#open.requireOpen();
     this.#open.requireWritable();
     if (hasContacts(starting.participants)) return this.#contacts.start(protocol, starting);

@@ -1,7 +1,8 @@
 /** Loads the code for sessions with contacts when a device first needs it. */
 import type { GivenParams, Protocol } from "../../dsl/protocol.ts";
 import type { Participants } from "../../dsl/role.ts";
-import type { SessionRun, Starting } from "../../runtime/index.ts";
+import type { Starting } from "../../runtime/index.ts";
+import type { RunWith } from "../../runtime/session/open/session-runner.ts";
 import { fieldOf, requireActions } from "../../runtime/session/open/passed-actions.ts";
 import type { Contacts } from "./contacts.ts";
 import { INBOXES_RECORD } from "../parties/contacts/identity.ts";
@@ -42,7 +43,7 @@ export class LazyContacts {
   start<Params, Who extends Participants, Inputs, Result, Input, Actions>(
     protocol: Protocol<Params, Who, Inputs, Result, Input, Actions>,
     starting: Starting<GivenParams<Params, Input>, Who, Inputs, Result, Actions>,
-  ): SessionRun<Result> {
+  ): RunWith<Result, Actions> {
     const opening = openWithContacts(protocol, starting, this.#open.device, this.#open.time);
     requireActions(
       protocol,
@@ -50,12 +51,14 @@ export class LazyContacts {
       this.#open.device.id,
       fieldOf(starting, "actions"),
     );
-    return pendingRun(opening.session, async (cancelled) => {
+    return pendingRun<Result, Actions>(opening.session, async (cancelled, progress) => {
       const signal = AbortSignal.any([cancelled, starting.signal ?? cancelled]);
-      return (await this.load()).start<Params, Who, Inputs, Result, Actions>(protocol, opening, {
-        ...starting,
-        signal,
-      });
+      const joining = { ...starting, signal, progress };
+      return (await this.load()).start<Params, Who, Inputs, Result, Actions>(
+        protocol,
+        opening,
+        joining,
+      );
     });
   }
 }

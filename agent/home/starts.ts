@@ -14,10 +14,10 @@ import { mayHaveStarted, requireSpace } from "../disk/storage.ts";
 import { inSeconds } from "../parties/seconds.ts";
 import type { OpenDevice } from "./lifecycle.ts";
 
-interface Started<Result> {
+interface Started<Result, Asked = unknown, Known = unknown> {
   readonly agent: DeviceAgent;
   readonly scripts: ScriptsByRole;
-  readonly run: SessionRun<Result>;
+  readonly run: SessionRun<Result, Asked, Known>;
 }
 
 const RETRY_SECONDS = 1;
@@ -57,7 +57,9 @@ export class Starts {
     return this.#unaborted.has(session);
   }
 
-  follow<Result>(started: Started<Result>): SessionRun<Result> {
+  follow<Result, Asked, Known>(
+    started: Started<Result, Asked, Known>,
+  ): SessionRun<Result, Asked, Known> {
     const result = started.run.result.catch((error: unknown) => {
       throw this.#failed(started, error);
     });

@@ -381,6 +381,13 @@ type KnownBefore<Part, P extends AnyPasser, Labels extends keyof KnownIn<Part, P
 
 type KnownIn<Part, P extends AnyPasser> = At<At<P["parts"], Part>, P["role"]>;
 
+/** From any entry of a role's actions, what the role knows at the end of each chain. */
+export type KnownByEntry<Entry> = Entry extends
+  | ActionParts<infer _Context, infer _Answer, infer _Site, infer P>
+  | OnlyCheck<string, infer _Site, infer P>
+  ? { [Part in keyof P["parts"]]: KnownIn<Part, P> }[keyof P["parts"]]
+  : never;
+
 type Earlier<Values, Before> = Pick<Values, Before & keyof Values>;
 
 type TurnAt<In extends AnyScope, P extends AnyPasser> = [In["loop"]] extends [never]

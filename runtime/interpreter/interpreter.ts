@@ -262,14 +262,21 @@ function join(
 ): { readonly facts: Facts; readonly performed: Performed } {
   const isNew = ([label, value]: readonly [string, unknown]): boolean =>
     !Object.hasOwn(facts, label) || facts[label] !== value;
-  const learnt = blocks.flatMap((block) => Object.entries(block.facts).filter(isNew));
+  const added = blocks.flatMap((block) => Object.entries(block.facts).filter(isNew));
   const counted = blocks.flatMap((block) =>
     Object.entries(block.performed).filter(([key, count]) => count !== performed[key]),
   );
   return {
-    facts: { ...facts, ...Object.fromEntries(learnt) },
+    facts: { ...facts, ...Object.fromEntries(added) },
     performed: { ...performed, ...Object.fromEntries(counted) },
   };
+}
+
+/** The value that this result makes known, under its label. */
+export function learnt({ state, instruction }: Step, result: InstructionResult): Facts {
+  const node = nodeOf(state.frames);
+  const isPart = instruction.kind === "Compute" && instruction.purpose !== "value";
+  return node === undefined || isPart ? {} : factOf(node, result);
 }
 
 function factOf(node: ScriptNode, result: InstructionResult): Facts {

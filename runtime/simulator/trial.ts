@@ -11,7 +11,7 @@ import type { AccountKeeper } from "../membership/keeper.ts";
 import type { ScriptsByRole } from "../monitor/local-types.ts";
 import type { TimeSource } from "../time/time-source.ts";
 import type { FactsOf, ResultOf } from "../session/run/outcome-type.ts";
-import { bindRoles } from "../session/open/passed-actions.ts";
+import { bindRoles, unattended } from "../session/open/passed-actions.ts";
 import type { ActionsOfScripts, InputsOf, ParamsOf } from "./needs-type.ts";
 
 /** The world that a session begins in. */
@@ -88,7 +88,7 @@ export function trialOf({ actions, ...trial }: Trial & { readonly actions?: unkn
 /** The scripts of all roles with their passed actions. @throws ProtocolError `InvalidInput` for a missing or unknown action */
 export function withActions(scripts: ScriptsByRole, actions: unknown): ScriptsByRole {
   if (actions === undefined) return scripts;
-  const bound = bindRoles(scripts, Object.keys(scripts), actions);
+  const bound = unattended(bindRoles(scripts, Object.keys(scripts), actions));
   return Object.fromEntries(bound.map((script) => [script.role, script]));
 }
 

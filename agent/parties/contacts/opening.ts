@@ -6,7 +6,8 @@ import type { Participants } from "../../../dsl/role.ts";
 import type { Device } from "../../../runtime/event/device.ts";
 import { openSession } from "../../../runtime/origin/new-session.ts";
 import type { Session } from "../../../runtime/event/session.ts";
-import type { SessionRun } from "../../../runtime/session/open/session-runner.ts";
+import { Progress } from "../../../runtime/session/observe/progress.ts";
+import type { RunWith, SessionRun } from "../../../runtime/session/open/session-runner.ts";
 import {
   openingParams,
   requirePace,
@@ -100,19 +101,23 @@ export function openWithContacts(
 }
 
 /** Stands for a run that is still being set up. */
-export function pendingRun<Result>(
+export function pendingRun<Result, Actions>(
   session: Session,
-  start: (cancelled: AbortSignal) => Promise<SessionRun<Result>>,
-): SessionRun<Result> {
-  const cancelling = new AbortController();
-  let run: SessionRun<Result> | undefined;
-  const starting = start(cancelling.signal).then((started) => (run = started));
+  start: (cancelled: AbortSignal, progress: Progress) => Promise<SessionRun<Result>>,
+): RunWith<Result, Actions>;
+export function pendingRun(
+  session: Session,
+  start: (cancelled: AbortSignal, progress: Progress) => Promise<SessionRun<unknown>>,
+): SessionRun<unknown> {
+  const [cancelling, progress] = [new AbortController(), new Progress()];
+  const starting = start(cancelling.signal, progress);
   const result = starting.then((started) => started.result);
-  result.catch(() => undefined);
+  result.then(progress.end, progress.end);
   return {
+    ...progress.followed,
     session,
     result,
-    latest: () => run?.latest(),
+    latest: () => progress.latest,
     cancel: (reason) => cancelling.abort(reason),
     async *events() {
       yield* (await starting).events();

@@ -3,6 +3,7 @@ import type { Duration } from "../../../dsl/duration.ts";
 import { requireAccountless } from "../../../runtime/parties/requirements.ts";
 import type { AnyProtocol } from "../../../runtime/parties/requirements.ts";
 import type { OrphanHandlers } from "../../../runtime/session/journal/orphan.ts";
+import type { Progress } from "../../../runtime/session/observe/progress.ts";
 import type { Observer } from "../../../runtime/session/observe/notices.ts";
 import { requireParams } from "../../../runtime/session/open/arguments.ts";
 import { bindRoles, ownActions } from "../../../runtime/session/open/passed-actions.ts";
@@ -24,6 +25,7 @@ export interface GivenOptions extends Pick<OrphanHandlers, "onOrphan"> {
   readonly actions?: unknown;
   readonly signal?: AbortSignal;
   readonly handshakeTimeout?: number | Duration;
+  readonly progress?: Progress;
   readonly observe?: Observer;
   readonly time?: TimeSource;
 }

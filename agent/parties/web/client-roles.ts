@@ -122,7 +122,7 @@ export class ClientRoles {
   start(): SessionRun<unknown> {
     if (this.run !== undefined) return this.run;
     const { protocol, version, options, device, save } = this.#options;
-    const { inputs, onOrphan, signal } = options;
+    const { inputs, onOrphan, signal, progress } = options;
     const params = version === protocol ? undefined : this.session.params;
     const actions =
       protocol.versions?.actionsFor(version.scripts, options.actions, params) ?? options.actions;
@@ -130,6 +130,7 @@ export class ClientRoles {
       inputs,
       actions,
       onOrphan,
+      progress,
       // Roles that have completed only compute their result again, and cannot be cancelled.
       ...(!this.haveCompleted((id) => id === device.id) && { signal }),
       ...(hasOnceStep(bindRoles(version.scripts, options.roles, actions)) && { save }),

@@ -2,11 +2,14 @@
 import type { Awaitable } from "../../../dsl/action.ts";
 import type { Duration } from "../../../dsl/duration.ts";
 import type { OfRoles, Passing } from "../../../dsl/passing.ts";
+import type { Prompt, PromptsIn, Values, ValuesIn } from "../../../dsl/prompt.ts";
 import type { GivenParams, OnlyFor, Protocol } from "../../../dsl/protocol.ts";
 import type { Participants } from "../../../dsl/role.ts";
 import type { Receipt } from "../../../runtime/receipt/receipt.ts";
 import type { Orphan } from "../../../runtime/session/journal/orphan.ts";
 import type { Observer } from "../../../runtime/session/observe/notices.ts";
+import { Progress } from "../../../runtime/session/observe/progress.ts";
+import type { FollowedRun } from "../../../runtime/session/observe/progress.ts";
 import type { TimeSource } from "../../../runtime/time/time-source.ts";
 import type { AnyProtocol } from "../../../runtime/parties/requirements.ts";
 import { finalError } from "./client-errors.ts";
@@ -16,6 +19,8 @@ import { ClientSession } from "./client-session.ts";
 import type { ClientRoster } from "./client-session.ts";
 import type { Playing, RolesOf } from "./roles.ts";
 
+export type { Prompt, PromptOf } from "../../../dsl/prompt.ts";
+export { ask } from "../../../runtime/session/actions/ask.ts";
 export type { ClientRoster } from "./client-session.ts";
 
 interface ClientSettings<Who> {
@@ -70,7 +75,13 @@ export type ConnectOptions<Params, Who, Inputs, Actions = unknown> = ClientSetti
       });
 
 /** A session that `connect` has started. */
-export interface ClientRun<Result, Params = unknown, Who = Participants> {
+export interface ClientRun<
+  Result,
+  Params = unknown,
+  Who = Participants,
+  Asked = Prompt,
+  Known = Values,
+> extends FollowedRun<Asked, Known> {
   /** The session's result. It resolves once the server has completed its role too. */
   readonly result: Promise<Result>;
   /** Aborts the session. The server can read the reason. */
@@ -102,21 +113,32 @@ export function connect<
     ConnectOptions<GivenParams<Params, Input>, Who, Inputs, OfRoles<Actions, Role>>
   > &
     Playing<Role>,
-): ClientRun<Result, Params, Who>;
+): ClientRun<
+  Result,
+  Params,
+  Who,
+  PromptsIn<OfRoles<Actions, Role>>,
+  ValuesIn<OfRoles<Actions, Role>>
+>;
 export function connect(protocol: AnyProtocol, options: GivenOptions): ClientRun<unknown> {
   const cancelling = new AbortController();
+  const progress = new Progress();
   let session: ClientSession | undefined;
   let result: Promise<unknown>;
   try {
-    session = new ClientSession(protocol, checked(protocol, options, cancelling.signal));
+    session = new ClientSession(protocol, {
+      ...checked(protocol, options, cancelling.signal),
+      progress,
+    });
     result = session.run();
   } catch (error) {
     result = Promise.reject(finalError(error, false));
   }
-  const failure = result.catch((error: unknown) => error);
+  const failure = result.catch((error: unknown) => error).finally(progress.end);
   const orFailure = async <Value>(value: Value | undefined): Promise<Value> =>
     value ?? Promise.reject(await failure);
   return {
+    ...progress.followed,
     result,
     cancel: (reason) => cancelling.abort(reason),
     close: async () => {

@@ -142,6 +142,7 @@ export class ServerRole {
     const joining: object = {
       inputs: await this.#option("inputs", client),
       actions: await this.#option("actions", client),
+      isUnattended: true,
       signal,
       save: (result: unknown) => this.#saveResult(result, client),
       ...present({

@@ -5,6 +5,7 @@
  * again, which FROST relies on: a commitment must not outlive its nonces, and those stay in memory.
  */
 import { ProtocolError } from "../../../dsl/errors.ts";
+import { present } from "../../../dsl/present.ts";
 import { labelled, toHex } from "../../crypto/hash.ts";
 import { addressedStep } from "../../event/addressed.ts";
 import { callAuthor } from "../../interpreter/instruction.ts";
@@ -12,6 +13,7 @@ import type {
   Facts,
   Instruction,
   InstructionResult,
+  InterpreterState,
   OpenStep,
 } from "../../interpreter/instruction.ts";
 import type { Task } from "../../task.ts";
@@ -26,6 +28,8 @@ import type { RoleEnv } from "../role/role-env.ts";
 import { branchWritten, contributionState } from "../role/written.ts";
 import { EncodedPayload, encodePayload } from "../send/payload.ts";
 import { actionContext, commonContext, idempotencyKeyOf } from "./action-context.ts";
+import { isAsk } from "./asking.ts";
+import type { Audience, Question } from "./asking.ts";
 import { rethrowOwn } from "./own-error.ts";
 import { watchReads } from "./reads.ts";
 
@@ -47,6 +51,7 @@ interface ActionsHooks {
   readonly mayAct: (label: string, once: boolean) => Task<void>;
   /** The action computed a value that all devices must agree on. */
   readonly onAgreed: (call: string, label: string, value: unknown) => void;
+  readonly audience: Audience;
 }
 
 interface Answer {
@@ -68,7 +73,7 @@ export class Actions {
     this.#hooks = hooks;
   }
 
-  *run(step: Compute): Task<InstructionResult> {
+  *run(step: Compute, state?: InterpreterState): Task<InstructionResult> {
     const { notices, onAgreed } = this.#hooks;
     const { label, firsts, isAgreed } = step;
     const call = this.#nameCall(step);
@@ -78,7 +83,8 @@ export class Actions {
     // In a choice by everyone, this role's first write may also follow another branch.
     const decided =
       firsts === undefined || isAgreed === true ? undefined : branchWritten(this.#env, firsts);
-    const answer = decided === undefined ? yield* this.#answer(step, call) : { value: decided };
+    const answer =
+      decided === undefined ? yield* this.#answer(step, call, state) : { value: decided };
     if (answer === undefined) return { kind: "Overtaken" };
     if (step.once === true) this.#env.effects.used(this.#keyOf(call), this.#hooks.sessions);
     const { value, diverged }: Answer = answer;
@@ -113,14 +119,19 @@ export class Actions {
   }
 
   /** `undefined` if the step ended without this device's part. */
-  *#answer(step: Compute, call: string): Task<Answer | undefined> {
+  *#answer(step: Compute, call: string, at?: InterpreterState): Task<Answer | undefined> {
     const { secret, effects } = this.#env;
-    const { label, open, once, writes, purpose, isCommon } = step;
+    const { label, open, once, writes, purpose, isCommon, action } = step;
     const state = open === undefined ? "open" : contributionState(this.#env, open);
     if (state === "passed") return undefined;
     const key = this.#keyOf(call);
     const entry = secret.journal.recovered(key);
     const earlier = this.#earlier(step, entry);
+    if (isAsk(action) && at !== undefined) {
+      // A person may have read anything, and is asked only once.
+      this.#env.computed.derived.add(label);
+      return earlier ?? (yield* this.#ask({ ...step, action }, call, at, state === "written"));
+    }
     // An action that is not called again may have read anything.
     if (earlier !== undefined && once === true) this.#env.computed.derived.add(label);
     if (earlier !== undefined && (once === true || purpose === "branch")) return earlier;
@@ -140,6 +151,38 @@ export class Actions {
     const wire = yield* encodePayload({ ...writes, label: step.label }, answer.value, this.#env);
     yield* this.#record(step, key, wire);
     return { value: new EncodedPayload(wire) };
+  }
+
+  /** An open prompt is no side effect, so a `once` step begins only with its answer. */
+  *#ask(
+    step: Question["step"],
+    call: string,
+    state: InterpreterState,
+    isWritten: boolean,
+  ): Task<Answer | undefined> {
+    const [env, { mayAct, waits, audience }] = [this.#env, this.#hooks];
+    const { label, open, once, facts, turns, to } = step;
+    const key = this.#keyOf(call);
+    if (once === true) env.secret.requireJournal();
+    yield* mayAct(label, once === true);
+    return yield* step.action.asks({
+      ...audience,
+      env,
+      step,
+      state,
+      key,
+      watch: waits.answerWatch(label, open, isWritten),
+      context: (signal) => actionContext(env, { facts, turns, call }, signal, present({ to })),
+      keep: (answer, stored) => {
+        if (once === true) {
+          const effect = this.#effectOf(step, call);
+          env.effects.intend(effect);
+          env.effects.began(effect);
+          env.effects.ended(effect, { status: "answered", answer });
+        }
+        return this.#record(step, key, stored);
+      },
+    });
   }
 
   /** The answer before the restart, from the journal or the ledger. */

@@ -33,11 +33,13 @@ export class Views {
     if (labels.size === 0 || labels.has(label)) return action;
     // An action that is replayed from the journal is not called, and may have read anything.
     labels.add(label);
-    return (context: Facts) => {
+    const tracked = (context: Facts): unknown => {
       labels.delete(label);
       const watched = watchReads(context, labels, () => labels.add(label));
       return callAuthor(action, watched);
     };
+    // A passed action has fields, such as the name of its `undo`.
+    return Object.assign(tracked, action);
   }
 
   /** Runs `accept`. If it reads a View and rejects, the event does not count and nobody is blamed. */

@@ -34,6 +34,7 @@ import type {
   Joining,
   OutcomesByRole,
   RunnerOptions,
+  RunWith,
   SessionRun,
   Starting,
 } from "./session-runner.ts";
@@ -128,7 +129,7 @@ export class DeviceAgent {
   start<Params, Who extends Participants, Inputs, Result, Input = unknown, Actions = unknown>(
     protocol: Protocol<Params, Who, Inputs, Result, Input, Actions>,
     starting: NoInfer<Starting<GivenParams<Params, Input>, Who, Inputs, Result, Actions>>,
-  ): SessionRun<Result> {
+  ): RunWith<Result, Actions> {
     return this.#runner.start<Params, Who, Inputs, Result, Input, Actions>(protocol, starting);
   }
 
@@ -171,7 +172,7 @@ export class DeviceAgent {
   join<Params, Who extends Participants, Inputs, Result, Actions = unknown>(
     invitation: Invitation<Params, Who, Inputs, Result, Actions>,
     joining: NoInfer<Joining<Inputs, Result, unknown, Actions>>,
-  ): SessionRun<Result> {
+  ): RunWith<Result, Actions> {
     requireAwaited(invitation, this.device.id);
     requireSameVersion(invitation, this.device.id);
     const { protocol, session } = invitation;

@@ -7,9 +7,10 @@ import type { Script, ScriptNode } from "../../../dsl/projection/script.ts";
 import type { Participants } from "../../../dsl/role.ts";
 import { rolesPlayedBy } from "../../event/session.ts";
 import { callAuthor } from "../../interpreter/instruction.ts";
-import { hasPassedSteps } from "../../monitor/local-types.ts";
+import { hasPassedSteps, nodesWithin } from "../../monitor/local-types.ts";
 import type { ScriptsByRole } from "../../monitor/local-types.ts";
 import { andThen } from "../../task.ts";
+import { isAsk } from "../actions/asking.ts";
 import type { BoundScript, Undo } from "../journal/undo.ts";
 import type { Versions } from "../../../dsl/protocol.ts";
 
@@ -47,7 +48,7 @@ export function bindRoles(
     .map(([, script]) => {
       const undo = new Map<string, Undo>();
       const entries = fieldOf(actions, script.role);
-      const bound = bind(script, entries, `actions.${script.role}`, undo);
+      const bound = bind(script, entries, [script.role], undo);
       return entries === undefined ? script : { ...bound, undo };
     });
 }
@@ -73,9 +74,36 @@ export function ownActions({ scripts, versions }: Versioned, actions: unknown): 
   return versions === undefined ? actions : versions.actionsFor(scripts, actions);
 }
 
-/** @param path how the caller names `entries`; it also names their `undo` functions in the journal */
-function bind(script: Script, entries: unknown, path: string, undo: Map<string, Undo>): Script {
+/**
+ * For scripts whose prompts nobody could read.
+ *
+ * @throws ProtocolError `InvalidInput` if an action is `ask`
+ */
+export function unattended<Bound extends readonly Script[]>(scripts: Bound): Bound {
+  for (const script of scripts) {
+    const node = nodesWithin([script]).find((each) => Object.values(each).some(isAsk));
+    if (node === undefined) continue;
+    const todo =
+      "Pass a function. ask needs the run of connect, start or join, or a handler with onRun";
+    refuse(
+      script,
+      `'${node.label}' is left to ask, but nobody can read prompts here`,
+      todo,
+      node.label,
+    );
+  }
+  return scripts;
+}
+
+/** @param keys lead from `actions` to `entries`; they also name their `undo` functions in the journal */
+function bind(
+  script: Script,
+  entries: unknown,
+  keys: readonly string[],
+  undo: Map<string, Undo>,
+): Script {
   const { role } = script;
+  const path = `actions.${keys.join(".")}`;
   requireCode(script);
   if (typeof entries === "function" || entries instanceof Promise)
     refuse(script, `${path} is not an object of actions`, "Call it, or await it, first");
@@ -86,14 +114,20 @@ function bind(script: Script, entries: unknown, path: string, undo: Map<string, 
     const code = isShort ? entry : fieldOf(entry, part);
     if (!isFunction(code)) return undefined;
     used.add(`${label}.${part}`);
-    return code.bind(isShort ? entries : entry);
+    if (isAsk(code) && part !== "run")
+      refuse(script, `ask cannot be the ${part} of '${label}'`, "Pass a function", label);
+    const bound = code.bind(isShort ? entries : entry);
+    return isAsk(code) ? Object.assign(bound, code, { path: keys }) : bound;
   };
   const bindNode = (node: ScriptNode): ScriptNode => {
     const { label = "" } = node;
     const name = label.includes(" ") ? `${path}["${label}"]` : `${path}.${label}`;
     if (node.instruction === "RunSubProtocol") {
       used.add(label);
-      return { ...node, script: bind(node.script, fieldOf(entries, label), name, undo) };
+      return {
+        ...node,
+        script: bind(node.script, fieldOf(entries, label), [...keys, label], undo),
+      };
     }
     const check = isWait(node) ? take(label, "accept") : undefined;
     if (check !== undefined && "event" in node && node.event.authorization !== "device") {

@@ -4,6 +4,7 @@ import type { Duration } from "../../../dsl/duration.ts";
 import { ProtocolError } from "../../../dsl/errors.ts";
 import { present } from "../../../dsl/present.ts";
 import type { PassingSome } from "../../../dsl/passing.ts";
+import type { Prompt, PromptsIn, Values, ValuesIn } from "../../../dsl/prompt.ts";
 import type { GivenParams, Protocol } from "../../../dsl/protocol.ts";
 import type { Participants } from "../../../dsl/role.ts";
 import type { Device } from "../../event/device.ts";
@@ -21,6 +22,8 @@ import type { EffectsOptions } from "../journal/effects.ts";
 import type { Orphan, OrphanHandlers } from "../journal/orphan.ts";
 import type { BoundScript } from "../journal/undo.ts";
 import type { Notice, Observer } from "../observe/notices.ts";
+import { Progress } from "../observe/progress.ts";
+import type { FollowedRun } from "../observe/progress.ts";
 import type { AccountSteps } from "../run/account-steps.ts";
 import { Cancellation } from "../run/cancel.ts";
 import { eraseRoleSecrets, roleTask } from "../run/driver.ts";
@@ -32,8 +35,7 @@ import type { Drafts } from "../send/draft-approval.ts";
 import type { Group } from "../send/group.ts";
 import { announce } from "../send/write.ts";
 import { openingParams, requirePace, requireProtocol, requireRoles } from "./arguments.ts";
-import { Feed } from "./feed.ts";
-import { bindRoles, ownActions } from "./passed-actions.ts";
+import { bindRoles, ownActions, unattended } from "./passed-actions.ts";
 import type { Versioned } from "./passed-actions.ts";
 
 export interface RunnerOptions extends EffectsOptions {
@@ -87,6 +89,10 @@ type RunOptions<Result> = Pick<
 > & {
   readonly inputs?: unknown;
   readonly actions?: unknown;
+  /** Of a run that was handed out before its session began. Its maker ends it. */
+  readonly progress?: Progress | undefined;
+  /** The application does not get the run. */
+  readonly isUnattended?: boolean;
 };
 
 /** The options of a new session: its params, its participants, and this device's own options. */
@@ -107,20 +113,24 @@ export type Starting<Params, Who, Inputs, Result, Actions = unknown> = Joining<
 } & (object extends Params ? { readonly params?: Params } : { readonly params: Params });
 
 /** A session that this device is running. */
-export interface SessionRun<Result> {
+export interface SessionRun<Result, Asked = Prompt, Known = Values> extends FollowedRun<
+  Asked,
+  Known
+> {
   readonly session: Session;
   /**
    * The session's result, the same on all devices. It rejects with a `ProtocolError` that gives the step, the cause and
    * any blame.
    */
   readonly result: Promise<Result>;
-  /** This device's notices, from the start of the session to its end: its steps, whom it waits for, and until when. */
-  readonly events: () => AsyncIterable<Notice>;
   /** The most recent notice. */
   readonly latest: () => Notice | undefined;
   /** Aborts this device's roles. The reason is written to the ledger, where every participant can read it. */
   readonly cancel: (reason?: string) => void;
 }
+
+/** The run of a protocol whose roles pass `Actions`. */
+export type RunWith<Result, Actions> = SessionRun<Result, PromptsIn<Actions>, ValuesIn<Actions>>;
 
 export class SessionRunner {
   /** Signs threshold events. It is set after construction, because it needs the agent. */
@@ -142,7 +152,7 @@ export class SessionRunner {
   start<Params, Who extends Participants, Inputs, Result, Input = unknown, Actions = unknown>(
     protocol: Protocol<Params, Who, Inputs, Result, Input, Actions>,
     starting: NoInfer<Starting<GivenParams<Params, Input>, Who, Inputs, Result, Actions>>,
-  ): SessionRun<Result> {
+  ): RunWith<Result, Actions> {
     const { params = {}, participants, pace } = starting;
     const expires = deadlineOf("expires", starting.expires, this.#options.time);
     const { ledger, device } = this.#options;
@@ -164,7 +174,7 @@ export class SessionRunner {
         ledger.state.constitution,
       ),
     });
-    return this.play(protocol, session, starting);
+    return this.play<Params, Who, Inputs, Result, Actions>(protocol, session, starting);
   }
 
   /** Runs the roles that this device plays concurrently, and erases their secrets once all have ended. */
@@ -175,6 +185,7 @@ export class SessionRunner {
     more: {
       readonly signal?: AbortSignal;
       readonly observe?: Observer;
+      readonly progress?: Progress;
       readonly save?: (result: unknown) => Awaitable<void>;
       readonly onOrphan?: OrphanHandlers["onOrphan"];
       readonly waitUntil?: number | undefined;
@@ -214,17 +225,14 @@ export class SessionRunner {
   }
 
   /** Like `run`, but registers the session as running, and returns a handle on it. */
-  play<Params, Who extends Participants, Inputs, Result>(
-    protocol: Protocol<Params, Who, Inputs, Result>,
+  play<Params, Who extends Participants, Inputs, Result, Actions = unknown>(
+    protocol: Protocol<Params, Who, Inputs, Result, unknown, Actions>,
     session: Session,
     options: RunOptions<Result>,
-  ): SessionRun<Result>;
+  ): RunWith<Result, Actions>;
   // The implementation is untyped: every role returns the result of the protocol.
-  play(
-    protocol: Versioned,
-    session: Session,
-    { inputs, signal, save, onOrphan, untilExpiry, actions }: RunOptions<unknown>,
-  ): SessionRun<unknown> {
+  play(protocol: Versioned, session: Session, options: RunOptions<unknown>): SessionRun<unknown> {
+    const { inputs, signal, save, onOrphan, untilExpiry, actions } = options;
     const { scripts } = protocol;
     requireRunnable(Object.values(scripts), session);
     this.requireFreeRole(session);
@@ -235,9 +243,11 @@ export class SessionRunner {
       ownActions(protocol, actions),
       signal?.reason instanceof Cancellation,
     );
-    const feed = new Feed<Notice>();
+    if (options.isUnattended === true) unattended(own);
+    const { progress = new Progress() } = options;
+    progress.begin(session.participants);
     const observe = (notice: Notice): void => {
-      feed.push(notice);
+      progress.tell(notice);
       this.#options.observe?.(notice);
     };
     const cancelling = new AbortController();
@@ -246,8 +256,8 @@ export class SessionRunner {
       get result() {
         return result;
       },
-      events: () => feed,
-      latest: () => feed.latest,
+      ...progress.followed,
+      latest: () => progress.latest,
       cancel: (reason) => cancelling.abort(reason),
     };
     // Registered before the session is announced, so that it never appears as an invitation.
@@ -260,6 +270,7 @@ export class SessionRunner {
       inputs,
       {
         observe,
+        progress,
         onOrphan,
         signal: AbortSignal.any(signals),
         waitUntil: untilExpiry === true ? session.expires : undefined,
@@ -272,7 +283,7 @@ export class SessionRunner {
       .then((outcomes) => Object.values(outcomes)[0]?.result)
       .finally(() => {
         this.playing.delete(session.id);
-        feed.end();
+        if (options.progress === undefined) progress.end();
       });
     // Avoids an unhandled rejection if the application never reads `result`.
     result.catch(() => undefined);

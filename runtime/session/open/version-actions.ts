@@ -2,6 +2,7 @@
 import { allNodes } from "../../../dsl/projection/script.ts";
 import type { Script } from "../../../dsl/projection/script.ts";
 import type { ScriptsByRole } from "../../monitor/local-types.ts";
+import { isAsk } from "../actions/asking.ts";
 import { fieldOf, isWait, passedField } from "./passed-actions.ts";
 
 const PARTS: ReadonlySet<string> = new Set(["run", "accept", "undo"]);
@@ -83,12 +84,13 @@ function takes(scripts: readonly Script[], label: string, part: string): boolean
 /** `code` as a method of `owner`, with `params` in its context. */
 function given(code: CallableFunction, owner: unknown, part: string, params: unknown) {
   const at = params === undefined ? -1 : ["run", "accept"].indexOf(part);
-  return (...values: unknown[]): unknown =>
+  const method = (...values: unknown[]): unknown =>
     Reflect.apply(
       code,
       owner,
       values.map((value, index) => (index === at ? withParams(value, params) : value)),
     );
+  return isAsk(code) ? Object.assign(method, code, { params }) : method;
 }
 
 /** It reads no field before the action does, because the runtime tracks those reads. */

@@ -10,7 +10,7 @@ import type {
   InterpreterState,
   Step,
 } from "../../interpreter/instruction.ts";
-import { isEnding, proceed, start } from "../../interpreter/interpreter.ts";
+import { isEnding, learnt, proceed, start } from "../../interpreter/interpreter.ts";
 import { calledScripts } from "../../monitor/local-types.ts";
 import { childSession } from "../../origin/child-session.ts";
 import { withParsedParams } from "../../origin/params.ts";
@@ -117,16 +117,21 @@ function* runSteps(stages: Stages, first: Step): Task<Step & { readonly instruct
     if (isEnding(instruction)) return { state, instruction };
     const guarded = yield* guard(stages, state, instruction);
     const result =
-      "result" in guarded ? guarded.result : yield* runRequest(stages, guarded.request);
+      "result" in guarded ? guarded.result : yield* runRequest(stages, guarded.request, state);
     stages.views.record(step);
+    if (stages.caller === undefined) stages.options.progress?.learn(learnt(step, result));
     step = proceed(state, result);
   }
 }
 
-function runRequest(stages: Stages, request: Request): Task<InstructionResult> {
+function runRequest(
+  stages: Stages,
+  request: Request,
+  state: InterpreterState,
+): Task<InstructionResult> {
   if (request.kind === "RunSubProtocol") return runCall(stages, request);
   if (request.kind === "Fork") return runBlocks(stages, request.blocks);
-  return perform(stages, request);
+  return perform(stages, request, state);
 }
 
 /** Runs parallel blocks. The first that fails aborts the role, which wakes the others. */

@@ -10,6 +10,7 @@ import type { Effects } from "../journal/effects.ts";
 import type { OrphanHandlers } from "../journal/orphan.ts";
 import type { BoundScript } from "../journal/undo.ts";
 import type { Observer } from "../observe/notices.ts";
+import type { Progress } from "../observe/progress.ts";
 import type { CallSite } from "../role/role-env.ts";
 import type { Drafts } from "../send/draft-approval.ts";
 import type { Group } from "../send/group.ts";
@@ -43,6 +44,8 @@ export interface RoleOptions {
   readonly onOrphan?: OrphanHandlers["onOrphan"];
   /** @internal */
   readonly effects?: Effects;
+  /** @internal */
+  readonly progress?: Progress;
   /** @internal */
   readonly backlog?: Backlog | undefined;
   /** @internal */

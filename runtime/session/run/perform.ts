@@ -1,6 +1,11 @@
 /** Passes an instruction to the stage that performs it. */
 import { openedStep } from "../../event/record.ts";
-import type { Ending, Instruction, InstructionResult } from "../../interpreter/instruction.ts";
+import type {
+  Ending,
+  Instruction,
+  InstructionResult,
+  InterpreterState,
+} from "../../interpreter/instruction.ts";
 import type { Task } from "../../task.ts";
 import { complete, finalAbort } from "../finish/complete.ts";
 import { send } from "../send/send.ts";
@@ -14,7 +19,11 @@ export type Performable = Exclude<
 >;
 
 /** Never throws: an error becomes the result `Failed`. */
-export function* perform(stages: Stages, instruction: Performable): Task<InstructionResult> {
+export function* perform(
+  stages: Stages,
+  instruction: Performable,
+  state?: InterpreterState,
+): Task<InstructionResult> {
   const { abort } = stages;
   // After one parallel block has failed, the others stop here.
   if (abort.failure !== undefined) return { kind: "Failed", error: abort.failure };
@@ -24,7 +33,7 @@ export function* perform(stages: Stages, instruction: Performable): Task<Instruc
     const error = stages.step === openedStep ? finalAbort(stages, label) : undefined;
     if (error !== undefined) throw error;
     stages.step = label;
-    return yield* untilSessionEnd(stages, label, dispatch(stages, instruction), false);
+    return yield* untilSessionEnd(stages, label, dispatch(stages, instruction, state), false);
   } catch (error) {
     return { kind: "Failed", error: abort.errorAt(label, error) };
   }
@@ -43,12 +52,16 @@ export function* performReturn(
   options.drafts?.retain(env);
 }
 
-function* dispatch(stages: Stages, instruction: Performable): Task<InstructionResult> {
+function* dispatch(
+  stages: Stages,
+  instruction: Performable,
+  state?: InterpreterState,
+): Task<InstructionResult> {
   const { env, actions, writer, receiver, waits, abort, notices, options } = stages;
   const { ledger, session, device, time } = env;
   switch (instruction.kind) {
     case "Compute":
-      return yield* actions.run(instruction);
+      return yield* actions.run(instruction, state);
     case "WriteToLedger": {
       const { label, event } = instruction;
       const outlet = {
@@ -80,8 +93,8 @@ function* dispatch(stages: Stages, instruction: Performable): Task<InstructionRe
       return { kind: "Acknowledged" };
     case "GetLedgerState": {
       const nonce = ledger.nextNonce(device.id, session.id);
-      const state = { epoch: time.epoch(), nonce, heads: ledger.heads(session.id) };
-      return { kind: "LedgerState", state };
+      const position = { epoch: time.epoch(), nonce, heads: ledger.heads(session.id) };
+      return { kind: "LedgerState", state: position };
     }
     case "GetCurrentEpoch":
       return { kind: "CurrentEpoch", epoch: time.epoch() };

@@ -78,6 +78,11 @@ export function openStages(options: DriverOptions, secret: RoleSecret, caller?: 
       sessions: abort.sessions,
       mayAct: (label, once) => mayAct(stages, label, once, options.off),
       onAgreed: (call, label, value) => results.note(call, label, value),
+      audience: {
+        progress: options.progress,
+        epochMs: options.time.epochMs,
+        callees: () => stages.callees.map((callee) => callee.env.session.id),
+      },
     }),
     views,
     writer,
@@ -156,9 +161,10 @@ function roleEnv(options: DriverOptions, secret: RoleSecret, caller: RoleEnv | u
     // The clock may have gone back during a restart.
     time: clockFrom(options.time, lastEpoch(ledger, device.id, session.id)),
     minDeadline: options.waitUntil,
-    keepDeadline: options.keepsDeadlines
-      ? journalledDeadlines(journal, session.id)
-      : (_, proposed) => proposed,
+    keepDeadline:
+      options.keepsDeadlines === true
+        ? journalledDeadlines(journal, session.id)
+        : (_, proposed) => proposed,
     call: options.call,
   };
 }

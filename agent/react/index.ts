@@ -1,0 +1,20 @@
+"use client";
+/** A React hook that follows a run. */
+import { useSyncExternalStore } from "react";
+import type { Prompt, Values } from "../../dsl/prompt.ts";
+import { storeOf } from "./run-store.ts";
+import type { Run, RunState } from "./run-store.ts";
+
+export type { RunState };
+
+/**
+ * The state of a run of `connect` or of a `Home`. The component renders again when it changes. The hook neither starts
+ * nor ends the run, so start it outside of rendering. On a server, and during hydration, a run is `connecting`.
+ */
+export function useRun<Result, Asked = Prompt, Known = Values>(
+  run: Run<Result, Asked, Known> | null | undefined,
+): RunState<Result, Asked, Known>;
+export function useRun(run: Run<unknown> | null | undefined): RunState<unknown> {
+  const { subscribe, snapshot, initial } = storeOf(run);
+  return useSyncExternalStore(subscribe, snapshot, initial);
+}

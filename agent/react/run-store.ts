@@ -1,0 +1,106 @@
+/** A run as an external store: an immutable state that is replaced when the run changes. */
+import type { ProtocolError } from "../../dsl/errors.ts";
+import type { Prompt, Values } from "../../dsl/prompt.ts";
+import { getOrMake } from "../../runtime/get-or-make.ts";
+import type { FollowedRun, RunProgress } from "../../runtime/session/observe/progress.ts";
+import { Notifier } from "../../runtime/time/notifier.ts";
+
+export interface Run<Result, Asked = Prompt, Known = Values> extends FollowedRun<Asked, Known> {
+  readonly result: Promise<Result>;
+}
+
+interface StateOf<Status, Asked, Known> {
+  /**
+   * `idle` without a run; `connecting` until the session is open; `running` while this side computes or sleeps;
+   * `waiting` for a peer; `asking` a person; then `done` or `failed`.
+   */
+  readonly status: Status;
+  /** By label, the latest value of each step that this side has sent, received or computed. */
+  readonly values: Known;
+  /** All open prompts, oldest first. Parallel blocks and several roles can open more than one. */
+  readonly prompts: readonly Asked[];
+  /** While `waiting`, the roles whose message is missing. */
+  readonly waitingFor: readonly string[];
+}
+
+interface Outcome<Asked, Result, Failure> {
+  /** While `asking`, the oldest open prompt. */
+  readonly prompt: Asked;
+  /** Once `done`, the session's result. */
+  readonly result: Result;
+  /** Once `failed`, why. */
+  readonly error: Failure;
+}
+
+/** What `useRun` returns. It narrows on `status`. */
+export type RunState<Result, Asked = Prompt, Known = Values> =
+  | (StateOf<"idle" | "connecting" | "running" | "waiting", Asked, Known> &
+      Outcome<undefined, undefined, undefined>)
+  | (StateOf<"asking", Asked, Known> & Outcome<Asked, undefined, undefined>)
+  | (StateOf<"done", Asked, Known> & Outcome<undefined, Result, undefined>)
+  | (StateOf<"failed", Asked, Known> & Outcome<undefined, undefined, ProtocolError>);
+
+interface RunStore {
+  readonly subscribe: (listener: () => void) => () => void;
+  readonly snapshot: () => RunState<unknown>;
+  /** The same on a server and in the browser that hydrates its page. */
+  readonly initial: () => RunState<unknown>;
+}
+
+const IDLE = {
+  status: "idle",
+  values: {},
+  prompts: [],
+  waitingFor: [],
+  prompt: undefined,
+  result: undefined,
+  error: undefined,
+} as const;
+const CONNECTING = { ...IDLE, status: "connecting" } as const;
+
+const NO_RUN: RunStore = {
+  subscribe: () => () => undefined,
+  snapshot: () => IDLE,
+  initial: () => IDLE,
+};
+
+const stores = new WeakMap<Run<unknown>, RunStore>();
+
+/** All components share one store per run. */
+export function storeOf(run: Run<unknown> | null | undefined): RunStore {
+  return run === undefined || run === null ? NO_RUN : getOrMake(stores, run, () => follow(run));
+}
+
+function follow({ result, "~progress": progress }: Run<unknown>): RunStore {
+  const changes = new Notifier();
+  let state: RunState<unknown> | undefined;
+  let ended: RunState<unknown> | undefined;
+  const end = (last: RunState<unknown>): void => {
+    ended = { ...last, values: progress.values };
+    changes.notify();
+  };
+  progress.watch(() => {
+    state = undefined;
+    changes.notify();
+  });
+  result.then(
+    (value) => end({ ...IDLE, status: "done", result: value }),
+    (error: ProtocolError) => end({ ...IDLE, status: "failed", error }),
+  );
+  return {
+    subscribe: changes.watch,
+    snapshot: () => ended ?? (state ??= stateOf(progress)),
+    initial: () => CONNECTING,
+  };
+}
+
+function stateOf({ participants, latest, values, open }: RunProgress): RunState<unknown> {
+  if (participants === undefined) return CONNECTING;
+  const [prompt] = open;
+  if (prompt !== undefined) return { ...IDLE, status: "asking", values, prompt, prompts: open };
+  const missing = latest?.kind === "waiting" ? latest.from : [];
+  const waitingFor = Object.entries(participants).flatMap(([role, who]) =>
+    [who].flat().some((device) => missing.includes(device)) ? role : [],
+  );
+  return { ...IDLE, status: waitingFor.length > 0 ? "waiting" : "running", values, waitingFor };
+}

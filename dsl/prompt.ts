@@ -1,0 +1,76 @@
+/** Type level: the prompts and the known values of a run, from the actions that its roles pass. */
+import type { PassedTo } from "./passing.ts";
+import type { KnownByEntry } from "./projection/actions-type.ts";
+
+/** A question for a person: one call of an action that was passed as `ask`. */
+export interface Prompt<
+  Step extends string = string,
+  Context = unknown,
+  Answer = unknown,
+  Role extends string = string,
+> {
+  /** The step's label. Inside a call it follows the call's label, as in `"Pay.Bill"`. */
+  readonly step: Step;
+  /** The role that is asked, as `actions` names it. */
+  readonly role: Role;
+  /** What an action would get at this step. Its `idempotencyKey` identifies the prompt, also after a restart. */
+  readonly context: Context;
+  /**
+   * When the first peer may stop waiting, in milliseconds like `Date.now()`. A restart does not move it. It is
+   * `undefined` if no peer waits for this role's next message and the session does not expire.
+   */
+  readonly deadline: number | undefined;
+  /** Fires when the prompt closes: it is answered, its step or session is over, or the device closes. */
+  readonly signal: AbortSignal;
+  /**
+   * Resolves once the answer is stored. Rejects with `InvalidInput` and `issues` if it is invalid, and the prompt stays
+   * open; with `InvalidState` if the prompt has closed.
+   */
+  answer(this: void, value: Answer): Promise<void>;
+}
+
+/** The prompts of `Role` in the contract `P`, the type of a generated protocol: a union that narrows on `step`. */
+export type PromptOf<
+  P extends { readonly name: string; readonly digest: string },
+  Role extends keyof PassedTo<P> = keyof PassedTo<P>,
+> = PromptsIn<Pick<PassedTo<P>, Role>>;
+
+/** A prompt for each action in the option `actions`. */
+export type PromptsIn<Actions> = unknown extends Actions
+  ? Prompt
+  : {
+      [R in keyof Actions & string]: PromptsAmong<NonNullable<Actions[R]>, R, "">;
+    }[keyof Actions & string];
+
+/** The entries of other roles' steps are optional. */
+type PromptsAmong<Entries, Role extends string, Prefix extends string> = {
+  [L in keyof Entries & string]: undefined extends Entries[L]
+    ? never
+    : PromptAt<Entries[L], Role, `${Prefix}${L}`>;
+}[keyof Entries & string];
+
+type PromptAt<Entry, Role extends string, Step extends string> = [
+  Extract<Entry, CallableFunction>,
+] extends [never]
+  ? PromptsAmong<Entry, Role, `${Step}.`>
+  : Entry extends { readonly run: (context: infer Context) => infer Returned }
+    ? Prompt<Step, Context, Exclude<Returned, Promise<unknown>>, Role>
+    : never;
+
+/** By label, the values that the roles of the option `actions` may come to know. */
+export type ValuesIn<Actions> = unknown extends Actions
+  ? Values
+  : Merged<
+      { [R in keyof Actions]-?: KnownByEntry<ValueOf<NonNullable<Actions[R]>>> }[keyof Actions]
+    >;
+
+/** Values by label, of a choreography that is no contract. */
+export type Values = Readonly<Record<string, unknown>>;
+
+type ValueOf<T> = T[keyof T];
+
+type Merged<Known> = {
+  readonly [L in Known extends unknown ? keyof Known : never]?: Known extends unknown
+    ? Known[L & keyof Known]
+    : never;
+};

@@ -1,0 +1,146 @@
+/** Turns the call of an action into a prompt, and waits for a valid answer. */
+import { ProtocolError } from "../../../dsl/errors.ts";
+import type { Prompt } from "../../../dsl/prompt.ts";
+import { drive } from "../../task.ts";
+import type { Task } from "../../task.ts";
+import { mutableCopy } from "../../value/plain.ts";
+import { waitFor } from "../../wait/watch.ts";
+import { placeOf } from "../role/role-env.ts";
+import type { Question } from "./asking.ts";
+import { checkAnswer } from "./check-answer.ts";
+import type { ValidAnswer } from "./check-answer.ts";
+import { peersDeadline } from "./peers-deadline.ts";
+
+/**
+ * Stands for an action of a contract that a person performs. Each call becomes a prompt in `run.prompts()`. Pass it as
+ * the action, or as its `run`; do not call it.
+ */
+export const ask: (context: unknown) => never = /* @__PURE__ */ Object.assign(
+  (): never => {
+    throw new ProtocolError({
+      code: "InvalidInput",
+      what: "ask was called as a function",
+      todo: "Pass ask itself as a step's action, or as its run",
+    });
+  },
+  { asks: askPerson },
+);
+
+function* askPerson(question: Question): Task<{ readonly value: unknown } | undefined> {
+  const { env, key, watch, progress, keep } = question;
+  if (progress === undefined) {
+    throw new ProtocolError({
+      code: "InvalidInput",
+      what: "the step is left to ask, but nobody can read prompts here",
+      todo: "Give the step a function",
+      where: placeOf(env, question.step.label),
+    });
+  }
+  const { journal } = env.secret;
+  const skipped = `skipped ${key}`;
+  if (journal.recovered(skipped) !== undefined) return undefined;
+  const open = new OpenPrompt(question);
+  let isShown = false;
+  try {
+    const end = yield* waitFor({
+      ...watch,
+      check: () => open.valid ?? overOf(watch.check()),
+      atDeadline: () => ({ over: watch.atDeadline() }),
+      listen: (wake) => open.listen(wake),
+      isBusy: () => false,
+      // A step that is over already shows no prompt.
+      onWaiting: (condition) => {
+        if (!isShown) progress.show(open.prompt());
+        isShown = true;
+        watch.onWaiting(condition);
+      },
+    });
+    if ("over" in end) {
+      if (end.over instanceof ProtocolError) throw end.over;
+      open.close();
+      journal.record(skipped, "");
+      yield* journal.flush();
+      return undefined;
+    }
+    yield* keep(end.answer, end.stored);
+    open.close(end);
+    return end;
+  } finally {
+    open.close();
+  }
+}
+
+function overOf(over: unknown): { readonly over: unknown } | undefined {
+  return over === undefined ? undefined : { over };
+}
+
+class OpenPrompt {
+  /** The first valid answer. */
+  valid: ValidAnswer | undefined;
+  readonly #question: Question;
+  readonly #closing = new AbortController();
+  readonly #closed = new Promise<undefined>((resolve) =>
+    this.#closing.signal.addEventListener("abort", () => resolve(undefined)),
+  );
+  #kept: ValidAnswer | undefined;
+  #wake: (() => void) | undefined;
+  /** Answers are checked in the order in which they were given. */
+  #queue: Promise<unknown> = Promise.resolve();
+
+  constructor(question: Question) {
+    this.#question = question;
+  }
+
+  prompt(): Prompt {
+    const { env, step, context, epochMs = 1000 } = this.#question;
+    const { path: [role = env.script.role, ...calls] = [], params } = step.action;
+    const { signal } = this.#closing;
+    const given = context(() => signal);
+    const epoch = Math.min(peersDeadline(this.#question), env.session.expires ?? Infinity);
+    return Object.freeze({
+      step: [...calls, step.label].join("."),
+      role,
+      context: Object.freeze(params === undefined ? given : Object.assign(given, { params })),
+      deadline: epoch === Infinity ? undefined : Math.floor(epoch * epochMs),
+      signal,
+      answer: (value: unknown) => this.#answer(value),
+    });
+  }
+
+  listen(wake: () => void): () => void {
+    this.#wake = wake;
+    return () => (this.#wake = undefined);
+  }
+
+  /** @param kept the answer that is stored */
+  close(kept?: ValidAnswer): void {
+    this.#kept ??= kept;
+    this.#closing.abort();
+  }
+
+  async #answer(given: unknown): Promise<void> {
+    // A form may change the object while an asynchronous schema runs.
+    const value = mutableCopy(given);
+    let valid: ValidAnswer | undefined;
+    const check = async (): Promise<void> => {
+      if (this.valid !== undefined || this.#closing.signal.aborted) return;
+      this.valid = valid = await drive(checkAnswer(this.#question, value));
+      this.#wake?.();
+    };
+    const checking = this.#queue.then(check);
+    this.#queue = checking.catch(() => undefined);
+    await Promise.race([checking, this.#closed]);
+    await this.#closed;
+    if (valid !== undefined && valid === this.#kept) return;
+    const { env, step } = this.#question;
+    throw new ProtocolError({
+      code: "InvalidState",
+      what:
+        this.#kept === undefined
+          ? "the prompt has closed: its step or its session is over, or the device was closed"
+          : "the prompt is answered already",
+      todo: "Remove a prompt from view when its signal fires",
+      where: placeOf(env, step.label),
+    });
+  }
+}

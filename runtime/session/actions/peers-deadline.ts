@@ -1,0 +1,91 @@
+/**
+ * Works out when the peers stop waiting for a role's next message. A peer begins to wait after the last event that it
+ * wrote or received, so the deadline follows from the scripts and the ledger. It is thus the same for a choice and the
+ * message that follows it, and after a restart. A peer that was busy or offline began later, and waits longer.
+ */
+import { allNodes, bodiesIn } from "../../../dsl/projection/script.ts";
+import type { ScriptBody, ScriptNode } from "../../../dsl/projection/script.ts";
+import { labelOf } from "../../event/addressed.ts";
+import { openedStep } from "../../event/record.ts";
+import { amountsOf } from "../../interpreter/amount.ts";
+import { iterationOf } from "../../interpreter/counts.ts";
+import type { InterpreterState } from "../../interpreter/instruction.ts";
+import { turnIn } from "../../interpreter/turns.ts";
+import type { Question } from "./asking.ts";
+
+/** A peer's wait, after the nodes that it may have performed before. */
+type Path = readonly [wait: ScriptNode, before: ScriptBody];
+
+/** In epochs; `Infinity` if nobody waits. */
+export function peersDeadline(question: Question): number {
+  const { env, state, watch } = question;
+  const labels = firstWrites(remaining(state));
+  const byRole = Object.values(env.scripts).map(({ steps }) =>
+    pathsTo(labels, steps, []).map((path) => endOfWait(question, labels, path)),
+  );
+  // At a choice, a peer waits as long as the slowest branch allows.
+  const ends = byRole.flatMap((each) => (each.length === 0 ? [] : Math.max(...each)));
+  return Math.min(watch.deadline, ...ends);
+}
+
+/** The current node and those after it. */
+function remaining({ outer, frames }: InterpreterState): ScriptBody {
+  return [...outer, ...frames]
+    .toReversed()
+    .flatMap(({ body, index }, depth) => body.slice(depth === 0 ? index : index + 1));
+}
+
+/** The labels that the role may write first. */
+function firstWrites(body: ScriptBody): readonly string[] {
+  for (const node of body) {
+    if (node.instruction === "WriteToLedger" || node.instruction === "Abort") return [node.label];
+    if (node.instruction === "RunSubProtocol" || node.instruction === "Again") break;
+    const inside = bodiesIn<ScriptNode>(node).flatMap(firstWrites);
+    if (inside.length > 0) return inside;
+  }
+  return [];
+}
+
+function pathsTo(labels: readonly string[], body: ScriptBody, earlier: ScriptBody): Path[] {
+  return body.flatMap((node, index) => {
+    const inside = allNodes([node]);
+    if (!inside.some(({ label = "" }) => labels.includes(label))) return [];
+    // An earlier iteration of a loop comes before; a parallel block does not.
+    const before = [
+      ...earlier.filter((each) => node.instruction !== "Fork" || !inside.includes(each)),
+      ...(node.instruction === "Loop" ? inside : []),
+      ...allNodes(body.slice(0, index)),
+    ];
+    if (node.instruction !== "WriteToLedger" && "within" in node) return [[node, before] as const];
+    return bodiesIn<ScriptNode>(node).flatMap((inner) => pathsTo(labels, inner, before));
+  });
+}
+
+function endOfWait(
+  { env, state, callees }: Question,
+  labels: readonly string[],
+  [wait, before]: Path,
+): number {
+  const { ledger, session, time, call } = env;
+  const passed = new Set([openedStep, ...before.map(({ label }) => label)]);
+  const own = ledger.events({ session: session.id }).filter(({ step, iteration }) => {
+    const label = labelOf(step);
+    const isAwaited =
+      labels.includes(label) && iteration >= iterationOf(state.performed, "write", label);
+    return passed.has(label) && !isAwaited;
+  });
+  const hasCalled = before.some(({ instruction }) => instruction === "RunSubProtocol");
+  const called = hasCalled ? callees().flatMap((id) => ledger.events({ session: id })) : [];
+  const latest = [...own, ...called].reduce((last, { epoch }) => Math.max(last, epoch), -1);
+  // An author's clock may be ahead of this one.
+  const start = latest < 0 ? time.epoch() : Math.min(latest, time.epoch());
+  // The peer's sleeps since its last event come first.
+  const sleeps = before.slice(before.findLastIndex((node) => "event" in node) + 1);
+  return [...sleeps.filter((node) => "epochs" in node), wait].reduce(
+    (end, node) => {
+      const amounts = amountsOf(node, session, turnIn(state));
+      return "what" in amounts ? end : end + amounts.within + amounts.epochs;
+    },
+    start + (call?.delayAt?.(wait.label ?? "") ?? 0),
+  );
+}

@@ -1,0 +1,116 @@
+/** What an application can follow of one run: its notices, the values that its roles know, and its open prompts. */
+import type { Prompt, Values } from "../../../dsl/prompt.ts";
+import type { Participants } from "../../../dsl/role.ts";
+import { Notifier } from "../../time/notifier.ts";
+import type { Notice } from "./notices.ts";
+
+/** The part of a run that `useRun` reads. Each field is replaced when it changes. */
+export interface RunProgress<Asked = Prompt, Known = Values> {
+  /** Absent until the session is open. */
+  readonly participants: Participants | undefined;
+  readonly latest: Notice | undefined;
+  readonly values: Known;
+  readonly open: readonly Asked[];
+  readonly watch: (listener: () => void) => () => void;
+}
+
+/** What every run offers to a user interface. */
+export interface FollowedRun<Asked = Prompt, Known = Values> {
+  /** This device's notices, from the start of the session to its end: its steps, whom it waits for, and until when. */
+  readonly events: () => AsyncIterable<Notice>;
+  /** The prompts of the actions that were passed as `ask`: those that are open, then each new one, until the session ends. */
+  readonly prompts: () => AsyncIterable<Asked>;
+  /** @internal */
+  readonly "~progress": RunProgress<Asked, Known>;
+}
+
+export class Progress implements RunProgress {
+  participants: Participants | undefined;
+  values: Values = {};
+  open: readonly Prompt[] = [];
+  readonly #notices: Notice[] = [];
+  readonly #changes = new Notifier();
+  readonly watch = this.#changes.watch;
+  #isOver = false;
+
+  get latest(): Notice | undefined {
+    return this.#notices.at(-1);
+  }
+
+  /** The members of a run. */
+  get followed(): FollowedRun {
+    return { events: () => this.#events(), prompts: () => this.#prompts(), "~progress": this };
+  }
+
+  begin(participants: Participants): void {
+    this.participants = participants;
+    this.#changes.notify();
+  }
+
+  tell(notice: Notice): void {
+    this.#notices.push(notice);
+    this.#changes.notify();
+  }
+
+  learn(values: Values): void {
+    if (Object.keys(values).length === 0) return;
+    this.values = { ...this.values, ...values };
+    this.#changes.notify();
+  }
+
+  /** Lists the prompt until its signal fires. */
+  show(prompt: Prompt): void {
+    prompt.signal.addEventListener("abort", () => {
+      this.open = this.open.filter((each) => each !== prompt);
+      this.#changes.notify();
+    });
+    this.open = [...this.open, prompt];
+    this.#changes.notify();
+  }
+
+  /** Ends all readers once they have every item. */
+  readonly end = (): void => {
+    this.#isOver = true;
+    this.#changes.notify();
+  };
+
+  #events(): AsyncIterable<Notice> {
+    return this.#read(() => {
+      let at = 0;
+      return () => (at < this.#notices.length ? this.#notices[at++] : undefined);
+    });
+  }
+
+  #prompts(): AsyncIterable<Prompt> {
+    return this.#read(() => {
+      const seen = new WeakSet<Prompt>();
+      return () => {
+        const prompt = this.open.find((each) => !seen.has(each));
+        if (prompt !== undefined) seen.add(prompt);
+        return prompt;
+      };
+    });
+  }
+
+  /** @param cursor makes each reader's function that takes its next item, if there is one yet */
+  #read<Item>(cursor: () => () => Item | undefined): AsyncIterable<Item> {
+    const changed = (): Promise<boolean> | undefined => {
+      if (this.#isOver) return undefined;
+      return new Promise((resolve) => {
+        const stop = this.watch(() => {
+          stop();
+          resolve(true);
+        });
+      });
+    };
+    return {
+      async *[Symbol.asyncIterator]() {
+        for (const take = cursor(); ;) {
+          const item = take();
+          if (item !== undefined) yield item;
+          else if ((await changed()) === undefined) return;
+        }
+      },
+    };
+  }
+}
