@@ -1,6 +1,7 @@
 /** Prompts on whole Homes: restarts, quorums, closing and contacts. */
 import { expect, it } from "vitest";
-import { ask, contact } from "../../agent/index.ts";
+import { contact } from "../../agent/index.ts";
+import { ask } from "../../index.ts";
 import { World } from "../agent/world/world.ts";
 import { form } from "./people/generated/form.protocol.ts";
 import { poll } from "./people/generated/poll.protocol.ts";
