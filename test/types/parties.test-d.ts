@@ -16,6 +16,17 @@ expectError(connect(checkout, { ...client, role: "clerk" }));
 expectError(connect(checkout, { ...client, params: { item: 1 } }));
 expectError(connect(checkout, { ...client, inputs: { address: 1 } }));
 
+// In a room, another client may set the params.
+const guest = { url: "", role: "customer", inputs: {} } as const;
+const inRoom = connect(checkout, { ...guest, room: "a", folder: "shop" });
+expectType<string>((await inRoom.roster()).params.item);
+expectType<string>((await inRoom.roster()).participants.shop);
+expectType<Promise<void>>(inRoom.close());
+expectError(connect(checkout, guest));
+expectError(connect(checkout, { ...guest, room: undefined }));
+expectError(connect(checkout, { ...guest, room: "a", params: { item: 1 } }));
+expectError(connect(checkout, { ...client, folder: true }));
+
 serve(checkout, {
   server,
   role: "shop",

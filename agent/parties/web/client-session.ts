@@ -221,7 +221,9 @@ export class ClientSession {
     await this.#until(() => isNew() || this.#roles?.run !== undefined, signal);
     this.#pausing.signal.throwIfAborted();
     if (this.#roles === undefined || (isNew() && this.#isClosed)) throw cancelled(signal);
-    const result = await this.#roles.start().result.finally(() => link.finish());
+    const run = this.#roles.start();
+    this.#changes.notify();
+    const result = await run.result.finally(() => link.finish());
     const isAccepted = (): boolean => room !== undefined && link.isDelivered;
     await this.#until(() => isAccepted() && link.isPeerDone, signal);
     this.#pausing.signal.throwIfAborted();
@@ -336,7 +338,7 @@ export class ClientSession {
 
   #begin({ version, device }: Applicant, roster: Frame<"roster">): void {
     const [stored, link] = [this.#stored, this.#link];
-    if (stored?.roster === undefined) stored?.keepFrame(roster);
+
     this.#roles = new ClientRoles({
       protocol: this.#protocol,
       version,
@@ -354,6 +356,7 @@ export class ClientSession {
         this.#requireServerCompleted();
       },
     });
+    if (stored?.roster === undefined) stored?.keepFrame(roster);
   }
 
   #observe(notice: Notice): void {

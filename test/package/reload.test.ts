@@ -1,0 +1,112 @@
+/** `connect({ folder })` in Chromium, from a split bundle. Reads dist/. */
+import { build } from "esbuild";
+import type { Page } from "playwright-core";
+import { expect, onTestFinished } from "vitest";
+import { serve } from "../../agent/parties/web/server.ts";
+import { localServer } from "../agent/parties/http.ts";
+import { stalled } from "../agent/parties/shop.ts";
+import { browserTest as test, openBrowser } from "../browser.ts";
+import { checkout } from "../fixtures/protocols/checkout/generated/checkout.protocol.ts";
+
+const PATIENT = { timeout: 60_000 };
+
+/** It orders the item in its URL, and shows how that ends. Like React's StrictMode, it closes its first run at once. */
+const CLIENT = `
+import { connect } from "./dist/agent/parties/web/client.js";
+import { checkout } from "./dist/test/fixtures/protocols/checkout/generated/checkout.protocol.js";
+const params = { item: location.pathname.slice(1) };
+const start = () => connect(checkout, { url: location.origin, role: "customer", folder: "shop", params, inputs: {} });
+void start().close();
+document.body.textContent = await start().result.then(({ order }) => order, (error) => error.reason ?? error.message);`;
+
+async function openShop() {
+  const { outputFiles } = await build({
+    stdin: { contents: CLIENT, resolveDir: "." },
+    outdir: "/",
+    bundle: true,
+    splitting: true,
+    write: false,
+    format: "esm",
+    external: ["crypto"],
+  });
+  const [{ server, port }, save] = [await localServer(), stalled<void>()];
+  server.on("request", ({ url }, response) => {
+    const script = outputFiles.find(({ path }) => path === url)?.text;
+    response.setHeader("content-type", script === undefined ? "text/html" : "text/javascript");
+    response.end(script ?? '<body><script type="module" src="/stdin.js"></script>');
+  });
+  const service = serve(checkout, {
+    server,
+    role: "shop",
+    authenticate: () => true,
+    inputs: {},
+    save: save.run,
+    closeTimeout: 0,
+    onError: () => undefined,
+  });
+  const browser = await openBrowser();
+  onTestFinished(async () => {
+    await Promise.all([browser.close(), service.close()]);
+    server.close();
+  });
+  const profile = await browser.newContext();
+  const visit = async (item: string): Promise<Page> => {
+    const page = await profile.newPage();
+    await page.goto(`http://127.0.0.1:${port}/${item}`);
+    return page;
+  };
+  const saves = (count: number) => expect.poll(() => save.calls, PATIENT).toBe(count);
+  return { profile, visit, save, saves };
+}
+
+function shown(page: Page) {
+  return expect.poll(() => page.innerText("body"), PATIENT);
+}
+
+/** The stored sessions. With `days`, they first become so much older. */
+function sessionsIn(page: Page, days = 0): Promise<number> {
+  return page.evaluate(async (ms) => {
+    const done = <Result>(request: IDBRequest<Result>) =>
+      new Promise<Result>((resolve) =>
+        request.addEventListener("success", () => resolve(request.result)),
+      );
+    const database = await done(indexedDB.open("aura-client/shop"));
+    const store = database.transaction("parts", "readwrite").objectStore("parts");
+    const parts = await done<{ path: string; number: number }[]>(store.getAll());
+    await done(store.clear());
+    for (const part of parts) await done(store.put({ ...part, number: part.number - ms }));
+    database.close();
+    return new Set(parts.map(({ path }) => path)).size;
+  }, days * 86_400_000);
+}
+
+test("a reloaded page resumes its session, which a second tab cannot take", PATIENT, async () => {
+  const { visit, save, saves } = await openShop();
+  const [tea, coffee] = [await visit("tea"), await visit("coffee")];
+  await saves(2);
+  await tea.reload();
+  await shown(await visit("coffee")).toBe("AlreadyOpen");
+  expect(await sessionsIn(tea)).toBe(2);
+  save.resolve();
+  await shown(tea).toBe("tea to the counter");
+  await shown(coffee).toBe("coffee to the counter");
+  expect([save.calls, await sessionsIn(tea)]).toEqual([2, 0]);
+});
+
+test("a session that has long been unused is removed, unless it is running", PATIENT, async () => {
+  const { visit, saves } = await openShop();
+  const [tea, coffee] = [await visit("tea"), await visit("coffee")];
+  await saves(2);
+  await tea.close();
+  expect(await sessionsIn(coffee, 91)).toBe(2);
+  await visit("milk");
+  await saves(3);
+  expect(await sessionsIn(coffee)).toBe(2);
+});
+
+test("a page without IndexedDB is told so", PATIENT, async () => {
+  const { profile, visit, save } = await openShop();
+  await profile.addInitScript("delete window.indexedDB");
+  await shown(await visit("tea")).toMatch(/IndexedDB .* connect without folder/);
+  expect(save.calls).toBe(0);
+});
