@@ -55,7 +55,9 @@ async function openShop() {
     await page.goto(`http://127.0.0.1:${port}/${item}`);
     return page;
   };
-  const saves = (count: number) => expect.poll(() => save.calls, PATIENT).toBe(count);
+  const saves = async (count: number): Promise<void> => {
+    await expect.poll(() => save.calls, PATIENT).toBe(count);
+  };
   return { profile, visit, save, saves };
 }
 
@@ -72,7 +74,7 @@ function sessionsIn(page: Page, days = 0): Promise<number> {
       );
     const database = await done(indexedDB.open("aura-client/shop"));
     const store = database.transaction("parts", "readwrite").objectStore("parts");
-    const parts = await done<{ path: string; number: number }[]>(store.getAll());
+    const parts: { path: string; number: number }[] = await done(store.getAll());
     await done(store.clear());
     for (const part of parts) await done(store.put({ ...part, number: part.number - ms }));
     database.close();

@@ -2,22 +2,17 @@
 import { ProtocolError } from "../../../dsl/errors.ts";
 import { present } from "../../../dsl/present.ts";
 import type { Participants } from "../../../dsl/role.ts";
-import { sealingKeyOf } from "../../../runtime/crypto/hpke.ts";
-import { signatures } from "../../../runtime/crypto/signature.ts";
-import { systemEntropy as random } from "../../../runtime/crypto/system-entropy.ts";
-import type { Device } from "../../../runtime/event/device.ts";
-import { memorySecrets } from "../../../runtime/event/erasable.ts";
 import type { AnyProtocol } from "../../../runtime/parties/requirements.ts";
-import { withSealingSecret } from "../../../runtime/parties/sealing.ts";
 import type { Receipt } from "../../../runtime/receipt/receipt.ts";
 import type { Notice } from "../../../runtime/session/observe/notices.ts";
 import { cancelRun } from "../../../runtime/session/run/cancel.ts";
-import { isSealed } from "../../../runtime/session/sealing/offers.ts";
 import { epochsOf } from "../../../runtime/time/durations.ts";
 import { Notifier } from "../../../runtime/time/notifier.ts";
 import { waitUntil } from "../../../runtime/time/wait-until.ts";
 import { sameValue } from "../../../runtime/value/canonical.ts";
 import { secondAfter } from "../seconds.ts";
+import { applicantFor } from "./client-applicant.ts";
+import type { Applicant } from "./client-applicant.ts";
 import {
   cancelled,
   finalError,
@@ -48,14 +43,6 @@ export interface ClientRoster<Params = unknown, Who = Participants> {
   readonly self: string;
   readonly participants: Who;
   readonly params: Params;
-}
-
-/** What a client has before the server admits it. */
-interface Applicant {
-  /** The protocol, or the earlier version of a stored session. */
-  readonly version: AnyProtocol;
-  readonly hello: Frame<"hello">;
-  readonly device: Device;
 }
 
 /** How long a client whose run has ended stays, to tell the server and to get the others' last events. */
@@ -137,12 +124,13 @@ export class ClientSession {
   }
 
   async #handshake(): Promise<void> {
-    const { signal, time, handshakeTimeout = 60 } = this.#options;
+    const { folder, signal, time, handshakeTimeout = 60 } = this.#options;
     const seconds = epochsOf("handshakeTimeout", handshakeTimeout, time);
     const deadline = secondAfter(time, seconds);
     // An invalid clock must throw here, and not in a socket's listener.
     time.at(deadline, () => undefined)();
-    const applicant = await this.#prepare();
+    if (folder !== undefined) await this.#openFolder(folder);
+    const applicant = await applicantFor(this.#protocol, this.#options, this.#stored);
     const isKnown = applicant.hello.digest === applicant.version.digest;
     const roster = this.#stored?.roster;
     if (isKnown && roster !== undefined) this.#begin(applicant, roster);
@@ -161,57 +149,17 @@ export class ClientSession {
       this.#lose(isUnreachable ? this.#socket?.failure : slowHandshake(seconds), true);
   }
 
-  /** Opens the folder. A new session's secrets are durable before the server hears of it. */
-  async #prepare(): Promise<Applicant> {
-    const [protocol, { folder, room, roles, credential, params, time, signal }] = [
-      this.#protocol,
-      this.#options,
-    ];
-    if (folder !== undefined)
-      this.#stored = await openFolder({
-        folder,
-        name: [protocol.name, room, roles, params ?? {}],
-        time,
-        isLeaving: () => signal.aborted || this.#isClosed || this.#isEnded,
-        onError: (error) => this.#pause(resumable(error)),
-      });
-    const stored = this.#stored;
-    this.#welcome = stored?.welcome;
+  async #openFolder(folder: string): Promise<void> {
+    const { room, roles, params, time, signal } = this.#options;
+    this.#stored = await openFolder({
+      folder,
+      name: [this.#protocol.name, room, roles, params ?? {}],
+      time,
+      isLeaving: () => signal.aborted || this.#isClosed || this.#isEnded,
+      onError: (error) => this.#pause(resumable(error)),
+    });
+    this.#welcome = this.#stored.welcome;
     this.#hasEffects = this.#welcome?.hasEffects;
-    let identity = stored?.identity;
-    if (
-      identity === undefined ||
-      (this.#welcome === undefined && identity.digest !== protocol.digest)
-    ) {
-      identity = {
-        token: random(32),
-        seed: random(32),
-        sealingSecret: random(32),
-        digest: protocol.digest,
-      };
-      if (stored !== undefined) await stored.keepIdentity(identity);
-    }
-    const { token, seed, sealingSecret, digest } = identity;
-    const version =
-      protocol.earlier?.find((each) => each.digest === digest && digest !== protocol.digest) ??
-      protocol;
-    const signing = signatures.keyPair(seed);
-    const optional = {
-      credential,
-      room,
-      sealingKey: isSealed(Object.values(version.scripts))
-        ? await sealingKeyOf(sealingSecret)
-        : undefined,
-      params:
-        room === undefined || params === undefined ? undefined : encodeParams(version, params),
-      isDurable: stored && true,
-    };
-    const erasable = stored?.erasable ?? memorySecrets();
-    return {
-      version,
-      hello: { type: "hello", token, digest, roles, key: signing.publicKey, ...present(optional) },
-      device: withSealingSecret({ id: "", signing, random, erasable }, sealingSecret),
-    };
   }
 
   async #play(): Promise<unknown> {

@@ -155,7 +155,7 @@ export class StoredSession {
 
   /** Reports the `once` actions of a session that cannot resume, because the client lacks its version. */
   async reportOrphans(
-    device: Device,
+    device: Omit<Device, "id">,
     { roles, onOrphan }: Pick<ClientOptions, "roles" | "onOrphan">,
   ): Promise<void> {
     const { roster, welcome } = this;

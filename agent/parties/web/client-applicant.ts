@@ -1,0 +1,61 @@
+/** What a client has before the server admits it: its keys and its hello, new or from its folder. */
+import { present } from "../../../dsl/present.ts";
+import { sealingKeyOf } from "../../../runtime/crypto/hpke.ts";
+import { signatures } from "../../../runtime/crypto/signature.ts";
+import { systemEntropy as random } from "../../../runtime/crypto/system-entropy.ts";
+import type { Device } from "../../../runtime/event/device.ts";
+import { memorySecrets } from "../../../runtime/event/erasable.ts";
+import type { AnyProtocol } from "../../../runtime/parties/requirements.ts";
+import { withSealingSecret } from "../../../runtime/parties/sealing.ts";
+import { isSealed } from "../../../runtime/session/sealing/offers.ts";
+import type { ClientOptions } from "./client-options.ts";
+import type { Identity, StoredSession } from "./folder-session.ts";
+import { encodeParams } from "./opening.ts";
+import type { Frame } from "./web-frames.ts";
+
+export interface Applicant {
+  /** The version with the hello's digest. If the client lacks that one, the current version. */
+  readonly version: AnyProtocol;
+  readonly hello: Frame<"hello">;
+  /** The server chooses its id. */
+  readonly device: Omit<Device, "id">;
+}
+
+export async function applicantFor(
+  protocol: AnyProtocol,
+  { room, roles, credential, params }: ClientOptions,
+  stored: StoredSession | undefined,
+): Promise<Applicant> {
+  const { token, seed, sealingSecret, digest } = await identityFor(protocol, stored);
+  const version =
+    [protocol, ...(protocol.earlier ?? [])].find((each) => each.digest === digest) ?? protocol;
+  const signing = signatures.keyPair(seed);
+  const optional = present({
+    credential,
+    room,
+    sealingKey: isSealed(Object.values(version.scripts))
+      ? await sealingKeyOf(sealingSecret)
+      : undefined,
+    params: room === undefined || params === undefined ? undefined : encodeParams(version, params),
+    isDurable: stored && true,
+  });
+  const erasable = stored?.erasable ?? memorySecrets();
+  return {
+    version,
+    hello: { type: "hello", token, digest, roles, key: signing.publicKey, ...optional },
+    device: withSealingSecret({ id: "", signing, random, erasable }, sealingSecret),
+  };
+}
+
+/** New secrets are durable before the server hears of them. A client that was never admitted is bound to no version. */
+async function identityFor(
+  { digest }: AnyProtocol,
+  stored: StoredSession | undefined,
+): Promise<Identity> {
+  const earlier = stored?.identity;
+  if (earlier !== undefined && (stored?.welcome !== undefined || earlier.digest === digest))
+    return earlier;
+  const identity = { token: random(32), seed: random(32), sealingSecret: random(32), digest };
+  await stored?.keepIdentity(identity);
+  return identity;
+}
