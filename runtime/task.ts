@@ -98,7 +98,11 @@ export async function aMoment(): Promise<void> {
  * @param off drops the task at its next resumption
  * @throws ProtocolError `Aborted` in that case
  */
-export async function drive<Result>(task: Task<Result>, off?: AbortSignal): Promise<Result> {
+export async function drive<Result>(
+  task: Task<Result>,
+  off?: AbortSignal,
+  onPause?: (pause: Pause) => void,
+): Promise<Result> {
   let take = (): Result => {
     throw new TypeError("a task has ended without a result");
   };
@@ -106,6 +110,7 @@ export async function drive<Result>(task: Task<Result>, off?: AbortSignal): Prom
   await Promise.resolve();
   for (let next = running.next(); next.done !== true; next = running.next()) {
     const { until } = next.value;
+    onPause?.(next.value);
     await new Promise<void>((resolve) => until(resolve));
     if (off?.aborted !== true) continue;
     running.return();

@@ -16,6 +16,8 @@ export class PartyLedger {
   readonly events: SignedEvent[] = [];
   /** Set by the first opening event. */
   session: Omit<Session, "account" | "origin"> | undefined;
+  /** If set, no other session can be opened. */
+  expected: string | undefined;
   readonly #parties: readonly Party[];
   readonly #self: string;
 
@@ -65,6 +67,7 @@ export class PartyLedger {
     if (session === this.ledger.account || authorization.kind !== "device") return false;
     const opened = openedBy(event);
     if (this.session !== undefined) return opened === undefined || session === this.session.id;
+    if (session !== (this.expected ?? session)) return false;
     // No member of the roster may read along without a role.
     const players = new Set(Object.values(opened?.participants ?? {}).flat());
     return players.size === ids.length && ids.every((id) => players.has(id));

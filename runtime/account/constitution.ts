@@ -192,7 +192,7 @@ function isAscending(names: readonly string[]): boolean {
   return names.every((name, at) => at === 0 || (names[at - 1] ?? "") < name);
 }
 
-function isPublicKey(key: Uint8Array): boolean {
+export function isPublicKey(key: Uint8Array): boolean {
   try {
     checkPublicKey(key);
     return true;

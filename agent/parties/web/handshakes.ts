@@ -6,7 +6,8 @@ import type { WebSocket } from "ws";
 import { ProtocolError } from "../../../dsl/errors.ts";
 import type { TimeSource } from "../../../runtime/time/time-source.ts";
 import { secondAfter } from "../seconds.ts";
-import { CLOSING, NEWER_CLIENT, refuse, slowAuthentication } from "./refusals.ts";
+import { NEWER_CLIENT, refuse, slowAuthentication } from "./refusals.ts";
+import type { Refusal } from "./refusals.ts";
 import { refuseUpgrade } from "./upgrades.ts";
 import { MAX_FRAME_BYTES, readFrame } from "./web-frames.ts";
 import type { Frame } from "./web-frames.ts";
@@ -56,8 +57,8 @@ export class Handshakes {
   }
 
   /** Refuses the clients that wait for `authenticate`. The others may yet resume a session. */
-  refuseWaiting(): void {
-    for (const socket of this.#pending) if (this.#greeted.has(socket)) refuse(socket, CLOSING);
+  refuseWaiting(refusal: Refusal): void {
+    for (const socket of this.#pending) if (this.#greeted.has(socket)) refuse(socket, refusal);
   }
 
   /** Resolves once every connection has closed, including those of sessions. A peer has so many seconds to agree. */
@@ -87,7 +88,8 @@ export class Handshakes {
     try {
       const frame = readFrame(new Uint8Array(bytes));
       if (frame?.type !== "hello" && frame?.type !== "resume") return socket.terminate();
-      this.#greeted.add(socket);
+      // A client that resumes must not be refused for a delay: it tries again.
+      if (frame.type === "hello") this.#greeted.add(socket);
       await this.#options.greet(socket, request, frame);
     } catch (error) {
       if (error instanceof ProtocolError && error.code === "Outdated") refuse(socket, NEWER_CLIENT);

@@ -7,6 +7,12 @@ import type { Frame } from "./web-frames.ts";
 
 export type Refusal = Omit<Frame<"refusal">, "type"> & { readonly reason: ProtocolErrorReason };
 
+/** An end of a session, or of a client's part in it, of which the ledger may have no record. */
+export interface Ending extends Partial<Pick<Refusal, "code" | "todo">> {
+  readonly reason: ProtocolErrorReason;
+  readonly why: string;
+}
+
 export function refuse(socket: WebSocket, refusal: Refusal): void {
   socket.send(writeFrame({ type: "refusal", ...refusal }));
   socket.close();
@@ -72,21 +78,122 @@ export function otherVersion(protocol: string): Refusal {
 }
 
 export function wrongRoles(roles: readonly string[]): Refusal {
+  const inRoom = roles.length > 1 ? ". To share them with other clients, pass room" : "";
   return {
     code: "InvalidInput",
     reason: "Declined",
     what: "the client must play exactly the roles that the server does not",
-    todo: `Pass role: ${JSON.stringify(roles)}`,
+    todo: `Pass role: ${JSON.stringify(roles)}${inRoom}`,
+  };
+}
+
+export const TOO_MANY_OF_USER: Refusal = {
+  code: "Aborted",
+  reason: "LimitExceeded",
+  what: "this user has too many open sessions on the server",
+  todo: "Finish or cancel one, wait for its deadline, or raise the server's limits.sessionsPerUser",
+};
+
+export const UNSTORABLE_USER: Refusal = {
+  ...AUTHENTICATE_THREW,
+  what: "the server cannot store the user that its authenticate returned",
+  todo: "See the server's onError for the cause",
+};
+
+export const INVALID_GREETING: Refusal = {
+  code: "InvalidInput",
+  reason: "Declined",
+  what: "the server refused this client's room, roles, params or keys as invalid",
+  todo: "Use the same choreography and schemas on both sides",
+};
+
+export const NEEDS_ROOM: Refusal = {
+  ...INVALID_GREETING,
+  what: "the server plays no role, so its clients meet in rooms",
+  todo: "Pass room",
+};
+
+export const NO_SIZES: Refusal = {
+  ...INVALID_GREETING,
+  what: "the server does not know how many clients this room takes",
+  todo: "Pass serve a size for each family in families. Its onError has the cause",
+};
+
+export const OTHER_PARAMS: Refusal = {
+  ...INVALID_GREETING,
+  what: "a client in this room has passed other params",
+  todo: "Pass the same params, leave them out to accept the room's, or use another room",
+};
+
+export const ROOM_VERSION: Refusal = {
+  code: "Outdated",
+  reason: "Declined",
+  what: "the clients in this room have another version of the protocol",
+  todo: "Update the older clients, or use another room",
+};
+
+export const ROOM_BEGUN: Refusal = {
+  code: "NotAdmitted",
+  reason: "Declined",
+  what: "all roles in this room are taken: its session has begun",
+  todo: "Use another room. To come back to a session after a reload, pass folder from the start",
+};
+
+export const SEAT_LOST: Refusal = {
+  ...ROOM_BEGUN,
+  what: "this client lost its place in the room while it was offline",
+  todo: CONNECT_AGAIN,
+  hasActed: false,
+};
+
+export function roleTaken(role: string): Refusal {
+  return {
+    ...ROOM_BEGUN,
+    what: `the role '${role}' is taken in this room`,
+    todo: "Pass another role or another room",
+  };
+}
+
+export function alreadyMember(role: string): Refusal {
+  return {
+    ...ROOM_BEGUN,
+    what: `this user already plays '${role}' in this room`,
+    todo: "Use the client that entered first, or close it",
+  };
+}
+
+export const HANDING_OVER: Refusal = {
+  ...CLOSING,
+  what: "the server is shutting down",
+  todo: "Connect again when it has restarted",
+  isTemporary: true,
+};
+
+export const STORE_FAILED: Refusal = {
+  code: "Aborted",
+  reason: "Disconnected",
+  what: "the server cannot read the session from its store",
+  todo: "Try again later, and see the server's onError for the cause",
+  isTemporary: true,
+};
+
+export function versionGone(protocol: string): Refusal {
+  return {
+    code: "Outdated",
+    reason: "Declined",
+    what: `the server has a session of a version of ${protocol} that it does not serve`,
+    todo: "Serve that version too with withVersions, or end the session with service.cancel",
+    isTemporary: true,
   };
 }
 
 /** @param hasActed whether a `once` action or `save` has begun on the server */
-export function ended(reason: ProtocolErrorReason, why: string, hasActed: boolean): Refusal {
+export function ended({ code = "Aborted", reason, why, todo }: Ending, hasActed: boolean): Refusal {
   return {
-    code: "Aborted",
+    code,
     reason,
     what: `the server ended the session: ${why}`,
-    todo: hasActed ? CHECK_FIRST : CONNECT_AGAIN,
+    todo: todo ?? (hasActed ? CHECK_FIRST : CONNECT_AGAIN),
     hasActed,
   };
 }

@@ -1,17 +1,24 @@
 /** Calls the application's callbacks for a server. None of them can crash it. */
 import { inspect } from "node:util";
 import { aMoment } from "../../../runtime/task.ts";
-import type { ServedClient, Settings } from "./serve-options.ts";
+import type { ServedSession, Settings } from "./serve-options.ts";
 
-type Client = ServedClient<unknown, unknown>;
+type Client = ServedSession<unknown, unknown>;
 
 export class Reporter {
   readonly #onError: Settings["onError"];
   /** The callbacks that have not returned. */
   readonly #running = new Set<Promise<unknown>>();
 
-  constructor({ onError }: Settings) {
-    this.#onError = onError;
+  readonly #onReturn: (() => void) | undefined;
+
+  /** @param onReturn called when a callback has returned */
+  constructor({ onError }: Settings, onReturn?: () => void) {
+    [this.#onError, this.#onReturn] = [onError, onReturn];
+  }
+
+  get isBusy(): boolean {
+    return this.#running.size > 0;
   }
 
   /** @param isRoutine a client's doing, which is worth no warning */
@@ -35,7 +42,7 @@ export class Reporter {
   async track(callback: () => unknown): Promise<void> {
     const running = new Promise((resolve) => resolve(callback()));
     this.#running.add(running);
-    await running.finally(() => this.#running.delete(running));
+    await running.finally(() => (this.#running.delete(running), this.#onReturn?.()));
   }
 }
 

@@ -11,6 +11,7 @@ export const RESUME_SECONDS = 150;
 /** The close code by which a client says that it has everything. */
 export const FINISHED = 4000;
 
+export const REFUSAL_CODES = ["NotAdmitted", "Outdated", "InvalidInput", "Aborted"] as const;
 /** The longest name of a room, in characters. */
 export const MAX_ROOM_NAME = 256;
 
@@ -69,7 +70,7 @@ const frame = v.union([
   }),
   v.object({
     type: v.literal("refusal"),
-    code: v.picklist(["NotAdmitted", "Outdated", "InvalidInput", "Aborted"]),
+    code: v.picklist(REFUSAL_CODES),
     /** A `ProtocolErrorReason`, perhaps of a newer release. Version 0.2 sends none, and ignores it. */
     reason: v.optional(v.string()),
     what: v.string(),

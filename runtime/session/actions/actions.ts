@@ -16,6 +16,7 @@ import type {
   InterpreterState,
   OpenStep,
 } from "../../interpreter/instruction.ts";
+import { stored } from "../../task.ts";
 import type { Task } from "../../task.ts";
 import { canonicalText } from "../../value/canonical.ts";
 import { restore, snapshotOf } from "../../value/snapshot.ts";
@@ -140,6 +141,7 @@ export class Actions {
       yield* this.#hooks.mayAct(label, true);
       effects.intend(this.#effectOf(step, call));
       yield* secret.journal.flush();
+      yield* stored(effects.device.options.stored?.());
     }
     // A shared computation has no access to the device. A `once` action is checked again, because the flush takes time.
     if (once === true || isCommon !== true) yield* this.#hooks.mayAct(label, once === true);

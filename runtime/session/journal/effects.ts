@@ -15,6 +15,12 @@ export interface TrackedRole {
 export interface EffectsOptions extends OrphanHandlers {
   /** @internal The device's sessions cannot resume, so an interrupted role reports all of its effects. */
   readonly isVolatile?: boolean;
+  /**
+   * For a device whose writes become durable later. Resolves when all so far are, and rejects if they never will be.
+   *
+   * @internal
+   */
+  readonly stored?: () => Promise<void>;
   /** @internal The device runs built-in protocols, whose answers hold key shares: `onOrphan` gets only `once` actions. */
   readonly hasBuiltIns?: boolean;
 }

@@ -221,8 +221,11 @@ export class RoleEffects implements TrackedRole {
       undo === undefined || resumes || end.status !== "answered"
         ? general
         : async (): Promise<void> => void (await undo(end.answer, orphan));
+    const report = (): Awaitable<boolean> => reportOrphan(orphan, { ...options, onOrphan });
+    // Nothing is undone for an end that a crash could still take back.
+    const stored = once && !resumes ? options.stored?.() : undefined;
     this.#track(
-      andThen(reportOrphan(orphan, { ...options, onOrphan }), (isHandled) => {
+      andThen(stored?.then(report, () => false) ?? report(), (isHandled) => {
         this.isUnhandled ||= once && !isHandled;
       }),
     );

@@ -43,6 +43,8 @@ import { ServedVersions, versionsOf } from "./versions.ts";
 export interface AgentOptions extends RunnerOptions {
   /** Makes the signer for events whose authorization is `"threshold"`, for example with `countersigning`. */
   readonly group?: (agent: DeviceAgent) => Group;
+  /** @internal The caller erases what aborted sessions leave, after it has let their roles undo their effects. */
+  readonly keepsLeftovers?: boolean;
 }
 
 /** Runs sessions for one device of an account. Applications usually use `Home`, which wraps it. */
@@ -63,7 +65,7 @@ export class DeviceAgent {
 
   /** An agent without handlers and listeners leaves the orphans to another agent of its device. */
   #followAborts(): void {
-    if (this.#followsAborts) return;
+    if (this.#followsAborts || this.#options.keepsLeftovers === true) return;
     this.#followsAborts = true;
     eraseAborted(this.#holder, (session) => this.#runner.playing.get(session)?.result);
   }

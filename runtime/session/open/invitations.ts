@@ -96,6 +96,12 @@ export class Invitations<Params, Who extends Participants, Device, Result, Actio
     return this.#open().filter((invitation) => this.#faultOf(invitation) === undefined);
   }
 
+  /** @internal The invitation to a session that this device has joined before, even if it is over. */
+  to(id: string): Invitation<Params, Who, Device, Result, Actions> | undefined {
+    const state = this.#options.ledger.state.session(id);
+    return state && this.#invitationTo(state);
+  }
+
   #open(): readonly Invitation<Params, Who, Device, Result, Actions>[] {
     const { ledger, isPlaying } = this.#options;
     return recentSessions(ledger).flatMap((session) => {

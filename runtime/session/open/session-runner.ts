@@ -14,6 +14,7 @@ import type { Ledger } from "../../ledger/ledger.ts";
 import type { ScriptsByRole } from "../../monitor/local-types.ts";
 import { openSession } from "../../origin/new-session.ts";
 import { drive } from "../../task.ts";
+import type { Pause } from "../../task.ts";
 import { deadlineOf } from "../../time/durations.ts";
 import type { TimeSource } from "../../time/time-source.ts";
 import type { Backlog } from "../../wait/backlog.ts";
@@ -49,6 +50,8 @@ export interface RunnerOptions extends EffectsOptions {
   readonly backlog?: Backlog | undefined;
   /** @internal A wait that resumes after a restart ends at its first deadline, instead of beginning again. */
   readonly keepsDeadlines?: boolean | undefined;
+  /** @internal Told why a role waits, and that it has stopped. */
+  readonly onPause?: ((role: string, pause?: Pause) => void) | undefined;
 }
 
 /** The outcomes of the roles that a device played. */
@@ -193,7 +196,7 @@ export class SessionRunner {
     own = this.#bound(scripts, session, undefined),
   ): Promise<OutcomesByRole<Scripts>> {
     requireRunnable(Object.values(scripts), session);
-    const { off } = this.#options;
+    const { off, onPause } = this.#options;
     if (own.length > 0) announce({ ...this.#options, session });
     const refusal = await this.#account?.groupKeyFault(session, this.#options);
     const refused =
@@ -213,7 +216,12 @@ export class SessionRunner {
       ...(off === undefined ? {} : { off: AbortSignal.any([off]) }),
     };
     const roleOptions = own.map((script) => ({ ...common, session, script, scripts, inputs }));
-    const endings = await Promise.allSettled(roleOptions.map((role) => drive(roleTask(role), off)));
+    const endings = await Promise.allSettled(
+      roleOptions.map((role) => {
+        const tell = (pause?: Pause): void => onPause?.(role.script.role, pause);
+        return drive(roleTask(role), off, tell).finally(tell);
+      }),
+    );
     const failures = endings.filter((ending) => ending.status === "rejected");
     // The role that failed has the cause. The device's other roles only heard of its abort.
     const failure = failures.find(({ reason }) => !isAborted(reason)) ?? failures[0];

@@ -42,7 +42,7 @@ export class Cancellation {
 export function cancelRun(
   run: { cancel(reason: unknown): void },
   reason: ProtocolErrorReason,
-  detail: string,
+  detail: string | undefined,
 ): void {
   run.cancel(new Cancellation(reason, detail));
 }

@@ -1,0 +1,153 @@
+/** The state of a served session beside its events. It changes only through pure functions, which a store can apply again after a conflict. */
+import { RESUME_SECONDS } from "../web-frames.ts";
+import type { Ending } from "../refusals.ts";
+
+export type { Ending };
+
+/** Times are in seconds. Keys are in hex. */
+export interface Head {
+  readonly digest: string;
+  readonly since: number;
+  readonly serverRoles: readonly string[];
+  readonly sealingKey?: string | undefined;
+  readonly seats: readonly Seat[];
+  readonly room?: Room | undefined;
+  /** The id on the ledger. In a room it is known once the room is complete, and otherwise with the opening event. */
+  readonly session?: string | undefined;
+  readonly isOpened?: boolean | undefined;
+  readonly isAborted?: boolean | undefined;
+  /** The time of the last event from a client. */
+  readonly activeAt: number;
+  /** The server's role has accepted the opening, so the session gets a receipt. */
+  readonly wasJoined?: boolean | undefined;
+  /** The server will write no more events. */
+  readonly isDone: boolean;
+  /** An end of which the ledger may have no record. Clients get it as a refusal. */
+  readonly ending?: Ending | undefined;
+  /** When the session stopped being open. */
+  readonly overAt?: number | undefined;
+  /** The role's secrets are gone from the store. */
+  readonly isErased?: boolean | undefined;
+  /** When the last callback had returned. */
+  readonly reportedAt?: number | undefined;
+  readonly lease?: Lease | undefined;
+  /** When the server's role needs a process: 0 for now, or its next deadline. */
+  readonly wake?: number | undefined;
+  /** The role was working at its last write, so it may have begun a side effect since. */
+  readonly isBusy?: boolean | undefined;
+  readonly hasActed?: boolean | undefined;
+  readonly waits?: readonly Wait[] | undefined;
+}
+
+export interface Seat {
+  readonly id: string;
+  /** A hash of the resumption token. */
+  readonly token: string;
+  readonly roles: readonly string[];
+  readonly key: string;
+  readonly sealingKey?: string | undefined;
+  /** A hash of the user, unless that is anonymous. */
+  readonly owner?: string | undefined;
+  /** A snapshot of the user, if the server has a store. */
+  readonly user?: string | undefined;
+  /** The client has a folder. */
+  readonly isDurable: boolean;
+  /** The client passed the room's params. */
+  readonly hasParams?: boolean | undefined;
+  /** From when it counts as offline. While a room fills, a connection keeps this ahead, in case its process dies. */
+  readonly awayAt?: number | undefined;
+  readonly isDone?: boolean | undefined;
+  /** The client has left its room, or was expelled. */
+  readonly ending?: Ending | undefined;
+  /** What the client says that it waits for. */
+  readonly wait?: Wait | undefined;
+}
+
+export interface Room {
+  readonly name: string;
+  /** The least and the most clients of each role that the server does not play. */
+  readonly sizes: readonly RoleSize[];
+  readonly deadline: number;
+  readonly params?: string | undefined;
+}
+
+export interface RoleSize {
+  readonly role: string;
+  readonly min: number;
+  readonly max: number;
+}
+
+export interface Lease {
+  /** The fencing token: new each time that a process loads the session. */
+  readonly holder: string;
+  readonly until: number;
+  /** As `SessionTables.opening`. */
+  readonly opening: string;
+}
+
+export interface Wait {
+  readonly step: string;
+  /** Ids of parties. */
+  readonly from: readonly string[];
+  readonly deadline: number;
+}
+
+export type Change = (head: Head) => Head;
+
+/** How long a client may take to open its session, and to finish after the server has. */
+export const [OPEN_SECONDS, FINISH_SECONDS] = [30, 3600] as const;
+/** The head start of a process that has the role in memory, over one that would have to replay it. */
+export const HOLDER_SECONDS = 2;
+
+export function isGathering({ room, session, ending }: Head): boolean {
+  return room !== undefined && session === undefined && ending === undefined;
+}
+
+/** An open session is counted and listed, and occupies its room. */
+export function isOpen(head: Head): boolean {
+  const { room, seats, isDone, isAborted, ending, overAt } = head;
+  if ((overAt ?? ending) !== undefined) return false;
+  if (!isDone || isGathering(head)) return true;
+  return room !== undefined && isAborted !== true && !seats.every(hasFinished);
+}
+
+export function hasFinished({ isDone, ending }: Seat): boolean {
+  return isDone === true || ending !== undefined;
+}
+
+export function isAway({ awayAt = Infinity }: Seat, now: number): boolean {
+  return awayAt <= now;
+}
+
+export function withSeat(id: string, fields: Partial<Seat>): Change {
+  return (head) => ({
+    ...head,
+    seats: head.seats.map((seat) => (seat.id === id ? { ...seat, ...fields } : seat)),
+  });
+}
+
+/** The first ending counts. */
+export function withEnding(ending: Ending): Change {
+  return (head) => (head.ending === undefined ? { ...head, ending } : head);
+}
+
+/** When a stored session stops waiting for its clients' last events, and is reported. */
+export function reportTime(head: Head, retention: number): number {
+  const { room, activeAt, overAt } = head;
+  if (head.reportedAt !== undefined || isGathering(head)) return Infinity;
+  if (head.ending !== undefined) return 0;
+  if (head.isOpened !== true)
+    return activeAt + (room === undefined ? OPEN_SECONDS : RESUME_SECONDS);
+  if (!head.isDone) return Infinity;
+  const awaited = head.seats.filter((seat) => !hasFinished(seat));
+  if (awaited.length === 0) return 0;
+  if (overAt === undefined) {
+    // No role of the server bounds this room, so it lasts as long as its clients wait for each other.
+    const deadlines = awaited.flatMap(({ wait }) => wait?.deadline ?? []);
+    const last = deadlines.length > 0 ? Math.max(activeAt, ...deadlines) : Infinity;
+    return Math.min(last + RESUME_SECONDS, activeAt + retention);
+  }
+  const lastAway = Math.max(...awaited.map(({ awayAt = Infinity }) => awayAt));
+  const patience = head.isAborted === true ? 0 : RESUME_SECONDS;
+  return Math.min(lastAway + patience, overAt + FINISH_SECONDS);
+}

@@ -1,0 +1,212 @@
+/** Decides when this process runs a session's role, and records in the head what the role waits for. */
+import { ProtocolError } from "../../../../dsl/errors.ts";
+import { systemEntropy as random } from "../../../../runtime/crypto/system-entropy.ts";
+import type { Ledger } from "../../../../runtime/ledger/ledger.ts";
+import { withSealingSecret } from "../../../../runtime/parties/sealing.ts";
+import type { Pause, WakeCondition } from "../../../../runtime/task.ts";
+import { Notifier } from "../../../../runtime/time/notifier.ts";
+import { nowOf } from "../../../../runtime/time/time-source.ts";
+import { secondAfter } from "../../seconds.ts";
+import type { LinkBacklog } from "../link-backlog.ts";
+import { castOf } from "../opening.ts";
+import { SERVER } from "../roles.ts";
+import type { SessionContext } from "./context.ts";
+import { withEnding } from "./head.ts";
+import type { Ending, Head, Wait } from "./head.ts";
+import type { SessionLease } from "./lease.ts";
+import { clientOf } from "./served-session.ts";
+import { ServerRole } from "./server-role.ts";
+import { hasAborted } from "./session-ledger.ts";
+import type { SessionReplica } from "./session-replica.ts";
+
+export interface RoleHostOptions {
+  readonly context: SessionContext;
+  readonly log: SessionReplica;
+  readonly lease: SessionLease;
+  readonly backlog: LinkBacklog;
+  /** With all events that this process knows. */
+  readonly ledger: () => Ledger;
+  readonly onChange: () => void;
+}
+
+/** The name of the server's sealing key among a session's secrets. */
+export const SEALING_SECRET = "sealing";
+/** An orphan whose handler threw is reported again after the session's age, within these bounds. */
+const [MIN_RETRY_SECONDS, MAX_RETRY_SECONDS] = [60, 24 * 60 * 60];
+
+export class RoleHost {
+  readonly #options: RoleHostOptions;
+  readonly #leased = new Notifier();
+  /** Why each of the server's running roles waits. */
+  readonly #pauses = new Map<string, Pause>();
+  #role: ServerRole | undefined;
+  #playing: Promise<void> | undefined;
+  #stage: "absent" | "playing" | "played" | "concluding" = "absent";
+  #retryAt = 0;
+  #isCancelled = false;
+  #isPaused = false;
+  #cancelTimer: (() => void) | undefined;
+
+  constructor(options: RoleHostOptions) {
+    this.#options = options;
+  }
+
+  get role(): ServerRole | undefined {
+    return this.#role;
+  }
+
+  /** Whether the role is reading the ledger. */
+  get isPlaying(): boolean {
+    return this.#stage === "playing";
+  }
+
+  /** Whether stopping now would cut off a side effect or a callback. */
+  get isActing(): boolean {
+    return this.#stage === "concluding" || this.#role?.isActing === true;
+  }
+
+  get waits(): readonly Wait[] {
+    const conditions = this.#conditions().filter(({ epoch }) => epoch !== Infinity);
+    return conditions.map(({ step, from, epoch }) => ({ step, from, deadline: epoch }));
+  }
+
+  /** When the role next needs a process: 0 while it works. */
+  get wake(): number | undefined {
+    const { log, context } = this.#options;
+    const { wake, ending } = log.draft;
+    if (this.#stage === "absent") return wake;
+    if (this.isActing) return 0;
+    const isRetried = context.opening !== undefined && !log.secrets.isEmpty;
+    if (this.#stage === "played") return isRetried ? this.#retryAt : undefined;
+    if (ending !== undefined) return 0;
+    const pauses = [...this.#pauses.values()];
+    if (pauses.length === 0 || pauses.some((pause) => !pause.wake || pause.isAsking)) return 0;
+    // A wait without a deadline is one for the backlog or the store.
+    const ends = this.#conditions().map(({ epoch }) => (epoch === Infinity ? 0 : epoch + 1));
+    const first = Math.min(...ends);
+    return first > nowOf(context.time) ? first : 0;
+  }
+
+  /** Call while the lease is valid. */
+  advance(isReportDue: boolean): void {
+    const { log, context } = this.#options;
+    const head = log.draft;
+    if (head.isOpened !== true) return void (isReportDue && this.#finish());
+    const isNeeded = (this.wake ?? Infinity) <= nowOf(context.time);
+    const isRetry = this.#stage === "played" && isNeeded && !this.isActing;
+    if (isRetry || (this.#stage === "absent" && (isNeeded || isReportDue))) this.#start(head);
+    this.#leased.notify();
+    if (this.#role === undefined) return;
+    if (head.ending !== undefined && !this.#isCancelled) this.#obey(this.#role, head.ending);
+    if (isReportDue && this.#stage !== "concluding" && log.draft.reportedAt === undefined)
+      void this.#conclude(this.#role);
+  }
+
+  /** Stops the role without a record. */
+  pause(): void {
+    this.#isPaused = true;
+    this.#cancelTimer?.();
+    this.#role?.pause();
+  }
+
+  #conditions(): readonly WakeCondition[] {
+    return [...this.#pauses.values()].flatMap(({ wake }) => wake?.() ?? []);
+  }
+
+  #start(head: Head): void {
+    const { context, log, lease, backlog, onChange } = this.#options;
+    const { key, opening } = context;
+    const [ledger, { erasable }] = [this.#options.ledger(), log.secrets];
+    const device = { id: SERVER, signing: key.signing, random, erasable };
+    const role = new ServerRole({
+      context,
+      device: withSealingSecret(device, log.secrets.load(SEALING_SECRET) ?? random(32)),
+      ledger,
+      time: lease.time,
+      backlog: {
+        isUnread: () => backlog.isUnread() || !lease.isValid,
+        watch: (wake) => {
+          const stops = [backlog.watch(wake), opening && this.#leased.watch(wake)];
+          return () => stops.forEach((stop) => stop && stop());
+        },
+      },
+      client: clientOf(context, head, ledger),
+      isResumed: head.wasJoined === true,
+      stored: opening === undefined ? undefined : () => this.#stored(),
+      onJoin: () => log.update((now) => (now.wasJoined ? now : { ...now, wasJoined: true })),
+      onChange,
+      onPause: (name, pause) => {
+        if (pause === undefined) this.#pauses.delete(name);
+        else this.#pauses.set(name, pause);
+        onChange();
+      },
+    });
+    role.effects.changes.watch(onChange);
+    [this.#role, this.#stage] = [role, "playing"];
+    this.#playing = this.#play(role, head);
+  }
+
+  async #play(role: ServerRole, head: Head): Promise<void> {
+    const { context, log, ledger, onChange } = this.#options;
+    const { protocol = context.served, time, opening } = context;
+    const participants = castOf(protocol, [{ id: SERVER, roles: head.serverRoles }, ...head.seats]);
+    const ending = head.isDone ? undefined : await role.play(participants, head.digest);
+    if (opening !== undefined) await role.tidy();
+    if (this.#isPaused) return;
+    void log.secrets.erasable.erase(SEALING_SECRET);
+    const age = time.epoch() - (log.head.overAt ?? time.epoch());
+    this.#retryAt = time.epoch() + Math.min(Math.max(age, MIN_RETRY_SECONDS), MAX_RETRY_SECONDS);
+    const isAborted = hasAborted(ledger(), head.session ?? "");
+    if (this.#stage === "playing") this.#stage = "played";
+    if (ending !== undefined) log.update(withEnding(ending));
+    log.update((now) => (now.isDone ? now : { ...now, isDone: true, isAborted }));
+    onChange();
+  }
+
+  #obey(role: ServerRole, { reason, why }: Ending): void {
+    const { time, seconds } = this.#options.context;
+    this.#isCancelled = true;
+    // A session whose result is about to be stored should count as completed.
+    if (role.isSaving)
+      this.#cancelTimer = time.at(secondAfter(time, seconds.close), () =>
+        role.abandon(`${why}, and save has not returned`),
+      );
+    else role.cancel(reason, why);
+  }
+
+  async #conclude(role: ServerRole): Promise<void> {
+    const { log, context, onChange } = this.#options;
+    this.#stage = "concluding";
+    await this.#playing;
+    const hasCallback = context.opening !== undefined && context.settings.onReceipt !== undefined;
+    // The receipt must not show an end that a crash could still undo.
+    if (this.#isPaused || (hasCallback && !(await log.flushed()))) return;
+    const { wasJoined, serverRoles } = log.draft;
+    await role.conclude(serverRoles.length === 0 || wasJoined === true);
+    this.#cancelTimer?.();
+    this.#stage = "played";
+    this.#finish();
+    onChange();
+  }
+
+  #finish(): void {
+    const { log, context } = this.#options;
+    const now = context.time.epoch();
+    void log.secrets.erasable.erase(SEALING_SECRET);
+    log.update((head) => ({ ...head, reportedAt: now, overAt: head.overAt ?? now }));
+  }
+
+  async #stored(): Promise<void> {
+    const { log, lease } = this.#options;
+    do {
+      log.touch();
+      if (!(await log.flushed()))
+        throw new ProtocolError({
+          code: "Aborted",
+          reason: "Paused",
+          what: "this process has stopped running the session",
+          todo: "Another process continues it",
+        });
+    } while (!lease.isValid);
+  }
+}

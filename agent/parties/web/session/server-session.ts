@@ -1,0 +1,413 @@
+/**
+ * A session while it is in this process's memory. After every change, `#review` does what the head then asks for. A
+ * stored session can be in several processes: each serves its own connections, and the lease's holder runs the role.
+ */
+import type { WebSocket } from "ws";
+import { ProtocolError } from "../../../../dsl/errors.ts";
+import { makeReceipt } from "../../../../runtime/receipt/make.ts";
+import type { Receipt } from "../../../../runtime/receipt/receipt.ts";
+import { nowOf } from "../../../../runtime/time/time-source.ts";
+import { soon } from "../../../../runtime/time/wall-clock.ts";
+import { ended } from "../refusals.ts";
+import type { Refusal } from "../refusals.ts";
+import { entered, gathered, gatheringTime } from "../rooms/gathering.ts";
+import type { Entrant } from "../rooms/gathering.ts";
+import type { OpenSession } from "../serve-options.ts";
+import type { Revision, SessionRow } from "../store/session-row.ts";
+import { RESUME_SECONDS } from "../web-frames.ts";
+import type { SessionContext } from "./context.ts";
+import { FINISH_SECONDS, OPEN_SECONDS, isGathering, isOpen, reportTime } from "./head.ts";
+import { withEnding, withSeat } from "./head.ts";
+import type { Ending, Head } from "./head.ts";
+import { SessionLease } from "./lease.ts";
+import { RoleHost, SEALING_SECRET } from "./role-host.ts";
+import { listed } from "./served-session.ts";
+import { SessionClients } from "./session-clients.ts";
+import { SessionLedger, needingRole } from "./session-ledger.ts";
+import { SessionReplica } from "./session-replica.ts";
+
+export interface ServerSessionOptions {
+  readonly id: string;
+  readonly context: SessionContext;
+  readonly stored: SessionRow | undefined;
+  /** As `ReplicaOptions.onWritten`. */
+  readonly onWritten: (head: Head, before: Head | undefined) => void;
+  readonly onStoreError: (error: unknown) => void;
+  /** The session has left this process's memory. `due` says when it needs a process again. */
+  readonly onGone: (due: number) => void;
+}
+
+const SILENT: Ending = { reason: "Disconnected", why: "the client was silent for too long" };
+
+export class ServerSession {
+  readonly id: string;
+  readonly context: SessionContext;
+  /** Resolves when the session has left memory. */
+  readonly gone: Promise<void>;
+  readonly #log: SessionReplica;
+  readonly #lease: SessionLease;
+  readonly #ledger: SessionLedger;
+  readonly #clients: SessionClients;
+  readonly #host: RoleHost;
+  readonly #onGone: () => void;
+  #state: "resident" | "closing" | "leaving" | "gone" = "resident";
+  /** Calls in progress, which keep the session in memory. */
+  #users = 0;
+  #isReviewDue = false;
+  #timer: { readonly at: number; readonly cancel: () => void } | undefined;
+
+  /** @param first the head of a new session, or what the store has */
+  constructor(first: Head | Revision, options: ServerSessionOptions) {
+    const { id, context, stored } = options;
+    const onChange = (): void => this.#schedule();
+    const onEnd = (seat: string, ending: Ending): void => this.#endSeat(seat, ending);
+    const onRoleChange = stored === undefined ? () => undefined : onChange;
+    let resolve = (): void => undefined;
+    [this.id, this.context, this.gone] = [id, context, new Promise((done) => (resolve = done))];
+    this.#onGone = () => (options.onGone(this.#dueOf(this.head)), resolve());
+    const lease = (this.#lease = new SessionLease(context, onChange));
+    const log = (this.#log = new SessionReplica(first, {
+      stored,
+      time: context.time,
+      retention: context.seconds.retention,
+      stamp: (head) => this.#stamp(head),
+      dueOf: (head) => this.#dueOf(head),
+      onWritten: (head, before) => (
+        lease.written(head),
+        options.onWritten(head, before),
+        onChange()
+      ),
+      onRead: (head) => (lease.wasHeld && !lease.isOwn(head) ? this.#lose() : onChange()),
+      onGone: () => this.drop(),
+      onError: options.onStoreError,
+    }));
+    const isRead = (): boolean => this.#host.isPlaying;
+    this.#ledger = new SessionLedger({ context, log, lease, isRead, onEnd });
+    this.#clients = new SessionClients({
+      context,
+      log,
+      hasActed: () => this.#hasActed(),
+      onFrame: (seat, frame) => (onChange(), this.#ledger.receive(seat, frame)),
+      onEnd,
+      onChange,
+    });
+    const [{ backlog }, ledger] = [this.#clients, () => this.#ledger.ledger];
+    backlog.watch(onRoleChange);
+    this.#host = new RoleHost({ context, log, lease, backlog, ledger, onChange: onRoleChange });
+  }
+
+  get head(): Head {
+    return this.#log.head;
+  }
+
+  /** Whether it still takes calls. */
+  get isResident(): boolean {
+    return this.#state === "resident" || this.#state === "closing";
+  }
+
+  get listed(): OpenSession {
+    return listed(this.id, this.head, this.#host.waits, this.context.users);
+  }
+
+  /** What a client that returns after the end is told. */
+  get refusal(): Refusal | undefined {
+    return this.head.ending && ended(this.head.ending, this.#hasActed());
+  }
+
+  /**
+   * Runs the work once the session is up to date. Returns nothing if it leaves memory first.
+   *
+   * @param isFresh whether it was just made or read
+   */
+  async use<Result>(
+    work: () => Result | Promise<Result>,
+    isFresh: boolean,
+  ): Promise<Result | undefined> {
+    this.#users += 1;
+    try {
+      const isCurrent = isFresh || (await this.#log.refresh());
+      return isCurrent && this.isResident ? await work() : undefined;
+    } finally {
+      this.#users -= 1;
+      this.#schedule();
+    }
+  }
+
+  /** Stores a new session. Returns false if another has its id or its room. */
+  async create(sealingSecret: Uint8Array | undefined): Promise<boolean> {
+    const log = this.#log;
+    if (sealingSecret !== undefined) void log.secrets.erasable.save(SEALING_SECRET, sealingSecret);
+    log.update((head) =>
+      head.room === undefined ? this.#lease.taken(head) : this.#gathered(head),
+    );
+    log.touch();
+    return log.flushed();
+  }
+
+  /** Seats a client in the room. Returns nothing if the session has left memory. */
+  async enter(entrant: Entrant): Promise<Refusal | "seated" | undefined> {
+    let outcome: Refusal | "seated" = "seated";
+    this.#log.update((head) => {
+      const next = entered(head, entrant, this.context.time.epoch());
+      outcome = "code" in next ? next : "seated";
+      return "code" in next ? head : this.#gathered(next);
+    });
+    return (await this.#log.flushed()) ? outcome : undefined;
+  }
+
+  attach(socket: WebSocket, token: string, have: number, isResumed: boolean): void {
+    this.#clients.attach(socket, token, have, isResumed);
+  }
+
+  /** Another process may have written this version. */
+  hear(version = Infinity): void {
+    if (version > this.#log.version) void this.#log.refresh();
+  }
+
+  /** Does what is due, and resolves when that has begun. */
+  async attend(): Promise<void> {
+    this.#review();
+    await this.#log.flushed();
+  }
+
+  /** Resolves with whether the session was open, or with nothing if it has left memory. */
+  async cancel(why: string): Promise<boolean | undefined> {
+    let wasOpen = false;
+    const ending = withEnding({ reason: "Cancelled", why });
+    this.#log.update((head) => ((wasOpen = isOpen(head)) ? this.#needing(ending(head)) : head));
+    return (await this.#log.flushed()) ? wasOpen : undefined;
+  }
+
+  receipt(): Receipt | undefined {
+    const { isOpened, session } = this.head;
+    if (!isOpened || session === undefined) return undefined;
+    return makeReceipt(this.#ledger.ledger, session);
+  }
+
+  /**
+   * For a shutdown. A stored session is handed over as soon as no side effect runs. Any other ends at once, unless it has
+   * had a side effect, of which the client should learn.
+   */
+  close(): void {
+    if (this.context.opening === undefined) {
+      if (!this.#hasActed()) this.#end({ reason: "ServerClosing", why: "it is shutting down" });
+    } else if (this.#state === "resident") {
+      this.#state = "closing";
+      this.#host.role?.effects.hold();
+      this.#schedule();
+    }
+  }
+
+  /** For a shutdown that has reached its deadline. A stored session is then dropped, and its lease lapses. */
+  abandon(): void {
+    const why = "it shut down before the session had finished";
+    if (this.context.opening !== undefined) return this.#host.role?.effects.abandon();
+    this.#end({ reason: "OutcomeUnknown", why });
+    this.#host.role?.abandon(why);
+  }
+
+  /** Leaves memory without another write. */
+  drop(): void {
+    if (this.#state === "gone") return;
+    this.#state = "gone";
+    this.#log.close();
+    this.#timer?.cancel();
+    if (this.context.opening !== undefined) this.#host.pause();
+    this.#clients.disconnect();
+    this.#onGone();
+  }
+
+  #lose(): void {
+    if (this.isResident && this.#host.isActing)
+      this.context.reporter.error(
+        new ProtocolError({
+          code: "InvalidState",
+          reason: "LockLost",
+          what: `another process took session ${this.head.session ?? this.id} over while a side effect ran here, and may repeat it`,
+          todo: "Raise lease above this process's longest pause, and use the action's idempotencyKey",
+        }),
+      );
+    this.drop();
+  }
+
+  #hasActed(): boolean {
+    const [{ hasActed, isBusy }, { role }] = [this.#log.draft, this.#host];
+    return hasActed === true || (role === undefined ? isBusy === true : role.hasActed);
+  }
+
+  #needing(head: Head): Head {
+    return head.isOpened ? needingRole(head, this.context.time.epoch()) : head;
+  }
+
+  #gathered(head: Head): Head {
+    const { protocol, key, time } = this.context;
+    if (protocol === undefined) return head;
+    return gathered(head, { protocol, serverKey: key.signing.publicKey }, time.epoch());
+  }
+
+  #end(ending: Ending): void {
+    this.#log.update((head) => (head.ending ? head : this.#needing(withEnding(ending)(head))));
+    if (this.context.opening === undefined) this.#review();
+  }
+
+  /** A room goes on without the client. */
+  #endSeat(id: string, ending: Ending): void {
+    const { room, seats, isDone } = this.#log.draft;
+    const isStored = this.context.opening !== undefined;
+    const seat = seats.find((each) => each.id === id);
+    if (seat === undefined || seat.ending !== undefined) return;
+    // Its result can be fetched again.
+    if (isStored && isDone && seat.isDone && ending.reason === "Disconnected") return;
+    if (room === undefined) return this.#end(ending);
+    this.#log.update((head) => this.#gathered(withSeat(id, { ending })(head)));
+    if (!isStored && this.#log.head.seats.every((each) => each.ending)) this.#end(ending);
+  }
+
+  /** Each write of the holder renews the lease, and says when the role needs a process. */
+  #stamp(head: Head): Head {
+    const [host, lease] = [this.#host, this.#lease];
+    if (this.context.opening === undefined || !lease.isOwn(head)) return head;
+    if (host.role === undefined) return lease.taken(head);
+    const wake = this.#wake();
+    const isBusy = wake === 0 && !head.isDone;
+    return { ...lease.taken(head), wake, isBusy, waits: host.waits, hasActed: this.#hasActed() };
+  }
+
+  #wake(): number | undefined {
+    return this.#ledger.isBehind ? 0 : this.#host.wake;
+  }
+
+  #reportTime(head: Head): number {
+    const { opening, seconds } = this.context;
+    if (opening !== undefined) return reportTime(head, seconds.retention);
+    return head.ending === undefined || head.reportedAt !== undefined ? Infinity : 0;
+  }
+
+  /** From when the session needs the lease's holder. */
+  #neededFrom(head: Head): number {
+    return Math.min(head.wake ?? Infinity, this.#reportTime(head));
+  }
+
+  #dueOf(head: Head): number {
+    if (isGathering(head)) return gatheringTime(head);
+    return this.#lease.claimTime(head, this.#neededFrom(head));
+  }
+
+  /** When the session ends, unless a client speaks. */
+  #lapseTime(head: Head): number {
+    const { room, isOpened, since, overAt = Infinity, ending } = head;
+    if (ending !== undefined) return Infinity;
+    if (this.context.opening !== undefined) return isOpened ? Infinity : this.#reportTime(head);
+    if (room === undefined && !isOpened) return since + OPEN_SECONDS;
+    return Math.min(this.#clients.heardAt + RESUME_SECONDS, overAt + FINISH_SECONDS);
+  }
+
+  /** With a store, in a turn of its own: by then the role has done what it can, and its waits are real. */
+  #schedule(): void {
+    if (this.#isReviewDue || !this.isResident) return;
+    this.#isReviewDue = true;
+    const review = (): void => ((this.#isReviewDue = false), this.#reviewOrDrop());
+    if (this.context.opening === undefined) void Promise.resolve().then(review);
+    else soon(review);
+  }
+
+  /** A fault in one session must not end the process. */
+  #reviewOrDrop(): void {
+    try {
+      this.#review();
+    } catch (error) {
+      this.context.reporter.error(error);
+      this.drop();
+    }
+  }
+
+  #review(): void {
+    const [log, now] = [this.#log, nowOf(this.context.time)];
+    if (!this.isResident || log.version === 0) return;
+    log.update((head) => (this.#lapseTime(head) <= now ? withEnding(SILENT)(head) : head));
+    this.#clients.update();
+    if (isGathering(log.draft)) log.update((head) => this.#gathered(head));
+    const isWorking = this.#state === "resident" && this.#work(now);
+    if (log.head.ending !== undefined) this.#clients.backlog.clear();
+    if (this.context.opening === undefined && log.head.reportedAt !== undefined) return this.drop();
+    if (this.#mayLeave(isWorking)) return void this.#leave();
+    const own = this.#lease.isOwn(log.draft) && !isGathering(log.draft);
+    const due = own ? this.#reportTime(log.draft) : this.#dueOf(log.draft);
+    const retry = own && !this.#host.isPlaying ? this.#host.wake : undefined;
+    const renewal = isWorking || this.#host.isActing ? this.#lease.renewalTime : Infinity;
+    if (own && renewal <= now && log.isClean) log.touch();
+    const times = [due, retry ?? Infinity, renewal, this.#clients.silenceTime];
+    this.#setTimer(Math.min(this.#lapseTime(log.draft), ...times.filter((time) => time > now)));
+  }
+
+  /** Takes the lease if the session needs it, and lets the role go on. Returns whether there is work to do. */
+  #work(now: number): boolean {
+    const [log, lease, host] = [this.#log, this.#lease, this.#host];
+    if (!lease.isOwn(log.draft) && this.#mayRun(log.draft))
+      log.update((head) => this.#claimed(head));
+    if (!lease.isOwn(log.head)) return false;
+    this.#ledger.catchUp();
+    const isReportDue = this.#reportTime(log.draft) <= now;
+    if (lease.isValid) {
+      lease.runDeferred();
+      host.advance(isReportDue);
+    }
+    const wake = this.#wake();
+    const isWorking = (wake ?? Infinity) <= now || isReportDue || lease.isNeeded;
+    const isStale = !isWorking && host.role !== undefined && wake !== log.draft.wake;
+    if (isStale && this.context.opening !== undefined && log.isClean) log.touch();
+    return isWorking;
+  }
+
+  /** A process that lacks the session's version can only end it. */
+  #mayRun({ ending, isDone }: Head): boolean {
+    return this.context.protocol !== undefined || isDone || ending !== undefined;
+  }
+
+  #claimed(given: Head): Head {
+    const { protocol, hasEffects } = this.context;
+    const head = this.#lease.claim((each) => this.#neededFrom(each))(given);
+    if (head === given) return head;
+    const mayHaveActed = head.isBusy === true && (protocol === undefined || hasEffects(protocol));
+    return { ...head, hasActed: head.hasActed === true || mayHaveActed, isBusy: false };
+  }
+
+  #mayLeave(isWorking: boolean): boolean {
+    if (this.context.opening === undefined || this.#host.isActing) return false;
+    if (this.#state === "closing") return true;
+    const isWanted = this.#users > 0 || this.#clients.isConnected || isWorking;
+    const isDraining = this.#host.isPlaying && this.#clients.backlog.isUnread();
+    return !isWanted && !isDraining && this.#log.isClean;
+  }
+
+  /** Stores what is left, and gives the lease up. */
+  async #leave(): Promise<void> {
+    const [log, lease] = [this.#log, this.#lease];
+    this.#state = "leaving";
+    this.#timer?.cancel();
+    const { version, draft } = log;
+    const { wake, waits, hasActed } = this.#stamp(draft);
+    const release = (head: Head): Head => {
+      // What was written meanwhile may be for the role.
+      const next = log.version === version || head.isDone || !head.isOpened ? wake : 0;
+      return { ...head, lease: undefined, wake: next, waits, hasActed, isBusy: false };
+    };
+    const isFinished = draft.reportedAt !== undefined && (draft.wake ?? wake) === undefined;
+    if (!isFinished) log.update((head) => (lease.isOwn(head) ? release(head) : head));
+    this.#host.pause();
+    if (await log.flushed()) this.#clients.update();
+    this.drop();
+  }
+
+  #setTimer(at: number): void {
+    // An earlier timer only causes another review.
+    if (at === Infinity || at >= (this.#timer?.at ?? Infinity)) return;
+    this.#timer?.cancel();
+    const fire = (): void => {
+      this.#timer = undefined;
+      if (this.context.opening === undefined) this.#reviewOrDrop();
+      else this.#schedule();
+    };
+    this.#timer = { at, cancel: this.context.time.at(at, fire) };
+  }
+}

@@ -1,0 +1,131 @@
+/** A served session's ledger in this process. It admits the clients' events, and follows the log. */
+import type { SignedEvent } from "../../../../runtime/event/envelope.ts";
+import type { Ledger } from "../../../../runtime/ledger/ledger.ts";
+import { hasEnded } from "../../../../runtime/session/journal/secret.ts";
+import { PartyLedger, readEvents } from "../../ledger.ts";
+import { SERVER } from "../roles.ts";
+import { partiesOf } from "../rooms/gathering.ts";
+import type { Frame } from "../web-frames.ts";
+import type { SessionContext } from "./context.ts";
+import { HOLDER_SECONDS, isGathering, withSeat } from "./head.ts";
+import type { Change, Ending, Head } from "./head.ts";
+import type { SessionLease } from "./lease.ts";
+import type { SessionReplica } from "./session-replica.ts";
+
+interface SessionLedgerOptions {
+  readonly context: SessionContext;
+  readonly log: SessionReplica;
+  readonly lease: SessionLease;
+  /** Whether a role in this process reads the ledger. */
+  readonly isRead: () => boolean;
+  readonly onEnd: (seat: string, ending: Ending) => void;
+}
+
+export class SessionLedger {
+  readonly #options: SessionLedgerOptions;
+  /** Made on first use, because it verifies every event. */
+  #party: PartyLedger | undefined;
+  /** How many of the log's events the ledger has. */
+  #followed = 0;
+  /** Messages that wait for the lease. A role that another process has taken over must not see them. */
+  readonly #inbox: (readonly [seat: string, frame: Frame<"events">])[] = [];
+
+  constructor(options: SessionLedgerOptions) {
+    this.#options = options;
+  }
+
+  get ledger(): Ledger {
+    const { lease, isRead } = this.#options;
+    return (isRead() && !lease.isValid ? this.#party : undefined)?.ledger ?? this.#follow().ledger;
+  }
+
+  /** Whether the role has events yet to see. */
+  get isBehind(): boolean {
+    const { log, isRead } = this.#options;
+    const isNew = ({ hash }: SignedEvent): boolean => this.#party?.ledger.get(hash) === undefined;
+    return this.#inbox.length > 0 || (isRead() && log.events.slice(this.#followed).some(isNew));
+  }
+
+  /** Returns false for an invalid message. */
+  receive(seat: string, frame: Frame<"events">): boolean {
+    const { lease, isRead } = this.#options;
+    if (frame.events.length === 0 && !frame.isDone) return true;
+    if (this.#inbox.length === 0 && (lease.isValid || !isRead())) return this.#admit(seat, frame);
+    this.#inbox.push([seat, frame]);
+    return true;
+  }
+
+  /** Gives the role what has arrived, if the lease allows it. */
+  catchUp(): void {
+    const { lease, isRead, onEnd } = this.#options;
+    if (isRead() && !lease.isValid) return;
+    if (isRead()) this.#follow();
+    for (const [seat, frame] of this.#inbox.splice(0))
+      if (!this.#admit(seat, frame))
+        onEnd(seat, { reason: "Rejected", why: "the client sent an invalid message" });
+  }
+
+  #follow(): PartyLedger {
+    const { context, log, isRead } = this.#options;
+    const party = (this.#party ??= this.#open(log.head, context.key.signing.publicKey));
+    const added = log.events.slice(this.#followed);
+    this.#followed = log.events.length;
+    for (const event of added) {
+      if (party.ledger.get(event.hash) !== undefined) continue;
+      if (isRead()) party.receive([event]);
+      else party.restore(event.bytes);
+    }
+    return party;
+  }
+
+  #open(head: Head, serverKey: Uint8Array): PartyLedger {
+    const { log } = this.#options;
+    const party = new PartyLedger(partiesOf(head, serverKey), SERVER, (added) => log.append(added));
+    if (head.room !== undefined) party.expected = head.session;
+    return party;
+  }
+
+  #admit(id: string, frame: Frame<"events">): boolean {
+    const { log, onEnd } = this.#options;
+    const seat = log.draft.seats.find((each) => each.id === id);
+    if (isGathering(log.head)) return frame.events.length === 0;
+    if (seat === undefined || (seat.ending ?? log.draft.ending) !== undefined) return true;
+    const [party, events] = [this.#follow(), readEvents(frame.events)];
+    const isOwn = events.filter(({ author }) => author === id).length === frame.events.length;
+    const known = party.events.length;
+    const isValid = isOwn && party.receive(events);
+    const { session, ledger } = party;
+    if (session === undefined) return isValid;
+    if (party.events.length > known)
+      log.update(this.#active(session.id, hasAborted(ledger, session.id)));
+    const ended = seat.roles.filter((role) => hasEnded({ device: id, ledger }, session.id, role));
+    if (isValid && frame.isDone && ended.length === 0)
+      onEnd(id, { reason: "Failed", why: "the client's role failed" });
+    else if (seat.isDone !== true && (frame.isDone || ended.length === seat.roles.length))
+      log.update(withSeat(id, { isDone: true }));
+    return isValid;
+  }
+
+  /** After new events, the role needs a process. */
+  #active(session: string, isAborted: boolean): Change {
+    const now = this.#options.context.time.epoch();
+    return (head) => {
+      const next = { ...head, session, isOpened: true, activeAt: now };
+      return needingRole({ ...next, isAborted: isAborted || head.isAborted }, now);
+    };
+  }
+}
+
+/** In a room, the process that has the role in memory gets a moment to answer before another replays it. */
+export function needingRole(head: Head, now: number): Head {
+  const { isDone, wake, lease, room } = head;
+  if (isDone || wake === 0) return head;
+  if (lease === undefined || room === undefined) return { ...head, wake: 0 };
+  const until = Math.max(lease.until, now + HOLDER_SECONDS);
+  return { ...head, wake: 0, lease: { ...lease, until } };
+}
+
+export function hasAborted(ledger: Ledger, session: string): boolean {
+  const status = ledger.state.session(session)?.status;
+  return status === "Aborted" || status === "TimedOut";
+}

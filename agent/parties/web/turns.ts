@@ -1,0 +1,14 @@
+/** Runs asynchronous work one at a time for each key. */
+export class Turns {
+  readonly #last = new Map<string, Promise<unknown>>();
+
+  /** Without a key, the work starts at once. */
+  take<Result>(key: string | undefined, work: () => Promise<Result>): Promise<Result> {
+    if (key === undefined) return work();
+    const result = this.#last.get(key)?.then(work) ?? work();
+    const end = (): void => void (this.#last.get(key) === settled && this.#last.delete(key));
+    const settled: Promise<unknown> = result.then(end, end);
+    this.#last.set(key, settled);
+    return result;
+  }
+}
