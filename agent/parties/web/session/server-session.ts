@@ -82,7 +82,9 @@ export class ServerSession {
       onError: options.onStoreError,
     }));
     const isRead = (): boolean => this.#host.isPlaying;
-    this.#ledger = new SessionLedger({ context, log, lease, isRead, onEnd });
+    // A client that this process waits for may be back, elsewhere.
+    const onForwarded = (): void => this.#clients.backlog.clear();
+    this.#ledger = new SessionLedger({ context, log, lease, isRead, onForwarded, onEnd });
     this.#clients = new SessionClients({
       context,
       log,

@@ -18,6 +18,8 @@ interface SessionLedgerOptions {
   readonly lease: SessionLease;
   /** Whether a role in this process reads the ledger. */
   readonly isRead: () => boolean;
+  /** The role has an event that came through another process. */
+  readonly onForwarded: () => void;
   readonly onEnd: (seat: string, ending: Ending) => void;
 }
 
@@ -66,14 +68,14 @@ export class SessionLedger {
   }
 
   #follow(): PartyLedger {
-    const { context, log, isRead } = this.#options;
+    const { context, log, isRead, onForwarded } = this.#options;
     const party = (this.#party ??= this.#open(log.head, context.key.signing.publicKey));
     const added = log.events.slice(this.#followed);
     this.#followed = log.events.length;
     for (const event of added) {
       if (party.ledger.get(event.hash) !== undefined) continue;
-      if (isRead()) party.receive([event]);
-      else party.restore(event.bytes);
+      if (!isRead()) party.restore(event.bytes);
+      else if (party.receive([event])) onForwarded();
     }
     return party;
   }

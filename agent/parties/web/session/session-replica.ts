@@ -94,10 +94,11 @@ export class SessionReplica {
     return this.#until(this.#writes);
   }
 
-  /** Reads what others have written. Resolves like `flushed`. */
+  /** Reads what others have written, or waits until a new session is stored. Resolves like `flushed`. */
   refresh(): Promise<boolean> {
     const { stored } = this.#options;
-    if (stored !== undefined && this.version > 0 && !this.#isClosed) {
+    if (this.version === 0) return this.flushed();
+    if (stored !== undefined && !this.#isClosed) {
       this.#reads.wanted += 1;
       void this.#run(stored);
     }
