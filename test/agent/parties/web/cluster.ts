@@ -1,0 +1,147 @@
+/**
+ * Server processes on one store, behind a round-robin balancer, on a virtual clock and a network in memory. A process
+ * can be paused or killed, and its database can fail. The test file must mock `open-tables.ts` with `watchedTables`.
+ */
+import { createServer } from "node:http";
+import type { IncomingMessage } from "node:http";
+import type { Duplex } from "node:stream";
+import { setImmediate as nextTurn } from "node:timers/promises";
+import { afterAll, beforeAll, onTestFinished, test, vi } from "vitest";
+import { connect } from "../../../../agent/parties/web/client.ts";
+import { serve } from "../../../../agent/parties/web/server.ts";
+import type { ServeOptions } from "../../../../agent/parties/web/server.ts";
+import type { Participants, Protocol } from "../../../../dsl/index.ts";
+import { virtualClock } from "../../../../runtime/index.ts";
+import type { Orphan, TimeSource } from "../../../../runtime/index.ts";
+import { testWith } from "../../../tools.ts";
+import { temporaryFolder } from "../../relay/harness.ts";
+import { Postgres, postgresBin } from "../../relay/postgres.ts";
+import { MemoryNetwork } from "../memory-network.ts";
+import { watched } from "../shop.ts";
+import type { CustomerOptions } from "../shop.ts";
+import { Machine, databaseCalls, starting } from "./machine.ts";
+
+export type AnyProtocol = Protocol<object, Participants, unknown, unknown>;
+export type Options = Partial<ServeOptions<object, Participants, unknown, unknown, unknown>>;
+export type StoreName = "memory" | "SQLite" | "PostgreSQL";
+
+export const STORES = [
+  ["SQLite", test],
+  ["PostgreSQL", testWith(postgresBin)],
+] as const;
+
+let postgres: Postgres | undefined;
+
+export function usePostgres(): void {
+  beforeAll(
+    async () => void (postgres = postgresBin ? await Postgres.create() : undefined),
+    120_000,
+  );
+  afterAll(() => postgres?.remove());
+}
+
+async function freshStore(name: StoreName): Promise<string | undefined> {
+  if (name !== "PostgreSQL") return name === "SQLite" ? temporaryFolder() : undefined;
+  if (postgres === undefined) throw new Error("PostgreSQL is not installed");
+  return postgres.fresh();
+}
+
+export class Cluster {
+  readonly time = virtualClock();
+  readonly network = new MemoryNetwork();
+  readonly errors: unknown[] = [];
+  readonly orphans: Orphan[] = [];
+  readonly outcomes: string[] = [];
+  readonly store: string | undefined;
+  /** Those that the balancer uses. */
+  processes: Awaited<ReturnType<Cluster["start"]>>[] = [];
+  readonly #protocol: AnyProtocol;
+  readonly #options: Options;
+  readonly #all: { service: { close(): Promise<void> }; machine: Machine }[] = [];
+  #turn = 0;
+
+  static async of(name: StoreName, protocol: AnyProtocol, options: Options = {}) {
+    const cluster = new Cluster(await freshStore(name), protocol, options);
+    return Object.assign(cluster, { first: await cluster.start() });
+  }
+
+  constructor(store: string | undefined, protocol: AnyProtocol, options: Options) {
+    [this.store, this.#protocol, this.#options] = [store, protocol, options];
+    this.network.server.on("upgrade", (...upgrade: [IncomingMessage, Duplex, Buffer]) => {
+      this.processes = this.processes.filter(({ machine }) => !machine.isDead);
+      const process = this.processes[this.#turn++ % this.processes.length];
+      process?.machine.streams.push(upgrade[1]);
+      if (process?.server.emit("upgrade", ...upgrade) !== true) upgrade[1].destroy();
+    });
+    // The database drivers pause on the real clock.
+    vi.useRealTimers();
+    onTestFinished(() => this.#close());
+  }
+
+  async start(options: Options = {}, protocol = this.#protocol) {
+    const [server, machine] = [createServer(), new Machine(this.time)];
+    starting.machine = machine;
+    const service = serve(protocol, {
+      server,
+      role: "shop",
+      store: this.store,
+      time: machine.time satisfies TimeSource,
+      authenticate: ({ credential = "ann" }) => ({ id: credential }),
+      onError: (error) => void (machine.isDead || this.errors.push(error)),
+      onOrphan: (orphan) => void this.orphans.push(orphan),
+      onReceipt: ({ outcome }) => void this.outcomes.push(outcome.status),
+      ...this.#options,
+      ...options,
+    });
+    const leave = () => (this.processes = this.processes.filter((each) => each.server !== server));
+    const process = {
+      server,
+      machine,
+      service,
+      leave,
+      kill: () => (leave(), machine.kill()),
+      close: async () => {
+        leave();
+        const closing = watched(service.close());
+        for (await this.pass(); !closing.isOver;) await this.pass(1);
+      },
+    };
+    this.#all.push(process);
+    await service.ready;
+    this.processes.push(process);
+    return process;
+  }
+
+  connect(options: CustomerOptions | { role: string | string[] } = {}, protocol = this.#protocol) {
+    const { network, time } = this;
+    const run = connect(protocol, { url: network.url, role: "customer", time, ...options });
+    return Object.assign(watched(run.result), { run });
+  }
+
+  /** Returns once everything that is due in that many seconds has happened. */
+  async pass(seconds = 0): Promise<void> {
+    const { time } = this;
+    const end = time.epoch() + seconds;
+    await this.#settle();
+    for (let next = time.next(); next !== undefined && next <= end; next = time.next()) {
+      time.advanceTo(next);
+      await this.#settle();
+    }
+    time.advanceTo(end);
+  }
+
+  async #settle(): Promise<void> {
+    for (let seen = -1; seen !== databaseCalls.begun;) {
+      seen = databaseCalls.begun;
+      await Promise.allSettled(databaseCalls.running);
+      await this.network.settle();
+      await nextTurn();
+    }
+  }
+
+  async #close(): Promise<void> {
+    for (const { machine } of this.#all) machine.kill();
+    this.network.close();
+    await Promise.all(this.#all.map(({ machine }) => machine.closeTables()));
+  }
+}

@@ -1,0 +1,118 @@
+/** What one server process sees of its clock, its connections and its database. */
+import type { Duplex } from "node:stream";
+import type { openSessionTables } from "../../../../agent/parties/web/store/open-tables.ts";
+import type {
+  SessionTables,
+  SessionWrite,
+} from "../../../../agent/parties/web/store/session-tables.ts";
+import { ProtocolError } from "../../../../dsl/errors.ts";
+import type { TimeSource } from "../../../../runtime/index.ts";
+
+/** The machine of the next service that opens its tables. */
+export const starting: { machine?: Machine } = {};
+export const databaseCalls = { begun: 0, running: new Set<Promise<unknown>>() };
+
+const DOWN = { code: "Storage", what: "the database is down", todo: "Start it" } as const;
+
+export class Machine {
+  readonly time: TimeSource;
+  readonly streams: Duplex[] = [];
+  readonly writes: SessionWrite[] = [];
+  tables: SessionTables | undefined;
+  isDead = false;
+  /** `mute`: a write takes effect, and then fails. */
+  database: "up" | "down" | "mute" = "up";
+  /** The process is killed at this write: before it is sent, or before its answer. */
+  killAt: { readonly write: number; readonly isStored: boolean } | undefined;
+  #held: (() => void)[] | undefined;
+
+  constructor(time: TimeSource) {
+    const at: TimeSource["at"] = (epoch, callback, order) => {
+      let isCancelled = false;
+      const cancel = time.at(epoch, () => this.#run(() => isCancelled || callback()), order);
+      return () => ((isCancelled = true), cancel());
+    };
+    this.time = { epoch: () => time.epoch(), at };
+  }
+
+  pause(): void {
+    this.#held ??= [];
+    for (const stream of this.streams) stream.pause();
+  }
+
+  resume(): void {
+    const held = this.#held ?? [];
+    this.#held = undefined;
+    for (const stream of this.streams) stream.resume();
+    for (const task of held) task();
+  }
+
+  kill(): void {
+    this.isDead = true;
+    this.pause();
+    for (const stream of this.streams) stream.destroy();
+  }
+
+  async closeTables(): Promise<void> {
+    await this.tables?.close();
+  }
+
+  async open(real: typeof openSessionTables, ...given: Parameters<typeof real>) {
+    const [store, service, { onWrite, onReconnect }] = given;
+    const tables = (this.tables = await real(store, service, {
+      onWrite: (id, version) => this.#run(() => onWrite(id, version)),
+      onReconnect: () => this.#run(onReconnect),
+    }));
+    const call = <Result>(work: () => Promise<Result>) => this.#call(work);
+    return {
+      ...tables,
+      write: (write) => call(() => this.#write(tables, write)),
+      read: (id, after) => call(() => tables.read(id, after)),
+      find: (by, value) => call(() => tables.find(by, value)),
+      due: (kind, after, limit) => call(() => tables.due(kind, after, limit)),
+      list: (after, limit) => call(() => tables.list(after, limit)),
+      counts: () => call(() => tables.counts()),
+      countOf: (owner) => call(() => tables.countOf(owner)),
+      expire: (now) => call(() => tables.expire(now)),
+      close: () => call(() => tables.close()),
+    } satisfies SessionTables;
+  }
+
+  async #write(tables: SessionTables, write: SessionWrite): Promise<boolean> {
+    const isLast = this.writes.push(write) === this.killAt?.write;
+    if (isLast) this.kill();
+    const isWritten = (!isLast || this.killAt?.isStored === true) && (await tables.write(write));
+    if (this.database !== "mute") return isWritten;
+    this.database = "up";
+    throw new ProtocolError(DOWN);
+  }
+
+  #run(task: () => unknown): void {
+    if (this.#held === undefined) task();
+    else this.#held.push(task);
+  }
+
+  async #call<Result>(work: () => Promise<Result>): Promise<Result> {
+    await new Promise<void>((resolve) => this.#run(resolve));
+    if (this.database === "down") throw new ProtocolError(DOWN);
+    const running = work();
+    databaseCalls.begun += 1;
+    databaseCalls.running.add(running);
+    await Promise.allSettled([running]);
+    databaseCalls.running.delete(running);
+    await new Promise<void>((resolve) => this.#run(resolve));
+    return running;
+  }
+}
+
+/** The module `open-tables.ts`, with each service's tables on its machine. */
+export function watchedTables({
+  openSessionTables: real,
+}: {
+  openSessionTables: typeof openSessionTables;
+}) {
+  return {
+    openSessionTables: (...given: Parameters<typeof real>) =>
+      starting.machine?.open(real, ...given) ?? real(...given),
+  };
+}
