@@ -22,6 +22,8 @@ interface HandshakesOptions {
     request: IncomingMessage,
     frame: Frame<"hello" | "resume">,
   ) => Promise<void>;
+  /** Whether the socket waits for the application. After any other delay, such as the store's, the client tries again. */
+  readonly isAuthenticating: (socket: WebSocket) => boolean;
   readonly onError: (error: unknown) => void;
 }
 
@@ -98,8 +100,8 @@ export class Handshakes {
   }
 
   #expire(socket: WebSocket): void {
-    const { seconds, onError } = this.#options;
-    if (!this.#greeted.has(socket) || socket.readyState !== socket.OPEN) return socket.terminate();
+    const { seconds, isAuthenticating, onError } = this.#options;
+    if (!isAuthenticating(socket) || socket.readyState !== socket.OPEN) return socket.terminate();
     const refusal = slowAuthentication(seconds);
     refuse(socket, refusal);
     onError(new ProtocolError(refusal));

@@ -26,6 +26,8 @@ import type { Frame } from "./web-frames.ts";
 type Outcome = "seated" | Refusal;
 
 export class Reception {
+  /** The sockets that wait for the application's `authenticate` or `families`. */
+  readonly authenticating: WeakSet<WebSocket> = new WeakSet();
   readonly #context: ServiceContext;
   readonly #sessions: ServedSessions;
   readonly #turns = { token: new Turns(), owner: new Turns(), room: new Turns() };
@@ -76,7 +78,7 @@ export class Reception {
     if (known !== undefined) return known;
     if (frame.type === "resume") return this.#sessions.endingOf(token) ?? refusals.UNKNOWN_SESSION;
     if (this.#isClosing) return this.#closed;
-    const admitted = await authenticate(this.#context, request, frame);
+    const admitted = await this.#asking(socket, authenticate(this.#context, request, frame));
     if ("code" in admitted) return admitted;
     const { token: tokens, owner: owners, room: rooms } = this.#turns;
     const isLimited = this.#context.limits.sessionsPerUser < Infinity;
@@ -85,6 +87,11 @@ export class Reception {
         rooms.take(admitted.room, () => this.#admit(socket, admitted)),
       ),
     );
+  }
+
+  #asking<Answer>(socket: WebSocket, answer: Promise<Answer>): Promise<Answer> {
+    this.authenticating.add(socket);
+    return answer.finally(() => this.authenticating.delete(socket));
   }
 
   /** Returns nothing if the token has no seat. */
@@ -136,7 +143,7 @@ export class Reception {
   async #create(socket: WebSocket, admitted: Admitted): Promise<Outcome | undefined> {
     const { time, roles } = this.#context;
     const { protocol, seat, digest } = admitted;
-    const room = await this.#roomOf(admitted);
+    const room = await this.#asking(socket, this.#roomOf(admitted));
     if (room !== undefined && "code" in room) return room;
     const isKeyed = roles.length > 0 && isSealed(Object.values(protocol.scripts));
     const secret = isKeyed ? random(32) : undefined;

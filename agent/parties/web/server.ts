@@ -92,6 +92,7 @@ class ProtocolService implements SessionService {
       seconds: seconds.handshake,
       time,
       greet: (socket, request, frame) => this.#reception.greet(socket, request, frame),
+      isAuthenticating: (socket) => this.#reception.authenticating.has(socket),
       onError: (error) => reporter.error(error),
     });
     this.#detach = route(server, subprotocolOf(served), path, {
