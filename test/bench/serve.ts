@@ -10,6 +10,7 @@ import { serve } from "../../agent/parties/web/server.ts";
 import { pingPong } from "../fixtures/protocols/ping-pong/generated/ping-pong.protocol.ts";
 import { checkout } from "../fixtures/protocols/checkout/generated/checkout.protocol.ts";
 import { localServer } from "../agent/parties/http.ts";
+import { benchStores } from "./serve-stores.ts";
 
 const [CLIENTS, AT_ONCE] = [1000, 100];
 
@@ -45,6 +46,7 @@ export async function benchServe(print: (line: string) => void): Promise<void> {
   }
   for (const service of services) await service.close();
   server.close();
+  await benchStores(print);
 }
 
 /** CPU per client, after one round that warms up. */

@@ -1,0 +1,74 @@
+/** The server of the benchmark of stores, or a process of clients that leave their sessions waiting. */
+import { WebSocket } from "ws";
+import { connect } from "../../agent/parties/web/client.ts";
+import { serve } from "../../agent/parties/web/server.ts";
+import { readFrame, writeFrame } from "../../agent/parties/web/web-frames.ts";
+import { checkout as contract } from "../../examples/02-checkout/generated/checkout.protocol.ts";
+import { shop } from "../../examples/02-checkout/shop.ts";
+import { localServer } from "../agent/parties/http.ts";
+import { pingPong } from "../fixtures/protocols/ping-pong/generated/ping-pong.protocol.ts";
+
+export interface Figures {
+  readonly url: string;
+  readonly cpuMs: number;
+  readonly heapBytes: number;
+  readonly connections: number;
+  readonly open: number;
+}
+
+const [side, place = "", count = "0"] = process.argv.slice(2);
+process.on("disconnect", () => process.exit());
+await (side === "server" ? runServer(place) : leaveWaiting(place, Number(count)));
+
+/** It answers each message with its figures. For `"heap"` it collects garbage first, and for `"open"` it lists the sessions. */
+async function runServer(store: string): Promise<void> {
+  const { server, url } = await localServer();
+  const shared = {
+    server,
+    authenticate: () => true,
+    limits: { sessions: 100_000 },
+    ...(store !== "" && { store }),
+  };
+  const actions = { shop: shop({ charge: async () => "A-1" }, "ann") };
+  const sales = serve(contract, { ...shared, role: "shop", actions });
+  await Promise.all([sales.ready, serve(pingPong, { ...shared, role: "ponger" }).ready]);
+  const report = async (order: unknown): Promise<void> => {
+    if (order === "heap") globalThis.gc?.();
+    const [{ user, system }, heapBytes] = [process.cpuUsage(), process.memoryUsage().heapUsed];
+    const connections = await new Promise<number>((resolve) =>
+      server.getConnections((_, n) => resolve(n)),
+    );
+    const open = order === "open" ? (await sales.list()).length : 0;
+    process.send?.({
+      url,
+      cpuMs: (user + system) / 1000,
+      heapBytes,
+      connections,
+      open,
+    } satisfies Figures);
+  };
+  process.on("message", (order) => void report(order));
+  await report("cpu");
+}
+
+/** Each client gets its quote and never orders. It says that it has a folder, so that the server keeps its session. */
+async function leaveWaiting(url: string, clients: number): Promise<void> {
+  const send: (this: WebSocket, bytes: Uint8Array) => void = Reflect.get(
+    WebSocket.prototype,
+    "send",
+  );
+  WebSocket.prototype.send = function (this: WebSocket, bytes: Uint8Array): void {
+    const frame = readFrame(bytes);
+    send.call(this, frame?.type === "hello" ? writeFrame({ ...frame, isDurable: true }) : bytes);
+  };
+  const quoted = (): Promise<unknown> =>
+    new Promise((resolve, reject) => {
+      const actions = { customer: { Order: () => new Promise<never>(() => resolve(undefined)) } };
+      connect(contract, { url, role: "customer", params: { item: "tea" }, actions }).result.catch(
+        reject,
+      );
+    });
+  for (let done = 0; done < clients; done += 100)
+    await Promise.all(Array.from({ length: 100 }, quoted));
+  process.exit();
+}
