@@ -253,6 +253,19 @@ describe("a client that stops", () => {
     expect(undone).toMatchObject([{ step: "Order", resumes: false }]);
   });
 
+  it("reports its orphans if the server fails after the client's last step", async () => {
+    const [pack, onOrphan] = [stalled(), vi.fn<(orphan: Orphan) => void>()];
+    const { buy, pass } = openShop(
+      shopProtocol([ORDER, compute("Pack", pack.run)], [charges("Order", () => ({ text: "tea" }))]),
+    );
+    const order = buy({ folder: temporaryFolder(), onOrphan });
+    await pass(100);
+    pack.reject(new Error("no boxes"));
+    await pass();
+    expectFailure(order, { reason: "ActionFailed" });
+    expect(onOrphan.mock.calls).toMatchObject([[{ step: "Order", resumes: false }]]);
+  });
+
   it("just after its own abort reports that abort, and delivers it", async () => {
     const { first, pass, network, buy, folder, service } = await ordered();
     const copies = copiesBeforeRemoval(folder);
