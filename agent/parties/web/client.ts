@@ -49,30 +49,29 @@ interface ClientSettings<Who> {
   readonly time?: TimeSource;
 }
 
-/** Options of `connect`. */
+/** Options of `connect`. `params` is optional if `Params` admits `undefined`, as in a room. */
 export type ConnectOptions<Params, Who, Inputs, Actions = unknown> = ClientSettings<Who> &
   Passing<Actions> &
-  (object extends Params
+  (object extends (undefined extends Params ? object : Params)
     ? {
-        /** The session's public parameters. */
+        /** The session's public parameters. In a room, the first client that passes them sets them. */
         readonly params?: Params;
       }
-    :
-        | {
-            /** The session's public parameters. */
-            readonly params: Params;
-          }
-        | {
-            readonly room: string;
-            /** The session's public parameters. The first client that passes them sets them for the room. */
-            readonly params?: Params;
-          }) &
+    : {
+        /** The session's public parameters. */
+        readonly params: Params;
+      }) &
   (unknown extends Inputs
     ? { readonly inputs?: undefined }
     : {
         /** The client's private inputs, which its actions read as `device`. */
         readonly inputs: Inputs;
       });
+
+/** Infers whether the client is in a room. */
+interface Joining<Role, Room> extends Playing<Role> {
+  readonly room?: Room;
+}
 
 /** A session that `connect` has started. */
 export interface ClientRun<
@@ -107,12 +106,18 @@ export function connect<
   Actions = unknown,
   Own extends string = string,
   Role extends Own = Own,
+  Room extends string | undefined = undefined,
 >(
   protocol: Protocol<Params, Who, Inputs, Result, Input, Actions> & OnlyFor<Own>,
   options: NoInfer<
-    ConnectOptions<GivenParams<Params, Input>, Who, Inputs, OfRoles<Actions, Role>>
+    ConnectOptions<
+      GivenParams<Params, Input> | ([Room] extends [string] ? undefined : never),
+      Who,
+      Inputs,
+      OfRoles<Actions, Role>
+    >
   > &
-    Playing<Role>,
+    Joining<Role, Room>,
 ): ClientRun<
   Result,
   Params,
