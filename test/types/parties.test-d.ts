@@ -44,6 +44,21 @@ expectError(serve(checkout, { ...shop, inputs: () => ({ cents: "1" }) }));
 expectError(serve(checkout, { server, role: "shop", inputs: {} }));
 expectError(connect(checkout, { ...client, handshakeTimeout: "soon" }));
 
+// A server without a role needs no inputs and no actions.
+const service = serve(checkout, {
+  server,
+  role: [],
+  store: "sessions",
+  families: (room) => ({ customer: room.length }),
+  authenticate: ({ role, room }) => ({ id: `${role} ${room ?? ""}` }),
+  onReceipt: (_, { users }) => expectType<string | undefined>(users?.["a"]?.id),
+});
+expectType<Date | undefined>((await service.list())[0]?.waiting[0]?.deadline);
+expectType<Promise<boolean>>(service.cancel("id", "sold out"));
+expectError(serve(checkout, { ...shop, inputs: {}, families: { clerk: 2 } }));
+expectError(serve(checkout, { ...shop, inputs: {}, retention: "forever" }));
+expectError(serve(checkout, { ...shop, inputs: {}, store: true }));
+
 expectType<string>((await connect(forCustomer, client).result).order);
 expectError(connect(forCustomer, { ...client, role: "shop" }));
 expectError(connect(forCustomer, { ...client, role: ["customer", "shop"] }));
@@ -53,6 +68,8 @@ expectError(serve(forCustomer, { ...shop, inputs: {} }));
 declare const actions: RoleActions<typeof sale, "customer">;
 const buyer = { url: "", role: "customer", params: { item: "tea" } } as const;
 connect(saleForCustomer, { ...buyer, actions: { customer: actions } });
+declare const contract: typeof sale;
+serve(contract, { server, role: [], authenticate: () => true });
 expectError(connect(saleForCustomer, buyer));
 expectError(
   connect(saleForCustomer, { ...buyer, actions: { customer: { ...actions, Order: () => 1 } } }),

@@ -80,6 +80,8 @@ interface ServerSettings<Params, Who, Result, User> {
   readonly role: RolesOf<Who>;
   /** The URL path at which to accept WebSockets. Defaults to every path. */
   readonly path?: string;
+  /** Hides this protocol's WebSockets from the server's other `upgrade` listeners, for plugins that answer every upgrade. */
+  readonly exclusive?: boolean;
   /** Returns the user, or a falsy value to refuse the client. `() => true` admits everyone. */
   readonly authenticate: (client: {
     readonly credential: string | undefined;
@@ -159,7 +161,9 @@ export type ServeOptions<
   readonly actions?:
     | Listed
     | ((client: ServedSession<Params, NoInfer<User>>) => Awaitable<Actions>);
-} & (unknown extends Inputs ? unknown : { readonly inputs: unknown }) &
+} & (unknown extends Inputs
+    ? unknown
+    : { readonly inputs: unknown } | { readonly role: readonly [] }) &
   (unknown extends Actions ? unknown : object extends Actions ? unknown : { readonly actions: {} });
 
 /**

@@ -59,12 +59,16 @@ export function contextOf(served: AnyProtocol, given: Settings): ServiceContext 
   };
 }
 
-/** Options that only a role uses show that it was forgotten. */
+/** @throws ProtocolError `InvalidInput` if options that only a role uses show that it was forgotten */
 function isRoleless({ role = [], save, actions, inputs }: Settings): boolean {
+  if ([role].flat().length > 0) return false;
   const hasActions = typeof actions === "function" || Object.keys(actions ?? {}).length > 0;
-  const isForgotten =
-    save !== undefined || hasActions || (inputs !== undefined && !Array.isArray(role));
-  return [role].flat().length === 0 && !isForgotten;
+  if (save === undefined && inputs === undefined && !hasActions) return true;
+  throw new ProtocolError({
+    code: "InvalidInput",
+    what: "the server plays no role, so it has no use for actions, inputs or save",
+    todo: "Pass its role, or remove them. Without a role, onReceipt tells how a session ended",
+  });
 }
 
 function withoutRole(settings: Settings): Settings {

@@ -97,6 +97,7 @@ class ProtocolService implements SessionService {
     });
     this.#detach = route(server, subprotocolOf(served), path, {
       upgrade: (request, stream, head) => this.#handshakes.upgrade(request, stream, head),
+      isExclusive: settings.exclusive === true,
       isClosing: () => this.#closing !== undefined,
     });
     this.#sessions = new ServedSessions(context, this.#store ?? key ?? serverKey(random(32)));

@@ -1,8 +1,8 @@
 /**
- * Takes some of an HTTP server's upgrades, and hides them from its other listeners.
+ * Takes some of an HTTP server's upgrades, and can hide them from its other listeners.
  *
- * Node calls every `upgrade` listener, and the WebSocket plugins of frameworks answer every call, with a 404 if need be. So
- * each listener is wrapped, as `once` wraps one: `off` and `listeners` still know it. Wrapping the server's `emit` would
+ * Node calls every `upgrade` listener, and the WebSocket plugins of frameworks answer every call, with a 404 if need be. To
+ * hide an upgrade, each listener is wrapped, as `once` wraps one: `off` and `listeners` still know it. Wrapping the server's `emit` would
  * not do, because Fastify binds it early, to forward the upgrades of its second address.
  */
 import type { EventEmitter } from "node:events";
@@ -11,9 +11,10 @@ import type { Duplex } from "node:stream";
 
 export type Upgrade = (request: IncomingMessage, stream: Duplex, head: Buffer) => void;
 
+type Taking = "hidden" | "taken" | "unwanted";
+
 interface Taker {
-  /** Returns whether it has taken the upgrade. */
-  readonly take: (...upgrade: Parameters<Upgrade>) => boolean;
+  readonly take: (...upgrade: Parameters<Upgrade>) => Taking;
   /** Gets an upgrade for which the server has no other listener. */
   readonly onUnwanted: (stream: Duplex) => void;
 }
@@ -21,19 +22,23 @@ interface Taker {
 export class UpgradeListeners {
   readonly #server: EventEmitter;
   readonly #taker: Taker;
-  readonly #taken = new WeakSet<IncomingMessage>();
+  readonly #takings = new WeakMap<IncomingMessage, Taking>();
   readonly #wrappers = new WeakSet<object>();
   #isAttached = false;
+  #mayHide = false;
 
   constructor(server: EventEmitter, taker: Taker) {
     this.#server = server;
     this.#taker = taker;
   }
 
-  attach(): void {
+  /** @param mayHide whether an upgrade can be hidden from here on */
+  attach(mayHide: boolean): void {
+    if (!this.#isAttached)
+      this.#server.on("newListener", this.#onChange).on("removeListener", this.#onChange);
     this.#isAttached = true;
+    this.#mayHide ||= mayHide;
     this.#arrange();
-    this.#server.on("newListener", this.#onChange).on("removeListener", this.#onChange);
   }
 
   /** The wrappers stay, and pass everything on while `take` takes nothing. */
@@ -49,7 +54,10 @@ export class UpgradeListeners {
   };
 
   readonly #own: Upgrade = (request, stream, head) => {
-    if (!this.#takes(request, stream, head) && this.#server.listenerCount("upgrade") === 1)
+    if (
+      this.#take(request, stream, head) === "unwanted" &&
+      this.#server.listenerCount("upgrade") === 1
+    )
       this.#taker.onUnwanted(stream);
   };
 
@@ -59,7 +67,9 @@ export class UpgradeListeners {
     const others = server
       .rawListeners("upgrade")
       .filter((each): each is Upgrade => each !== this.#own);
-    const wrapped = others.map((each) => ("listener" in each ? each : this.#wrap(each)));
+    const wrapped = others.map((each) =>
+      "listener" in each || !this.#mayHide ? each : this.#wrap(each),
+    );
     if (wrapped.some((each, at) => each !== others[at])) {
       server.removeAllListeners("upgrade");
       for (const each of wrapped) server.on("upgrade", each);
@@ -70,14 +80,14 @@ export class UpgradeListeners {
 
   #wrap(listener: Upgrade): Upgrade {
     const wrapper: Upgrade = (...upgrade) =>
-      this.#takes(...upgrade) || listener.apply(this.#server, upgrade);
+      this.#take(...upgrade) === "hidden" || listener.apply(this.#server, upgrade);
     this.#wrappers.add(wrapper);
     return Object.assign(wrapper, { listener });
   }
 
-  #takes(request: IncomingMessage, stream: Duplex, head: Buffer): boolean {
-    if (!this.#taken.has(request) && this.#taker.take(request, stream, head))
-      this.#taken.add(request);
-    return this.#taken.has(request);
+  #take(...upgrade: Parameters<Upgrade>): Taking {
+    const taking = this.#takings.get(upgrade[0]) ?? this.#taker.take(...upgrade);
+    this.#takings.set(upgrade[0], taking);
+    return taking;
   }
 }

@@ -13,6 +13,8 @@ export type HttpServer = Server | Http2SecureServer | Http2Server;
 
 interface Route {
   readonly upgrade: Upgrade;
+  /** The server's other listeners do not see its upgrades. */
+  readonly isExclusive: boolean;
   /** A route that is closing gives way to a new one. */
   readonly isClosing: () => boolean;
 }
@@ -72,7 +74,7 @@ export function route(
       what: "the server already serves this protocol",
       todo: "Give each call its own path, or combine versions with withVersions",
     });
-  if (routes.size === 0) listeners.attach();
+  listeners.attach(target.isExclusive);
   routes.set(name, target);
   return () => {
     if (routes.get(name) === target && routes.delete(name) && routes.size === 0) listeners.detach();
@@ -89,12 +91,12 @@ function dispatcher(server: EventEmitter, routes: ReadonlyMap<string, Route>): U
   return new UpgradeListeners(server, {
     take: (request, stream, head) => {
       const subprotocol = request.headers["sec-websocket-protocol"] ?? "";
-      if (routes.size === 0 || !subprotocol.startsWith("aura.")) return false;
+      if (routes.size === 0 || !subprotocol.startsWith("aura.")) return "unwanted";
       const target =
         routes.get(`${subprotocol} ${request.url?.split("?")[0]}`) ?? routes.get(`${subprotocol} `);
       if (target === undefined) notFound(stream);
       else target.upgrade(request, stream, head);
-      return true;
+      return target?.isExclusive === false ? "taken" : "hidden";
     },
     onUnwanted: notFound,
   });

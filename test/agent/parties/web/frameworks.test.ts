@@ -26,7 +26,7 @@ import { PAID, plainShop } from "../shop.ts";
 
 const host = "127.0.0.1";
 const HELLO: WSEvents = { onOpen: (_, socket) => socket.send("hello") };
-const settings = { role: "shop", authenticate: () => true } as const;
+const settings = { role: "shop", authenticate: () => true, exclusive: true } as const;
 const sell = (server: HttpServer): Service => serve(plainShop, { ...settings, server });
 const buy = (url: string) => connect(plainShop, { url, role: "customer" }).result;
 const closerOf = (server: HttpServer) => () => once(server.close(), "close");
@@ -160,6 +160,16 @@ it("lets the application remove its listener, and then refuses other upgrades it
   server.off("upgrade", listener);
   expect([await buy(url), await greeting(url)]).toEqual([PAID, expect.stringContaining("404")]);
   expect(listener).not.toHaveBeenCalled();
+  await service.close();
+  await closerOf(server)();
+});
+
+it("lets a listener of the application refuse a client, unless it is exclusive", async () => {
+  const { server, url } = await localServer();
+  server.on("upgrade", (request, stream) => request.url === "/evil" && stream.destroy());
+  const service = serve(plainShop, { ...settings, exclusive: false, server });
+  expect(await buy(url)).toEqual(PAID);
+  await expect(buy(`${url}/evil`)).rejects.toMatchObject({ reason: "Disconnected" });
   await service.close();
   await closerOf(server)();
 });
