@@ -33,7 +33,11 @@ const CASES = [
 /** `BENCH_POSTGRES` may hold the URL of an empty database. */
 export async function benchStores(print: Print): Promise<void> {
   const [folder, url] = [mkdtempSync(join(tmpdir(), "aura-bench-")), process.env["BENCH_POSTGRES"]];
-  const stores = Object.entries({ memory: "", SQLite: folder, ...(url && { PostgreSQL: url }) });
+  const stores = Object.entries({
+    memory: "",
+    SQLite: folder,
+    ...(url !== undefined && { PostgreSQL: url }),
+  });
   const servers = await Promise.all(stores.map(([name, store]) => startServer(name, store)));
   try {
     print(

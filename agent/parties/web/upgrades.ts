@@ -3,6 +3,7 @@ import type { EventEmitter } from "node:events";
 import type { Server } from "node:http";
 import type { Http2SecureServer, Http2Server } from "node:http2";
 import type { Duplex } from "node:stream";
+import { Server as TlsServer } from "node:tls";
 import { ProtocolError } from "../../../dsl/errors.ts";
 import { getOrMake } from "../../../runtime/get-or-make.ts";
 import { UpgradeListeners } from "./upgrade-listeners.ts";
@@ -39,7 +40,7 @@ export function requireHttpServer(server: unknown): void {
       "is missing or invalid",
       "Pass the result of http.createServer() or app.listen()",
     );
-  if (has("updateSettings") && !offersHttp1(Object(server)))
+  if (has("updateSettings") && !offersHttp1(server))
     throw invalidServer(
       "speaks only HTTP/2, and WebSockets need HTTP/1.1",
       "Use http2.createSecureServer with allowHTTP1: true, or an http or https server",
@@ -47,9 +48,10 @@ export function requireHttpServer(server: unknown): void {
 }
 
 /** Node's HTTP/2 server falls back only over TLS. With an `ALPNCallback`, its offer is unknown. */
-function offersHttp1(server: { addContext?: unknown; ALPNProtocols?: unknown }): boolean {
-  const { addContext, ALPNProtocols: offer } = server;
-  return addContext !== undefined && (!Buffer.isBuffer(offer) || offer.includes("http/1.1"));
+function offersHttp1(server: unknown): boolean {
+  if (!(server instanceof TlsServer)) return false;
+  const offer = "ALPNProtocols" in server && server.ALPNProtocols;
+  return !Buffer.isBuffer(offer) || offer.includes("http/1.1");
 }
 
 function invalidServer(what: string, todo: string): ProtocolError {

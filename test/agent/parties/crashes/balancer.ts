@@ -62,7 +62,7 @@ export class Balancer {
       }
       const events = this.#clients.get(token)?.events;
       for (const event of eventsOf(frame))
-        if (!events?.has(event.hash)) events?.set(event.hash, event);
+        if (events?.has(event.hash) === false) events.set(event.hash, event);
     });
     onFrames(far, (frame) => {
       const client = this.#clients.get(token);

@@ -1,5 +1,6 @@
 /** `serve({ store })`: one suite for both databases. */
-import { describe, expect, vi } from "vitest";
+import { describe, expect, onTestFinished, vi } from "vitest";
+import { ServedSessions } from "../../../../agent/parties/web/sessions.ts";
 import type { ScriptNode } from "../../../../dsl/projection/script.ts";
 import { checkReceipt, withVersions } from "../../../../runtime/index.ts";
 import { Said, compute, protocolOf, say, scriptOf, sleep } from "../../../runtime/scripts.ts";
@@ -200,6 +201,18 @@ describe.each(STORES)("a lease on %s", (name, it) => {
     slow.resolve(PAID);
     await cluster.pass();
     expect([order.value, calls(), cluster.errors]).toEqual([PAID, [1, 1, 1], []]);
+  });
+
+  it("lets a new client try again when the store outlasts its handshake", async () => {
+    const { protocol, think } = sale();
+    const cluster = await Cluster.of(name, protocol);
+    const answer = stalled<undefined>();
+    const find = vi.spyOn(ServedSessions.prototype, "find").mockImplementationOnce(answer.run);
+    onTestFinished(() => find.mockRestore());
+    const order = cluster.connect();
+    think.resolve(TEA);
+    await cluster.pass(12);
+    expect([order.value, cluster.network.dials, cluster.errors]).toEqual([PAID, 2, []]);
   });
 
   it("keeps a paused process from writing the answer of its action", async () => {
