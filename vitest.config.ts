@@ -9,7 +9,7 @@ const long = [
   "agent/home/{ageing,audit,backup,lost}",
   "agent/lives/{follow-ups,stories,documents/stories}",
   "agent/network/{relay,room/account-room,room/mailbox}",
-  "examples/{13-derive,14-account,notes/notes}",
+  "examples/{13-derive,14-account,escrow/escrow,notes/notes}",
   "package/{contracts,declarations,examples,explorer-page,explorer-server,first-day,frameworks,parties,plugin,programs,relay,relay-faults,reload}",
 ].map((name) => `test/${name}.test.ts`);
 const timeout = process.env["SOAK"] === undefined ? 180_000 : 0;

@@ -1,6 +1,6 @@
 /** Passed actions run like inline ones, and a caller without types is refused before the first event. */
 import { describe, expect, it } from "vitest";
-import { accepted, event, rejected, uncounted } from "../../dsl/index.ts";
+import { accepted, event, passedAction, rejected, uncounted } from "../../dsl/index.ts";
 import { localAgents } from "../../runtime/index.ts";
 import { fleet } from "../../runtime/simulator/testing.ts";
 import { trialOf } from "../../runtime/simulator/index.ts";
@@ -80,6 +80,20 @@ it("leaves an application's own field `actions` alone, if the protocol is no con
   const run = ann.start(protocolOf({ alone: scriptOf("alone", say("Word", "hello")) }), options);
   await run.result;
   expect(ann.ledger.state.session(run.session.id)?.status).toBe("Completed");
+});
+
+it("undoes a local step that follows a value which depends on timing", async () => {
+  const [[ann], undone] = [localAgents("ann"), [] as unknown[]];
+  const alone = scriptOf(
+    "alone",
+    { ...say("Word", "hello"), onTimeout: "absent", within: 5 } as never,
+    { instruction: "Compute", label: "Book", action: passedAction },
+    { instruction: "Abort", label: "Stop", reason: "sold out" },
+  );
+  const Book = { run: () => "seat 7", undo: (seat: unknown) => undone.push(seat) };
+  const options = { participants: { alone: "ann" }, actions: { alone: { Book } } };
+  await expect(ann.start(protocolOf({ alone }), options).result).rejects.toThrow("sold out");
+  expect(undone).toEqual(["seat 7"]);
 });
 
 describe("an action that throws", () => {

@@ -5,6 +5,7 @@ import { serve } from "../../agent/parties/web/server.ts";
 import { accepted } from "../../dsl/index.ts";
 import { DeviceAgent } from "../../runtime/index.ts";
 import { fleet } from "../../runtime/simulator/testing.ts";
+import { temporaryFolder } from "../agent/relay/harness.ts";
 import { site, watched } from "../agent/parties/shop.ts";
 import { stageOf } from "../runtime/stage.ts";
 import { member } from "./council/actions.ts";
@@ -24,7 +25,7 @@ const desk = { Thanks: ({ Name }: { Name: { euros: number } }) => `${Name.euros}
 const CHOICE = "Counter | Leave | Order";
 
 /** A client, and a server that plays the roles of `served`. */
-async function visit(protocol: object, served: object, actions: object, params?: object) {
+async function visit(protocol: object, served: object, actions: object, more: object = {}) {
   const { network, time, pass } = site();
   const errors: unknown[] = [];
   const service = serve(protocol as never, {
@@ -37,7 +38,14 @@ async function visit(protocol: object, served: object, actions: object, params?:
   });
   onTestFinished(async () => void (await Promise.all([service.close(), pass(15)])));
   const onOrphan = (orphan: unknown) => void errors.push(orphan);
-  const options = { url: network.url, role: Object.keys(actions), time, actions, params, onOrphan };
+  const options = {
+    url: network.url,
+    role: Object.keys(actions),
+    time,
+    actions,
+    onOrphan,
+    ...more,
+  };
   const run = connect(protocol as never, options as never);
   const [inbox, end] = [inboxOf(run), watched(run.result)];
   const answer = async (step: string, value: unknown): Promise<void> => {
@@ -45,7 +53,8 @@ async function visit(protocol: object, served: object, actions: object, params?:
     await pass();
   };
   await pass();
-  return { run, inbox, end, answer, pass, time, errors };
+  const again = () => connect(protocol as never, options as never);
+  return { run, inbox, end, answer, pass, again, errors };
 }
 
 async function atName() {
@@ -59,7 +68,7 @@ const haggle = () =>
     sale,
     { shop, bank },
     { customer: { [CHOICE]: ask, Counter: ask, Order: ask } },
-    { item: "tea" },
+    { params: { item: "tea" } },
   );
 
 describe("prompts", () => {
@@ -90,7 +99,7 @@ describe("prompts", () => {
     };
     const asked = { bank: { Pay: { ...bank.Pay, Charge: ask } } };
     const { inbox, end, answer } = await visit(sale, { shop, customer: ordering }, asked, {
-      item: "tea",
+      params: { item: "tea" },
     });
     expect(inbox.prompts).toMatchObject([{ step: "Pay.Charge", role: "bank", deadline: 30_000 }]);
     await answer("Pay.Charge", { id: 1 });
@@ -225,6 +234,28 @@ describe("a prompt", () => {
     await answer("Meal", "fish");
     expect(inbox.prompts.map(({ deadline = 0 }) => deadline / 60_000)).toEqual([6, 8, 11]);
   });
+});
+
+it("asks a client that resumes from its folder only what is unanswered", async () => {
+  const folder = temporaryFolder();
+  const { run, inbox, answer, pass, again, errors } = await visit(
+    form,
+    { desk },
+    { visitor },
+    { folder },
+  );
+  await answer("Draft", { note: "hi" });
+  await answer("Name", NAME);
+  await pass(20);
+  await run.close();
+  const resumed = again();
+  const [second, end] = [inboxOf(resumed), watched(resumed.result)];
+  await pass(1);
+  expect(inbox.isOver).toBe(true);
+  expect(second.prompts).toMatchObject([{ step: "Secret", deadline: inbox.at("Secret").deadline }]);
+  await second.at("Secret").answer("hush");
+  await pass(1);
+  expect([end.value, errors]).toEqual(["200 cents", []]);
 });
 
 it("gives a client's events from the start, and ends both feeds if the handshake fails", async () => {

@@ -17,8 +17,10 @@ const commands = new Map(
     ([, lesson = "", command = ""]) => [lesson, command],
   ),
 );
-/** The notes app is a project of its own, which test/examples/notes copies and runs. */
-const lessons = readdirSync(join(root, "examples")).filter((name) => /^\d+-(?!notes)/.test(name));
+/** The two web apps are projects of their own, which test/examples copies and runs. */
+const lessons = readdirSync(join(root, "examples")).filter((name) =>
+  /^\d+-(?!notes|web-escrow)/.test(name),
+);
 
 const outputs: Readonly<Record<string, RegExp>> = {
   "01-bookseller": lines(

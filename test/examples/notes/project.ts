@@ -2,7 +2,7 @@
 import { execFileSync, spawn } from "node:child_process";
 import { once } from "node:events";
 import { cpSync, existsSync, mkdirSync, symlinkSync } from "node:fs";
-import { dirname, join } from "node:path";
+import { basename, dirname, join } from "node:path";
 import { onTestFinished } from "vitest";
 import manifest from "../../../examples/15-notes/package.json" with { type: "json" };
 import { install } from "../../package/project.ts";
@@ -10,11 +10,19 @@ import { root } from "../../tidy/source.ts";
 
 export const dependencies = { ...manifest.dependencies, ...manifest.devDependencies };
 
-export function copyExample(project: string): void {
+export function copyExample(
+  project: string,
+  example = "15-notes",
+  packages: Readonly<Record<string, string>> = dependencies,
+): void {
   mkdirSync(project);
   install(project);
-  cpSync(join(root, "examples/15-notes"), project, { recursive: true });
-  for (const name of Object.keys(dependencies)) {
+  cpSync(join(root, "examples", example), project, {
+    recursive: true,
+    // Running the example in this repository leaves these behind.
+    filter: (path) => ![".aura", "node_modules"].includes(basename(path)),
+  });
+  for (const name of Object.keys(packages)) {
     const link = join(project, "node_modules", name);
     mkdirSync(dirname(link), { recursive: true });
     if (!existsSync(link)) symlinkSync(join(root, "node_modules", name), link);
