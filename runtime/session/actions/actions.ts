@@ -175,14 +175,14 @@ export class Actions {
       key,
       watch: waits.answerWatch(label, open, isWritten),
       context: (signal) => actionContext(env, { facts, turns, call }, signal, present({ to })),
-      keep: (answer, stored) => {
+      keep: (answer, journalled) => {
         if (once === true) {
           const effect = this.#effectOf(step, call);
           env.effects.intend(effect);
           env.effects.began(effect);
           env.effects.ended(effect, { status: "answered", answer });
         }
-        return this.#record(step, key, stored);
+        return this.#record(step, key, journalled);
       },
     });
   }
