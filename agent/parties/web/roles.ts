@@ -1,7 +1,6 @@
 /** Divides a protocol's roles between a client and a server. */
 import { ProtocolError } from "../../../dsl/errors.ts";
 import type { Script } from "../../../dsl/projection/script.ts";
-import type { Participants } from "../../../dsl/role.ts";
 import { nodesWithin } from "../../../runtime/monitor/local-types.ts";
 import type { AnyProtocol } from "../../../runtime/parties/requirements.ts";
 
@@ -41,19 +40,6 @@ export function otherRoles(
     todo: `${isRoom ? "Choose from these roles" : "Divide these roles between them"}: ${all.join(", ")}`,
     where: { protocol: name },
   });
-}
-
-export function participantsOf(
-  { roles }: AnyProtocol,
-  clientRoles: readonly string[],
-  client: string,
-): Participants {
-  return Object.fromEntries(
-    Object.entries(roles).map(([role, kind]) => {
-      const id = clientRoles.includes(role) ? client : SERVER;
-      return [role, kind === "one" ? id : [id]];
-    }),
-  );
 }
 
 export function hasOnceStep(scripts: readonly Script[]): boolean {
