@@ -45,6 +45,7 @@ export class RoleHost {
   #retryAt = 0;
   #isCancelled = false;
   #isPaused = false;
+  #awaitsLease = false;
   #cancelTimer: (() => void) | undefined;
 
   constructor(options: RoleHostOptions) {
@@ -95,7 +96,11 @@ export class RoleHost {
     const isNeeded = (this.wake ?? Infinity) <= nowOf(context.time);
     const isRetry = this.#stage === "played" && isNeeded && !this.isActing;
     if (isRetry || (this.#stage === "absent" && (isNeeded || isReportDue))) this.#start(head);
-    this.#leased.notify();
+    // Waking the role causes another call, so it is woken only if it waits for the lease.
+    if (this.#awaitsLease) {
+      this.#awaitsLease = false;
+      this.#leased.notify();
+    }
     if (this.#role === undefined) return;
     if (head.ending !== undefined && !this.#isCancelled) this.#obey(this.#role, head.ending);
     if (isReportDue && this.#stage !== "concluding" && log.draft.reportedAt === undefined)
@@ -107,6 +112,12 @@ export class RoleHost {
     this.#isPaused = true;
     this.#cancelTimer?.();
     this.#role?.pause();
+  }
+
+  #lacksLease(): boolean {
+    if (this.#options.lease.isValid) return false;
+    this.#awaitsLease = true;
+    return true;
   }
 
   #conditions(): readonly WakeCondition[] {
@@ -124,7 +135,7 @@ export class RoleHost {
       ledger,
       time: lease.time,
       backlog: {
-        isUnread: () => backlog.isUnread() || !lease.isValid,
+        isUnread: () => backlog.isUnread() || this.#lacksLease(),
         watch: (wake) => {
           const stops = [backlog.watch(wake), opening && this.#leased.watch(wake)];
           return () => stops.forEach((stop) => stop && stop());

@@ -203,6 +203,13 @@ describe.each(STORES)("a lease on %s", (name, it) => {
     expect([order.value, calls(), cluster.errors]).toEqual([PAID, [1, 1, 1], []]);
   });
 
+  it("does no work while it waits for a connected client", async () => {
+    const { cluster } = await quoted(name);
+    const epoch = vi.spyOn(cluster.first.machine.time, "epoch");
+    await cluster.pass();
+    expect(epoch.mock.calls.length).toBe(0);
+  });
+
   it("lets a new client try again when the store outlasts its handshake", async () => {
     const { protocol, think } = sale();
     const cluster = await Cluster.of(name, protocol);
