@@ -2,6 +2,7 @@
 import { ProtocolError } from "../../../dsl/errors.ts";
 import { versionsOf } from "../../../runtime/session/open/versions.ts";
 import { Notifier } from "../../../runtime/time/notifier.ts";
+import { MemoryIndex } from "./memory-index.ts";
 import * as refusals from "./refusals.ts";
 import type { Refusal } from "./refusals.ts";
 import type { OpenSession } from "./serve-options.ts";
@@ -30,7 +31,6 @@ const OTHER_KEY = {
   what: "the store has a session that was encrypted under another key",
   todo: "Pass the secretKey that it began with, or restore the folder's server.key",
 } as const;
-const MAX_ENDINGS = 1000;
 const PAGE = 500;
 /** A store that fails does so for every session, and is reported this seldom. */
 const QUIET_SECONDS = 60;
@@ -44,10 +44,7 @@ export class ServedSessions {
   readonly #keys: readonly ServerKey[];
   readonly #sweeper: Sweeper | undefined;
   readonly #loads = new Turns();
-  /** Without a store: the sessions of rooms, by name and by their clients' tokens. */
-  readonly #index = { room: new Map<string, string>(), token: new Map<string, string>() };
-  /** Without a store: why the latest sessions were ended, by token, for clients that were offline then. */
-  readonly #endings = new Map<string, Refusal>();
+  readonly #index: MemoryIndex;
   readonly #quiet = new Map<string, number>();
   #count = 0;
   #countedAt = -Infinity;
@@ -55,6 +52,7 @@ export class ServedSessions {
 
   constructor(context: ServiceContext, keeping: ServerStore | ServerKey) {
     this.#context = context;
+    this.#index = new MemoryIndex(context.limits.sessions);
     if (!("keys" in keeping)) {
       this.#keys = [keeping];
       return;
@@ -114,7 +112,7 @@ export class ServedSessions {
   }
 
   endingOf(token: string): Refusal | undefined {
-    return this.#endings.get(token);
+    return this.#index.endings.get(token);
   }
 
   /**
@@ -277,23 +275,6 @@ export class ServedSessions {
     const counts = (each: Head | undefined): number =>
       Number(each !== undefined && (this.#store ? isOpen(each) : each.ending === undefined));
     this.#count = Math.max(0, this.#count + counts(head) - counts(before));
-    if (this.#store !== undefined) return;
-    if (head.room !== undefined) this.#reindex(session.id, head, before);
-    const { refusal } = session;
-    // A client that has left gets the same answer as after a restart.
-    if (refusal === undefined || before?.ending || refusal.reason === "Disconnected") return;
-    for (const { token } of head.seats) this.#endings.set(token, refusal);
-    const limit = Math.min(this.#context.limits.sessions, MAX_ENDINGS);
-    for (const oldest of this.#endings.keys())
-      if (this.#endings.size <= limit || !this.#endings.delete(oldest)) break;
-  }
-
-  #reindex(id: string, head: Head, before: Head | undefined): void {
-    const [{ room, token }, name] = [this.#index, head.room?.name ?? ""];
-    if (isOpen(head)) room.set(name, id);
-    else if (room.get(name) === id) room.delete(name);
-    if (head.seats === before?.seats && head.ending === undefined) return;
-    for (const seat of before?.seats ?? []) token.delete(seat.token);
-    if (head.ending === undefined) for (const seat of head.seats) token.set(seat.token, id);
+    if (this.#store === undefined) this.#index.update(session, before);
   }
 }

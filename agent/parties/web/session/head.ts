@@ -1,5 +1,4 @@
 /** The state of a served session beside its events. It changes only through pure functions, which a store can apply again after a conflict. */
-import { RESUME_SECONDS } from "../web-frames.ts";
 import type { Ending } from "../refusals.ts";
 
 export type { Ending };
@@ -94,8 +93,6 @@ export interface Wait {
 
 export type Change = (head: Head) => Head;
 
-/** How long a client may take to open its session, and to finish after the server has. */
-export const [OPEN_SECONDS, FINISH_SECONDS] = [30, 3600] as const;
 /** The head start of a process that has the role in memory, over one that would have to replay it. */
 export const HOLDER_SECONDS = 2;
 
@@ -129,25 +126,4 @@ export function withSeat(id: string, fields: Partial<Seat>): Change {
 /** The first ending counts. */
 export function withEnding(ending: Ending): Change {
   return (head) => (head.ending === undefined ? { ...head, ending } : head);
-}
-
-/** When a stored session stops waiting for its clients' last events, and is reported. */
-export function reportTime(head: Head, retention: number): number {
-  const { room, activeAt, overAt } = head;
-  if (head.reportedAt !== undefined || isGathering(head)) return Infinity;
-  if (head.ending !== undefined) return 0;
-  if (head.isOpened !== true)
-    return activeAt + (room === undefined ? OPEN_SECONDS : RESUME_SECONDS);
-  if (!head.isDone) return Infinity;
-  const awaited = head.seats.filter((seat) => !hasFinished(seat));
-  if (awaited.length === 0) return 0;
-  if (overAt === undefined) {
-    // No role of the server bounds this room, so it lasts as long as its clients wait for each other.
-    const deadlines = awaited.flatMap(({ wait }) => wait?.deadline ?? []);
-    const last = deadlines.length > 0 ? Math.max(activeAt, ...deadlines) : Infinity;
-    return Math.min(last + RESUME_SECONDS, activeAt + retention);
-  }
-  const lastAway = Math.max(...awaited.map(({ awayAt = Infinity }) => awayAt));
-  const patience = head.isAborted === true ? 0 : RESUME_SECONDS;
-  return Math.min(lastAway + patience, overAt + FINISH_SECONDS);
 }

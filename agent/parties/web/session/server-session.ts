@@ -14,10 +14,8 @@ import { entered, gathered, gatheringTime } from "../rooms/gathering.ts";
 import type { Entrant } from "../rooms/gathering.ts";
 import type { OpenSession } from "../serve-options.ts";
 import type { Revision, SessionRow } from "../store/session-row.ts";
-import { RESUME_SECONDS } from "../web-frames.ts";
 import type { SessionContext } from "./context.ts";
-import { FINISH_SECONDS, OPEN_SECONDS, isGathering, isOpen, reportTime } from "./head.ts";
-import { withEnding, withSeat } from "./head.ts";
+import { isGathering, isOpen, withEnding, withSeat } from "./head.ts";
 import type { Ending, Head } from "./head.ts";
 import { SessionLease } from "./lease.ts";
 import { RoleHost, SEALING_SECRET } from "./role-host.ts";
@@ -25,6 +23,7 @@ import { listed } from "./served-session.ts";
 import { SessionClients } from "./session-clients.ts";
 import { SessionLedger, needingRole } from "./session-ledger.ts";
 import { SessionReplica } from "./session-replica.ts";
+import { lapseTime, neededTime, reportTime } from "./times.ts";
 
 export interface ServerSessionOptions {
   readonly id: string;
@@ -279,29 +278,13 @@ export class ServerSession {
     return this.#ledger.isBehind ? 0 : this.#host.wake;
   }
 
-  #reportTime(head: Head): number {
-    const { opening, seconds } = this.context;
-    if (opening !== undefined) return reportTime(head, seconds.retention);
-    return head.ending === undefined || head.reportedAt !== undefined ? Infinity : 0;
-  }
-
-  /** From when the session needs the lease's holder. */
-  #neededFrom(head: Head): number {
-    return Math.min(head.wake ?? Infinity, this.#reportTime(head));
-  }
-
   #dueOf(head: Head): number {
     if (isGathering(head)) return gatheringTime(head);
-    return this.#lease.claimTime(head, this.#neededFrom(head));
+    return this.#lease.claimTime(head, neededTime(head, this.context));
   }
 
-  /** When the session ends, unless a client speaks. */
   #lapseTime(head: Head): number {
-    const { room, isOpened, since, overAt = Infinity, ending } = head;
-    if (ending !== undefined) return Infinity;
-    if (this.context.opening !== undefined) return isOpened ? Infinity : this.#reportTime(head);
-    if (room === undefined && !isOpened) return since + OPEN_SECONDS;
-    return Math.min(this.#clients.heardAt + RESUME_SECONDS, overAt + FINISH_SECONDS);
+    return lapseTime(head, this.context, this.#clients.heardAt);
   }
 
   /** With a store, in a turn of its own: by then the role has done what it can, and its waits are real. */
@@ -334,7 +317,7 @@ export class ServerSession {
     if (this.context.opening === undefined && log.head.reportedAt !== undefined) return this.drop();
     if (this.#mayLeave(isWorking)) return void this.#leave();
     const own = this.#lease.isOwn(log.draft) && !isGathering(log.draft);
-    const due = own ? this.#reportTime(log.draft) : this.#dueOf(log.draft);
+    const due = own ? reportTime(log.draft, this.context) : this.#dueOf(log.draft);
     const retry = own && !this.#host.isPlaying ? this.#host.wake : undefined;
     const renewal = isWorking || this.#host.isActing ? this.#lease.renewalTime : Infinity;
     if (own && renewal <= now && log.isClean) log.touch();
@@ -349,7 +332,7 @@ export class ServerSession {
       log.update((head) => this.#claimed(head));
     if (!lease.isOwn(log.head)) return false;
     this.#ledger.catchUp();
-    const isReportDue = this.#reportTime(log.draft) <= now;
+    const isReportDue = reportTime(log.draft, this.context) <= now;
     if (lease.isValid) {
       lease.runDeferred();
       host.advance(isReportDue);
@@ -368,7 +351,7 @@ export class ServerSession {
 
   #claimed(given: Head): Head {
     const { protocol, hasEffects } = this.context;
-    const head = this.#lease.claim((each) => this.#neededFrom(each))(given);
+    const head = this.#lease.claim((each) => neededTime(each, this.context))(given);
     if (head === given) return head;
     const mayHaveActed = head.isBusy === true && (protocol === undefined || hasEffects(protocol));
     return { ...head, hasActed: head.hasActed === true || mayHaveActed, isBusy: false };

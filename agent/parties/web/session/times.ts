@@ -1,0 +1,49 @@
+/** When a session's head next asks for something, in seconds. `Infinity` stands for never. */
+import { RESUME_SECONDS } from "../web-frames.ts";
+import type { SessionContext } from "./context.ts";
+import { hasFinished, isGathering } from "./head.ts";
+import type { Head } from "./head.ts";
+
+/** How long a client may take to open its session, and to finish after the server has. */
+const [OPEN_SECONDS, FINISH_SECONDS] = [30, 3600];
+
+/** From when the session needs the lease's holder. */
+export function neededTime(head: Head, context: SessionContext): number {
+  return Math.min(head.wake ?? Infinity, reportTime(head, context));
+}
+
+/**
+ * When the session ends, unless a client speaks.
+ *
+ * @param heardAt when a client last did so in this process
+ */
+export function lapseTime(head: Head, context: SessionContext, heardAt: number): number {
+  const { room, isOpened, since, overAt = Infinity, ending } = head;
+  if (ending !== undefined) return Infinity;
+  if (context.opening !== undefined) return isOpened ? Infinity : reportTime(head, context);
+  if (room === undefined && !isOpened) return since + OPEN_SECONDS;
+  return Math.min(heardAt + RESUME_SECONDS, overAt + FINISH_SECONDS);
+}
+
+/** When the session stops waiting for its clients' last events, and is reported. */
+export function reportTime(head: Head, { opening, seconds }: SessionContext): number {
+  const { room, activeAt, overAt } = head;
+  if (head.reportedAt !== undefined || isGathering(head)) return Infinity;
+  if (head.ending !== undefined) return 0;
+  // In memory, a report also ends the connections.
+  if (opening === undefined) return Infinity;
+  if (head.isOpened !== true)
+    return activeAt + (room === undefined ? OPEN_SECONDS : RESUME_SECONDS);
+  if (!head.isDone) return Infinity;
+  const awaited = head.seats.filter((seat) => !hasFinished(seat));
+  if (awaited.length === 0) return 0;
+  if (overAt === undefined) {
+    // No role of the server bounds this room, so it lasts as long as its clients wait for each other.
+    const deadlines = awaited.flatMap(({ wait }) => wait?.deadline ?? []);
+    const last = deadlines.length > 0 ? Math.max(activeAt, ...deadlines) : Infinity;
+    return Math.min(last + RESUME_SECONDS, activeAt + seconds.retention);
+  }
+  const lastAway = Math.max(...awaited.map(({ awayAt = Infinity }) => awayAt));
+  const patience = head.isAborted === true ? 0 : RESUME_SECONDS;
+  return Math.min(lastAway + patience, overAt + FINISH_SECONDS);
+}
