@@ -17,7 +17,7 @@ import { castOf, decodeParams, headOf } from "./opening.ts";
 import * as refusals from "./refusals.ts";
 import type { Refusal } from "./refusals.ts";
 import { SERVER } from "./roles.ts";
-import type { Entrant } from "./rooms/gathering.ts";
+import type { Entrant } from "./state/gathering.ts";
 import type { ServiceContext } from "./session/context.ts";
 import { MAX_ROOM_NAME } from "./web-frames.ts";
 import type { Frame } from "./web-frames.ts";

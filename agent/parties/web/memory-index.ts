@@ -1,7 +1,7 @@
 /** For a service without a store: finds the sessions of rooms, and remembers why the latest sessions were ended. */
 import type { Refusal } from "./refusals.ts";
-import { isOpen } from "./session/head.ts";
-import type { Head } from "./session/head.ts";
+import { isOpen } from "./state/head.ts";
+import type { Head } from "./state/head.ts";
 import type { ServerSession } from "./session/server-session.ts";
 
 const MAX_ENDINGS = 1000;

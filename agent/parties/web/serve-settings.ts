@@ -12,7 +12,7 @@ import { requirePositive } from "../../relay/options.ts";
 import { inSeconds } from "../seconds.ts";
 import { Reporter } from "./reporter.ts";
 import { otherRoles } from "./roles.ts";
-import { sizesOf } from "./rooms/sizes.ts";
+import { sizesOf } from "./state/room-sizes.ts";
 import type { Settings } from "./serve-options.ts";
 import { mayHaveEffects, servedScripts } from "./served-scripts.ts";
 import type { ServiceContext } from "./session/context.ts";
@@ -60,7 +60,7 @@ export function contextOf(served: AnyProtocol, given: Settings): ServiceContext 
 }
 
 /** @throws ProtocolError `InvalidInput` if options that only a role uses show that it was forgotten */
-function isRoleless({ role = [], save, actions, inputs }: Settings): boolean {
+function isRoleless({ role = [], save, actions, inputs }: Partial<Settings>): boolean {
   if ([role].flat().length > 0) return false;
   const hasActions = typeof actions === "function" || Object.keys(actions ?? {}).length > 0;
   if (save === undefined && inputs === undefined && !hasActions) return true;
@@ -75,7 +75,7 @@ function withoutRole(settings: Settings): Settings {
   return { ...settings, role: [] };
 }
 
-function limitsOf({ limits: given = {}, store }: Settings): ServiceContext["limits"] {
+function limitsOf({ limits: given, store }: Settings): ServiceContext["limits"] {
   const {
     handshakes = 256,
     sessions = store === undefined ? 1000 : 100_000,

@@ -7,8 +7,8 @@ import * as refusals from "./refusals.ts";
 import type { Refusal } from "./refusals.ts";
 import type { OpenSession } from "./serve-options.ts";
 import type { ServiceContext } from "./session/context.ts";
-import { isOpen } from "./session/head.ts";
-import type { Head } from "./session/head.ts";
+import { isOpen } from "./state/head.ts";
+import type { Head } from "./state/head.ts";
 import { listed } from "./session/served-session.ts";
 import { ServerSession } from "./session/server-session.ts";
 import type { ServerKey } from "./store/server-keys.ts";
@@ -144,17 +144,11 @@ export class ServedSessions {
 
   async list(): Promise<readonly OpenSession[]> {
     const tables = await this.tables();
-    const all = [...this.resident.values()].filter(({ head }) => !tables && isOpen(head));
-    const list = all.map((session) => session.listed);
-    for (let last: string | undefined = ""; tables !== undefined && last !== undefined;) {
-      const rows = await tables.list(last, PAGE);
-      for (const row of rows) {
-        const key = this.#store?.keyOf(row.kind);
-        const head = key && this.#readable(() => new SessionRow(tables, row.id, key).headOf(row));
-        if (head !== undefined) list.push(listed(row.id, head, head.waits ?? [], new Map()));
-      }
-      last = rows[PAGE - 1]?.id;
-    }
+    const resident = (): readonly OpenSession[] =>
+      [...this.resident.values()].flatMap((session) =>
+        isOpen(session.head) ? session.listed : [],
+      );
+    const list = tables === undefined ? resident() : await this.#listStored(tables);
     return list.toSorted((a, b) => a.since.getTime() - b.since.getTime());
   }
 
@@ -214,12 +208,23 @@ export class ServedSessions {
     }
   }
 
-  #readable(read: () => Head): Head | undefined {
-    try {
-      return read();
-    } catch (error) {
-      return void this.reportStoreError(error);
+  /** Leaves out the sessions that this process cannot read. */
+  async #listStored(tables: SessionTables): Promise<readonly OpenSession[]> {
+    const list: OpenSession[] = [];
+    for (let last: string | undefined = ""; last !== undefined;) {
+      const rows = await tables.list(last, PAGE);
+      for (const row of rows) {
+        const key = this.#store?.keyOf(row.kind);
+        try {
+          const head = key && new SessionRow(tables, row.id, key).headOf(row);
+          if (head !== undefined) list.push(listed(row.id, head, head.waits ?? [], new Map()));
+        } catch (error) {
+          this.reportStoreError(error);
+        }
+      }
+      last = rows[PAGE - 1]?.id;
     }
+    return list;
   }
 
   async #attend(id: string): Promise<void> {

@@ -50,7 +50,7 @@ export class UpgradeListeners {
 
   /** `newListener` comes before the listener is added. */
   readonly #onChange = (event: unknown): void => {
-    if (event === "upgrade") queueMicrotask(() => this.#isAttached && this.#arrange());
+    if (event === "upgrade") void Promise.resolve().then(() => this.#isAttached && this.#arrange());
   };
 
   readonly #own: Upgrade = (request, stream, head) => {

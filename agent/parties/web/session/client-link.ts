@@ -8,7 +8,7 @@ import { refuse } from "../refusals.ts";
 import type { Refusal } from "../refusals.ts";
 import { FINISHED, readFrame, writeFrame } from "../web-frames.ts";
 import type { Frame } from "../web-frames.ts";
-import type { Ending } from "./head.ts";
+import type { Ending } from "../state/head.ts";
 
 export interface ClientLinkOptions {
   readonly id: string;

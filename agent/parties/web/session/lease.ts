@@ -7,8 +7,8 @@ import { systemEntropy } from "../../../../runtime/crypto/system-entropy.ts";
 import { nowOf } from "../../../../runtime/time/time-source.ts";
 import type { TimeSource } from "../../../../runtime/time/time-source.ts";
 import type { SessionContext } from "./context.ts";
-import { HOLDER_SECONDS } from "./head.ts";
-import type { Change, Head } from "./head.ts";
+import { HOLDER_SECONDS } from "../state/head.ts";
+import type { Change, Head } from "../state/head.ts";
 
 export class SessionLease {
   /** The context's clock. Its timers wait for the lease, so that a role that another process has taken over does nothing. */

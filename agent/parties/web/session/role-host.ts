@@ -11,8 +11,8 @@ import type { LinkBacklog } from "../link-backlog.ts";
 import { castOf } from "../opening.ts";
 import { SERVER } from "../roles.ts";
 import type { SessionContext } from "./context.ts";
-import { withEnding } from "./head.ts";
-import type { Ending, Head, Wait } from "./head.ts";
+import { withEnding } from "../state/head.ts";
+import type { Ending, Head, Wait } from "../state/head.ts";
 import type { SessionLease } from "./lease.ts";
 import { clientOf } from "./served-session.ts";
 import { ServerRole } from "./server-role.ts";
@@ -137,14 +137,15 @@ export class RoleHost {
       backlog: {
         isUnread: () => backlog.isUnread() || this.#lacksLease(),
         watch: (wake) => {
-          const stops = [backlog.watch(wake), opening && this.#leased.watch(wake)];
-          return () => stops.forEach((stop) => stop && stop());
+          const stops = [backlog.watch(wake), this.#leased.watch(wake)];
+          return () => stops.forEach((stop) => stop());
         },
       },
       client: clientOf(context, head, ledger),
       isResumed: head.wasJoined === true,
       stored: opening === undefined ? undefined : () => this.#stored(),
-      onJoin: () => log.update((now) => (now.wasJoined ? now : { ...now, wasJoined: true })),
+      onJoin: () =>
+        log.update((now) => (now.wasJoined === true ? now : { ...now, wasJoined: true })),
       onChange,
       onPause: (name, pause) => {
         if (pause === undefined) this.#pauses.delete(name);

@@ -5,12 +5,12 @@ import { readOrigin } from "../../../../runtime/event/session.ts";
 import type { Ledger } from "../../../../runtime/ledger/ledger.ts";
 import { withParsedParams } from "../../../../runtime/origin/params.ts";
 import { restore } from "../../../../runtime/value/snapshot.ts";
-import { vacancies } from "../rooms/gathering.ts";
+import { vacancies } from "../state/gathering.ts";
 import { SERVER } from "../roles.ts";
 import type { OpenSession, ServedSession } from "../serve-options.ts";
 import type { SessionContext } from "./context.ts";
-import { hasFinished, isGathering } from "./head.ts";
-import type { Head, Seat, Wait } from "./head.ts";
+import { hasFinished, isGathering } from "../state/head.ts";
+import type { Head, Seat, Wait } from "../state/head.ts";
 
 export type Client = ServedSession<unknown, unknown>;
 

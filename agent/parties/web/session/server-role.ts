@@ -26,7 +26,7 @@ import type { Backlog } from "../../../../runtime/wait/backlog.ts";
 import { Reporter } from "../reporter.ts";
 import { SERVER } from "../roles.ts";
 import type { SessionContext } from "./context.ts";
-import type { Ending } from "./head.ts";
+import type { Ending } from "../state/head.ts";
 import type { Client } from "./served-session.ts";
 
 export interface ServerRoleOptions extends Pick<AgentOptions, "onPause"> {
@@ -143,16 +143,21 @@ export class ServerRole {
     const invitation = isResumed ? invitations.to(client?.session ?? "") : invitations.now()[0];
     if (invitation === undefined || client === undefined)
       return { reason: "Declined", why: "its params are invalid, or it was cancelled" };
-    if (invitation.outdated === true && isResumed) return void this.#agent.decline(invitation);
+    if (invitation.outdated === true && isResumed) {
+      this.#agent.decline(invitation);
+      return undefined;
+    }
     const { session } = invitation;
     const isAgreed = sameValue({ ...session.participants }, expected);
     if (!isAgreed || session.pace !== undefined || session.digest !== digest)
       return { reason: "Rejected", why: "it does not match the client's greeting" };
     onJoin();
-    return this.#join(invitation, client).then(
-      () => undefined,
-      (error: unknown) => this.#fail(error, invitation, client),
-    );
+    try {
+      await this.#join(invitation, client);
+      return undefined;
+    } catch (error) {
+      return this.#fail(error, invitation, client);
+    }
   }
 
   /** Reports the orphans of a role that ended before a restart, and erases its secrets. Never rejects. */
@@ -254,15 +259,15 @@ export class ServerRole {
     return rolesPlayedBy(participants, SERVER).every((role) => hasEnded(place, session, role));
   }
 
-  async #fail(error: unknown, invitation: Invited, client: Client): Promise<Ending | undefined> {
+  async #fail(failure: unknown, invitation: Invited, client: Client): Promise<Ending | undefined> {
     if (this.#off.signal.aborted) return undefined;
     const isKnown = this.#hasEnded(client) || this.#cancelling.signal.aborted;
     const isRoutine =
       isKnown &&
-      error instanceof ProtocolError &&
-      CLIENT_FAULTS.has(error.code) &&
-      !OWN_FAULTS.has(error.reason);
-    if (!(error instanceof Reported)) this.#reporter.error(error, client, isRoutine);
+      failure instanceof ProtocolError &&
+      CLIENT_FAULTS.has(failure.code) &&
+      !OWN_FAULTS.has(failure.reason);
+    if (!(failure instanceof Reported)) this.#reporter.error(failure, client, isRoutine);
     const ending: Ending =
       this.#save === "unused"
         ? { reason: "ActionFailed", why: "it could not start its role" }

@@ -10,13 +10,13 @@ import { nowOf } from "../../../../runtime/time/time-source.ts";
 import { soon } from "../../../../runtime/time/wall-clock.ts";
 import { ended } from "../refusals.ts";
 import type { Refusal } from "../refusals.ts";
-import { entered, gathered, gatheringTime } from "../rooms/gathering.ts";
-import type { Entrant } from "../rooms/gathering.ts";
+import { entered, gathered, gatheringTime } from "../state/gathering.ts";
+import type { Entrant } from "../state/gathering.ts";
 import type { OpenSession } from "../serve-options.ts";
 import type { Revision, SessionRow } from "../store/session-row.ts";
 import type { SessionContext } from "./context.ts";
-import { isGathering, isOpen, withEnding, withSeat } from "./head.ts";
-import type { Ending, Head } from "./head.ts";
+import { isGathering, isOpen, withEnding, withSeat } from "../state/head.ts";
+import type { Ending, Head } from "../state/head.ts";
 import { SessionLease } from "./lease.ts";
 import { RoleHost, SEALING_SECRET } from "./role-host.ts";
 import { listed } from "./served-session.ts";
@@ -175,13 +175,16 @@ export class ServerSession {
   async cancel(why: string): Promise<boolean | undefined> {
     let wasOpen = false;
     const ending = withEnding({ reason: "Cancelled", why });
-    this.#log.update((head) => ((wasOpen = isOpen(head)) ? this.#needing(ending(head)) : head));
+    this.#log.update((head) => {
+      wasOpen = isOpen(head);
+      return wasOpen ? this.#needing(ending(head)) : head;
+    });
     return (await this.#log.flushed()) ? wasOpen : undefined;
   }
 
   receipt(): Receipt | undefined {
     const { isOpened, session } = this.head;
-    if (!isOpened || session === undefined) return undefined;
+    if (isOpened !== true || session === undefined) return undefined;
     return makeReceipt(this.#ledger.ledger, session);
   }
 
@@ -237,7 +240,7 @@ export class ServerSession {
   }
 
   #needing(head: Head): Head {
-    return head.isOpened ? needingRole(head, this.context.time.epoch()) : head;
+    return head.isOpened === true ? needingRole(head, this.context.time.epoch()) : head;
   }
 
   #gathered(head: Head): Head {
@@ -258,7 +261,7 @@ export class ServerSession {
     const seat = seats.find((each) => each.id === id);
     if (seat === undefined || seat.ending !== undefined) return;
     // Its result can be fetched again.
-    if (isStored && isDone && seat.isDone && ending.reason === "Disconnected") return;
+    if (isStored && isDone && seat.isDone === true && ending.reason === "Disconnected") return;
     if (room === undefined) return this.#end(ending);
     this.#log.update((head) => this.#gathered(withSeat(id, { ending })(head)));
     if (!isStored && this.#log.head.seats.every((each) => each.ending)) this.#end(ending);
@@ -374,7 +377,7 @@ export class ServerSession {
     const { wake, waits, hasActed } = this.#stamp(draft);
     const release = (head: Head): Head => {
       // What was written meanwhile may be for the role.
-      const next = log.version === version || head.isDone || !head.isOpened ? wake : 0;
+      const next = log.version === version || head.isDone || head.isOpened !== true ? wake : 0;
       return { ...head, lease: undefined, wake: next, waits, hasActed, isBusy: false };
     };
     const isFinished = draft.reportedAt !== undefined && (draft.wake ?? wake) === undefined;

@@ -6,14 +6,14 @@ import { peerText } from "../../../../runtime/event/peer-text.ts";
 import { LinkBacklog } from "../link-backlog.ts";
 import { SEAT_LOST, ended, refuse } from "../refusals.ts";
 import type { Refusal } from "../refusals.ts";
-import { partiesOf } from "../rooms/gathering.ts";
+import { partiesOf } from "../state/gathering.ts";
 import { RESUME_SECONDS } from "../web-frames.ts";
 import type { Frame } from "../web-frames.ts";
 import { ClientLink } from "./client-link.ts";
 import type { Progress } from "./client-link.ts";
 import type { SessionContext } from "./context.ts";
-import { hasFinished, isGathering, withEnding, withSeat } from "./head.ts";
-import type { Ending, Head, Seat } from "./head.ts";
+import { hasFinished, isGathering, withEnding, withSeat } from "../state/head.ts";
+import type { Ending, Head, Seat } from "../state/head.ts";
 import type { SessionReplica } from "./session-replica.ts";
 
 interface SessionClientsOptions {

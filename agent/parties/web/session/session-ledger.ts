@@ -4,11 +4,11 @@ import type { Ledger } from "../../../../runtime/ledger/ledger.ts";
 import { hasEnded } from "../../../../runtime/session/journal/secret.ts";
 import { PartyLedger, readEvents } from "../../ledger.ts";
 import { SERVER } from "../roles.ts";
-import { partiesOf } from "../rooms/gathering.ts";
+import { partiesOf } from "../state/gathering.ts";
 import type { Frame } from "../web-frames.ts";
 import type { SessionContext } from "./context.ts";
-import { HOLDER_SECONDS, isGathering, withSeat } from "./head.ts";
-import type { Change, Ending, Head } from "./head.ts";
+import { HOLDER_SECONDS, isGathering, withSeat } from "../state/head.ts";
+import type { Change, Ending, Head } from "../state/head.ts";
 import type { SessionLease } from "./lease.ts";
 import type { SessionReplica } from "./session-replica.ts";
 

@@ -9,8 +9,8 @@ import { waitUntil } from "../../../../runtime/time/wait-until.ts";
 import { soon } from "../../../../runtime/time/wall-clock.ts";
 import { SessionSecrets } from "../store/session-secrets.ts";
 import type { Revision, SessionRow } from "../store/session-row.ts";
-import { isOpen } from "./head.ts";
-import type { Change, Head } from "./head.ts";
+import { isOpen } from "../state/head.ts";
+import type { Change, Head } from "../state/head.ts";
 
 export interface ReplicaOptions {
   readonly stored: SessionRow | undefined;
@@ -131,7 +131,7 @@ export class SessionReplica {
       } catch (error) {
         // A write that failed may have taken effect.
         reads.wanted += 1;
-        if (!this.#isClosed) await this.#backOff(error);
+        await this.#backOff(error);
       }
     }
     this.#isRunning = false;
@@ -139,7 +139,7 @@ export class SessionReplica {
 
   async #backOff(error: unknown): Promise<void> {
     const { time, onError } = this.#options;
-    onError(error);
+    if (!this.#isClosed) onError(error);
     const deadline = { time, epoch: time.epoch() + RETRY_SECONDS };
     await waitUntil(() => this.#isClosed, { watch: this.#progress.watch, deadline });
   }

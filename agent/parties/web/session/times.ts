@@ -1,8 +1,8 @@
 /** When a session's head next asks for something, in seconds. `Infinity` stands for never. */
 import { RESUME_SECONDS } from "../web-frames.ts";
 import type { SessionContext } from "./context.ts";
-import { hasFinished, isGathering } from "./head.ts";
-import type { Head } from "./head.ts";
+import { hasFinished, isGathering } from "../state/head.ts";
+import type { Head } from "../state/head.ts";
 
 /** How long a client may take to open its session, and to finish after the server has. */
 const [OPEN_SECONDS, FINISH_SECONDS] = [30, 3600];
@@ -20,8 +20,9 @@ export function neededTime(head: Head, context: SessionContext): number {
 export function lapseTime(head: Head, context: SessionContext, heardAt: number): number {
   const { room, isOpened, since, overAt = Infinity, ending } = head;
   if (ending !== undefined) return Infinity;
-  if (context.opening !== undefined) return isOpened ? Infinity : reportTime(head, context);
-  if (room === undefined && !isOpened) return since + OPEN_SECONDS;
+  if (context.opening !== undefined)
+    return isOpened === true ? Infinity : reportTime(head, context);
+  if (room === undefined && isOpened !== true) return since + OPEN_SECONDS;
   return Math.min(heardAt + RESUME_SECONDS, overAt + FINISH_SECONDS);
 }
 

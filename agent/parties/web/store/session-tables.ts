@@ -27,7 +27,7 @@ export interface SessionWrite {
   readonly seats: readonly StoredSeat[] | undefined;
 }
 
-export interface StoredSeat {
+interface StoredSeat {
   /** A hash of the client's resumption token. */
   readonly token: string;
   /** A hash of the user. */
@@ -41,7 +41,7 @@ export interface StoredHead {
   readonly head: Uint8Array;
 }
 
-export interface StoredEntry {
+interface StoredEntry {
   readonly version: number;
   readonly events: Uint8Array | undefined;
   readonly secrets: Uint8Array | undefined;

@@ -3,7 +3,7 @@ import * as v from "valibot";
 import { REASONS } from "../../../../dsl/reasons.ts";
 import { utf8ToBytes } from "../../../../runtime/crypto/hash.ts";
 import { refuseNewer } from "../../../../runtime/format.ts";
-import type { Head } from "../session/head.ts";
+import type { Head } from "../state/head.ts";
 import { REFUSAL_CODES } from "../web-frames.ts";
 
 const VERSION = 1;

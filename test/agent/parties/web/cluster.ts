@@ -3,16 +3,17 @@
  * can be paused or killed, and its database can fail. The test file must mock `open-tables.ts` with `watchedTables`.
  */
 import { createServer } from "node:http";
-import type { IncomingMessage } from "node:http";
+import type { IncomingMessage, Server } from "node:http";
 import type { Duplex } from "node:stream";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { afterAll, beforeAll, onTestFinished, test, vi } from "vitest";
 import { connect } from "../../../../agent/parties/web/client.ts";
 import { serve } from "../../../../agent/parties/web/server.ts";
-import type { ServeOptions } from "../../../../agent/parties/web/server.ts";
-import type { Participants, Protocol } from "../../../../dsl/index.ts";
+import type { ServeOptions, SessionService } from "../../../../agent/parties/web/server.ts";
+import type { Protocol } from "../../../../dsl/protocol.ts";
+import type { Participants } from "../../../../dsl/role.ts";
 import { virtualClock } from "../../../../runtime/index.ts";
-import type { Orphan, TimeSource } from "../../../../runtime/index.ts";
+import type { Orphan } from "../../../../runtime/index.ts";
 import { testWith } from "../../../tools.ts";
 import { temporaryFolder } from "../../relay/harness.ts";
 import { Postgres, postgresBin } from "../../relay/postgres.ts";
@@ -34,7 +35,7 @@ let postgres: Postgres | undefined;
 
 export function usePostgres(): void {
   beforeAll(
-    async () => void (postgres = postgresBin ? await Postgres.create() : undefined),
+    async () => void (postgres = postgresBin === undefined ? undefined : await Postgres.create()),
     120_000,
   );
   afterAll(() => postgres?.remove());
@@ -46,6 +47,16 @@ async function freshStore(name: StoreName): Promise<string | undefined> {
   return postgres.fresh();
 }
 
+interface ServerProcess {
+  readonly server: Server;
+  readonly machine: Machine;
+  readonly service: SessionService;
+  /** The balancer sends it no more connections. */
+  readonly leave: () => void;
+  readonly kill: () => void;
+  readonly close: () => Promise<void>;
+}
+
 export class Cluster {
   readonly time = virtualClock();
   readonly network = new MemoryNetwork();
@@ -54,10 +65,10 @@ export class Cluster {
   readonly outcomes: string[] = [];
   readonly store: string | undefined;
   /** Those that the balancer uses. */
-  processes: Awaited<ReturnType<Cluster["start"]>>[] = [];
+  processes: ServerProcess[] = [];
   readonly #protocol: AnyProtocol;
   readonly #options: Options;
-  readonly #all: { service: { close(): Promise<void> }; machine: Machine }[] = [];
+  readonly #all: ServerProcess[] = [];
   #turn = 0;
 
   static async of(name: StoreName, protocol: AnyProtocol, options: Options = {}) {
@@ -78,14 +89,14 @@ export class Cluster {
     onTestFinished(() => this.#close());
   }
 
-  async start(options: Options = {}, protocol = this.#protocol) {
+  async start(options: Options = {}, protocol = this.#protocol): Promise<ServerProcess> {
     const [server, machine] = [createServer(), new Machine(this.time)];
     starting.machine = machine;
     const service = serve(protocol, {
       server,
       role: "shop",
       store: this.store,
-      time: machine.time satisfies TimeSource,
+      time: machine.time,
       authenticate: ({ credential = "ann" }) => ({ id: credential }),
       onError: (error) => void (machine.isDead || this.errors.push(error)),
       onOrphan: (orphan) => void this.orphans.push(orphan),
@@ -93,7 +104,8 @@ export class Cluster {
       ...this.#options,
       ...options,
     });
-    const leave = () => (this.processes = this.processes.filter((each) => each.server !== server));
+    const leave = (): unknown =>
+      (this.processes = this.processes.filter((each) => each.server !== server));
     const process = {
       server,
       machine,

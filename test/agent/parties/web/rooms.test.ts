@@ -32,7 +32,7 @@ function poll(): AnyProtocol {
   const count = ({ Vote }: { Vote: unknown[] }) => ({ text: `${Vote.length} votes` });
   const protocol = protocolOf({
     voter: scriptOf("voter", say("Vote", "yes"), awaits("Tally", "shop")),
-    shop: scriptOf("shop", gather("Vote", "voter", "all" as never), say("Tally", count)),
+    shop: scriptOf("shop", gather("Vote", "voter", "all"), say("Tally", count)),
   });
   return { ...protocol, roles: { voter: "many", shop: "one" } };
 }
@@ -88,7 +88,7 @@ describe.each(EVERYWHERE)("a room in %s", (name, it) => {
   it("seats one of two clients that ask for a role at the same moment", async () => {
     const { cluster, service } = await hall(name);
     const rivals = ["ann", "bob"].map((credential) =>
-      cluster.connect({ role: "buyer", room: "a", credential } as never),
+      cluster.connect({ role: "buyer", room: "a", credential }),
     );
     await cluster.pass();
     expect(rivals.flatMap(({ error }) => error?.code ?? [])).toEqual(["NotAdmitted"]);
@@ -168,7 +168,7 @@ describe.each(EVERYWHERE)("a family in %s", (name, it) => {
     expectFailure(await enter("voter", { credential: "ann" }), { code: "NotAdmitted" });
     voters.push(await enter("voter", { credential: "cy" }));
     await cluster.pass(3);
-    expect(voters.map(({ value }) => value)).toEqual(Array(3).fill({ text: "3 votes" }));
+    expect(voters.map(({ value }) => value)).toEqual(voters.map(() => ({ text: "3 votes" })));
   });
 
   it("begins at roomTimeout if it has its minimum", async () => {

@@ -429,7 +429,7 @@ describe.each(STORES)("what is stored on %s", (name, it) => {
   it("is encrypted; secrets go at the end, and the rest after the retention", async () => {
     const { cluster, order, think } = await quoted(name, { retention: "1h" });
     const { service, machine } = cluster.first;
-    const [{ id = "", session = "" } = {}] = await service.list();
+    const [{ id, session = "" } = expect.unreachable()] = await service.list();
     const entries = async () => (await machine.tables?.read(id, 0))?.entries ?? [];
     expect((await entries()).some(({ secrets }) => secrets !== undefined)).toBe(true);
     think.resolve(TEA);
@@ -512,12 +512,12 @@ describe.each([["memory", STORES[0][1]] as const, ...STORES])("limits in %s", (n
     const cluster = await Cluster.of(name, sale().protocol, { limits });
     const anns = [1, 2, 3].map(() => cluster.connect({ credential: "ann" }));
     await cluster.pass();
-    const [bob, eve] = ["bob", "eve"].map((credential) => cluster.connect({ credential }));
+    const others = ["bob", "eve"].map((credential) => cluster.connect({ credential }));
     await cluster.pass();
     const reasons = (runs: typeof anns) => runs.flatMap(({ error }) => error?.reason ?? []);
-    expect([reasons(anns), reasons([bob!, eve!])]).toEqual([["LimitExceeded"], ["ServerFull"]]);
+    expect([reasons(anns), reasons(others)]).toEqual([["LimitExceeded"], ["ServerFull"]]);
     const { service } = cluster.first;
-    const [oldest] = (await service.list()).filter(({ clients }) =>
+    const oldest = (await service.list()).find(({ clients }) =>
       JSON.stringify(clients).includes("ann"),
     );
     await service.cancel(oldest?.id ?? "");

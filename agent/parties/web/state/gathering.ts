@@ -9,8 +9,8 @@ import type { Roster } from "../opening.ts";
 import * as refusals from "../refusals.ts";
 import type { Refusal } from "../refusals.ts";
 import { SERVER } from "../roles.ts";
-import { isAway, isGathering, withEnding } from "../session/head.ts";
-import type { Ending, Head, Room, Seat } from "../session/head.ts";
+import { isAway, isGathering, withEnding } from "./head.ts";
+import type { Ending, Head, Room, Seat } from "./head.ts";
 import { RESUME_SECONDS } from "../web-frames.ts";
 
 /** What a room's session follows from, beside its head. */
@@ -130,7 +130,7 @@ function paramsOf({ params }: Room, protocol: AnyProtocol): Uint8Array {
 function without(head: Head, isGone: (seat: Seat) => boolean): Head {
   const seats = head.seats.filter((seat) => !isGone(seat));
   if (seats.length === head.seats.length || head.room === undefined) return head;
-  const params = seats.some(({ hasParams }) => hasParams) ? head.room.params : undefined;
+  const params = seats.some(({ hasParams }) => hasParams === true) ? head.room.params : undefined;
   return { ...head, seats, room: { ...head.room, params } };
 }
 

@@ -76,7 +76,7 @@ export interface RoleSize {
   readonly max: number;
 }
 
-export interface Lease {
+interface Lease {
   /** The fencing token: new each time that a process loads the session. */
   readonly holder: string;
   readonly until: number;

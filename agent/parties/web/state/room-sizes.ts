@@ -3,7 +3,7 @@ import * as v from "valibot";
 import { ProtocolError } from "../../../../dsl/errors.ts";
 import type { AnyProtocol } from "../../../../runtime/parties/requirements.ts";
 import { fieldOf } from "../../../../runtime/session/open/passed-actions.ts";
-import type { RoleSize } from "../session/head.ts";
+import type { RoleSize } from "./head.ts";
 
 const MAX_CLIENTS = 64;
 
