@@ -39,6 +39,8 @@ async function pause(deployment: Deployment): Promise<void> {
   }
   const sameKey = () => deployment.calls().filter(({ key }) => key === paused()?.key);
   await expect.poll(() => sameKey().length, PATIENCE).toBeGreaterThan(1);
+  // After 20 seconds, PostgreSQL has ended its connections.
+  await sleep(sized(0, 45_000));
   child?.kill("SIGCONT");
   await expect.poll(() => paused()?.end, PATIENCE).toBeDefined();
 }
@@ -57,6 +59,8 @@ async function expectPromisesKept(deployment: Deployment, kills: number): Promis
   expect(new Set(sent.map(({ session }) => session)).size).toBe(deals.length);
   expect(acknowledged.length).toBeGreaterThan(4 * deals.length);
   expect(resumed).toBeGreaterThan(0);
+  for (const { process, end = Infinity } of calls.filter(({ pauses }) => pauses))
+    expect(acknowledged.some((each) => each.process === process && each.at > end)).toBe(true);
 }
 
 testWith(postgresBin)(

@@ -10,7 +10,7 @@ import type { Call } from "./evidence.ts";
 
 const [name = "", store = "", file = ""] = process.argv.slice(2);
 const report = (news: object): void => void process.send?.(news);
-let shouldPause = false;
+let [shouldPause, wasPaused] = [false, false];
 
 async function act(call: Pick<Call, "session" | "step" | "key" | "basis">): Promise<string> {
   const answer = randomUUID();
@@ -18,6 +18,7 @@ async function act(call: Pick<Call, "session" | "step" | "key" | "basis">): Prom
     appendFileSync(file, `${JSON.stringify({ ...call, process: name, answer, ...more })}\n`);
   const [start, pauses] = [Date.now(), shouldPause];
   shouldPause = false;
+  wasPaused ||= pauses;
   record({ start, pauses });
   if (pauses) process.kill(process.pid, "SIGSTOP");
   await sleep(Math.random() * 150);
@@ -32,8 +33,8 @@ const service = serve(brokerage, {
   role: "broker",
   lease: "10s",
   authenticate: ({ credential }) => credential,
-  // The paused process reports that it has lost a lease, and its action as interrupted.
-  onError: (error) => isLockLost(error) || report({ error: String(error) }),
+  // The paused process reports that it has lost leases and database connections, and its action as interrupted.
+  onError: (error) => (wasPaused && isFromPause(error)) || report({ error: String(error) }),
   onOrphan: ({ resumes, step }) => void (resumes || report({ error: `${step} is an orphan` })),
   actions: ({ session }) => ({
     broker: {
@@ -56,8 +57,10 @@ process.on("message", (order: "pause" | readonly string[]) => {
 });
 report({ port });
 
-function isLockLost(error: unknown): boolean {
-  return error instanceof ProtocolError && error.reason === "LockLost";
+function isFromPause(error: unknown): boolean {
+  return (
+    error instanceof ProtocolError && (error.reason === "LockLost" || error.code === "Storage")
+  );
 }
 
 async function audit(sessions: readonly string[]): Promise<object> {
