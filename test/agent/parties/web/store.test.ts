@@ -1,6 +1,10 @@
 /** `serve({ store })`: one suite for both databases. */
-import { describe, expect, onTestFinished, vi } from "vitest";
+import { cpSync } from "node:fs";
+import { createServer } from "node:http";
+import { describe, expect, onTestFinished, test, vi } from "vitest";
+import { serve } from "../../../../agent/parties/web/server.ts";
 import { ServedSessions } from "../../../../agent/parties/web/sessions.ts";
+import { passedAction } from "../../../../dsl/contract.ts";
 import type { ScriptNode } from "../../../../dsl/projection/script.ts";
 import { checkReceipt, withVersions } from "../../../../runtime/index.ts";
 import { Said, compute, protocolOf, say, scriptOf, sleep } from "../../../runtime/scripts.ts";
@@ -387,6 +391,49 @@ describe.each(STORES)("an end without a result on %s", (name, it) => {
   });
 });
 
+describe.each(STORES)("an undo on %s", (name, it) => {
+  /** The bank has charged, and waits for a receipt that never comes. */
+  async function charged() {
+    const [undo, run] = [vi.fn<(answer: unknown) => void>(), vi.fn<() => object>(() => PAID)];
+    const charge = { ...charges("Paid", passedAction), once: undefined } as ScriptNode;
+    const protocol = shopProtocol(
+      [ORDER, charge, awaits("Thanks", "customer")],
+      [say("Order", "tea"), awaits("Paid", "shop"), say("Thanks", stalled().run)],
+    );
+    const cluster = await Cluster.of(name, protocol, {
+      actions: { shop: { Paid: { run, undo } } },
+    });
+    const order = cluster.connect();
+    await cluster.pass();
+    expect(run).toHaveBeenCalledOnce();
+    return { cluster, order, undo };
+  }
+
+  it.each(["the client", "the service"])(
+    "runs in the next process when %s cancels",
+    async (who) => {
+      const { cluster, order, undo } = await charged();
+      await cluster.first.close();
+      const { service } = await cluster.start();
+      if (who === "the client") order.run.cancel();
+      else await service.cancel((await order.run.roster()).session);
+      await cluster.pass(5);
+      expect([undo.mock.calls.map(([answer]) => answer), cluster.orphans]).toEqual([[PAID], []]);
+    },
+  );
+
+  it("waits until the abort is stored", async () => {
+    const { cluster, order, undo } = await charged();
+    cluster.first.machine.database = "down";
+    order.run.cancel();
+    await cluster.pass(5);
+    expect(undo).not.toHaveBeenCalled();
+    cluster.first.machine.database = "up";
+    await cluster.pass(2);
+    expect(undo).toHaveBeenCalledOnce();
+  });
+});
+
 describe.each(STORES)("a new version on %s", (name, it) => {
   const next = (protocol: ReturnType<typeof sale>["protocol"]) => {
     const digest = "11".repeat(32);
@@ -505,6 +552,34 @@ describe.each(STORES)("what is stored on %s", (name, it) => {
     ]);
   });
 });
+
+test("a store that is restored from a backup does not sign a step again", async () => {
+  const { protocol, think, reserve, charge } = sale();
+  const [quote, store, backup] = [stalled(), temporaryFolder(), temporaryFolder()];
+  reserve.mockImplementation(quote.run);
+  const cluster = await Cluster.of("memory", protocol, { store, closeTimeout: 0 });
+  const order = cluster.connect();
+  await cluster.pass();
+  cpSync(store, backup, { recursive: true, filter: (path) => !path.endsWith(".lock") });
+  quote.resolve({ text: "reserved" });
+  await cluster.pass();
+  await cluster.first.close();
+  await cluster.start({ store: backup });
+  think.resolve(TEA);
+  await cluster.pass(30);
+  expectFailure(order, { reason: "OutcomeUnknown", what: expect.stringContaining("backup") });
+  expect([reserve.mock.calls.length, charge.mock.calls.length]).toEqual([1, 0]);
+});
+
+test.each(["", "mysql://ann:secret@host/db", "host=db password=secret", 7])(
+  "the store %j is refused, and not repeated",
+  (store) => {
+    const options = { server: createServer(), role: "shop", authenticate: () => true, store };
+    const start = () => serve(sale().protocol, options as never);
+    expect(start).toThrow("the option store is invalid");
+    expect(start).not.toThrow("secret");
+  },
+);
 
 describe.each([["memory", STORES[0][1]] as const, ...STORES])("limits in %s", (name, it) => {
   it("keep one user's sessions from filling the server", async () => {
