@@ -119,16 +119,14 @@ function roomFault(
   }
 }
 
-/** What the seat keeps of its user. `true` stands for anybody, and so is no owner. */
+/** What the seat keeps of its user. */
 function identityOf(
   user: unknown,
   { settings, reporter }: ServiceContext,
 ): { readonly owner?: string; readonly user?: string } | Refusal {
   const snapshot = snapshotOf(user);
   const isStorable = typeof snapshot === "string" && snapshot.length <= MAX_USER_LENGTH;
-  const name = fieldOf(user, "id") ?? fieldOf(user, "sub") ?? user;
-  const isNamed = user !== true && typeof snapshotOf(name) === "string";
-  const owner = isNamed ? toHex(labelled("aura/web/user/v1", canonicalText(name))) : undefined;
+  const owner = ownerOf(user);
   if (settings.store === undefined) return present({ owner });
   if (isStorable) return present({ owner, user: snapshot });
   const why = typeof snapshot === "string" ? "it is too large" : snapshot.message;
@@ -140,4 +138,16 @@ function identityOf(
     }),
   );
   return refusals.UNSTORABLE_USER;
+}
+
+/** `true` stands for anybody, and so is no owner. Neither is a user whose name cannot be read. */
+function ownerOf(user: unknown): string | undefined {
+  try {
+    const id = typeof user === "object" ? (fieldOf(user, "id") ?? fieldOf(user, "sub")) : user;
+    const name = id ?? user;
+    if (user === true || typeof snapshotOf(name) !== "string") return undefined;
+    return toHex(labelled("aura/web/user/v1", canonicalText(name)));
+  } catch {
+    return undefined;
+  }
 }

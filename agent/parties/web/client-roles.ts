@@ -93,7 +93,7 @@ export class ClientRoles {
     return this.#options.options.time.epoch() >= this.#deadline;
   }
 
-  /** The latest wait, as a room's server is told of it. */
+  /** The current wait, as a room's server is told of it. */
   get waiting(): Frame<"events">["waiting"] {
     if (this.#waiting === undefined) return undefined;
     const { step, from, deadline } = this.#waiting;
@@ -146,7 +146,7 @@ export class ClientRoles {
       const isSame =
         before?.step === step && before.deadline === deadline && before.from.join() === from.join();
       if (options.room !== undefined && !isSame) link.flush();
-    }
+    } else this.#waiting = undefined;
     observe(notice);
   }
 }

@@ -116,15 +116,15 @@ export class Reception {
     // No roster has a key twice.
     if (this.#sessions.isOwnKey(seat.key)) socket.terminate();
     const isCounted = seat.owner !== undefined && sessionsPerUser < Infinity;
-    if (isCounted && (await this.#sessions.countOf(seat.owner)) >= sessionsPerUser)
-      return refusals.TOO_MANY_OF_USER;
+    const isAtLimit = isCounted && (await this.#sessions.countOf(seat.owner)) >= sessionsPerUser;
     // Another process may be creating the room, or closing it.
     while (socket.readyState === socket.OPEN) {
       if (this.#isClosing) return this.#closed;
       const id = room === undefined ? undefined : await this.#sessions.find("room", room);
+      if (isAtLimit && id === undefined) return refusals.TOO_MANY_OF_USER;
       const outcome = await (id === undefined
         ? this.#create(socket, admitted)
-        : this.#enter(id, socket, admitted));
+        : this.#enter(id, socket, { ...admitted, isAtLimit }));
       if (outcome !== undefined) return outcome;
       if (room === undefined) socket.terminate();
     }

@@ -201,7 +201,7 @@ export interface SessionService extends Service {
    * Aborts a session. Its clients can read the reason.
    *
    * @param id its `id` or its `session`
-   * @returns whether it was open
+   * @returns false if it has ended, or its `save` has begun
    */
   cancel(id: string, reason?: string): Promise<boolean>;
   /** The signed record of a session that is open, or that the store still keeps. */

@@ -141,8 +141,9 @@ export class Actions {
       yield* this.#hooks.mayAct(label, true);
       effects.intend(this.#effectOf(step, call));
       yield* secret.journal.flush();
-      yield* stored(effects.device.options.stored?.());
     }
+    // Neither the intent of this action nor the answer of an earlier `once` action may be lost in it.
+    if (once === true || effects.device.hasNewAnswer) yield* stored(effects.device.stored());
     // A shared computation has no access to the device. A `once` action is checked again, because the flush takes time.
     if (once === true || isCommon !== true) yield* this.#hooks.mayAct(label, once === true);
     const answer = yield* this.#call(step, call, state === "written", earlier !== undefined);

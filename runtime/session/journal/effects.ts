@@ -33,9 +33,16 @@ export class Effects {
   /** Whether a `once` action has ever begun. */
   hasBegun = false;
   isHeld = false;
+  /** A `once` action has answered since the last call of `stored`. */
+  hasNewAnswer = false;
 
   constructor(options: EffectsOptions) {
     this.options = options;
+  }
+
+  stored(): Promise<void> | undefined {
+    this.hasNewAnswer = false;
+    return this.options.stored?.();
   }
 
   /** Starts no further `once` action. The roles wait there until they are stopped. */

@@ -69,6 +69,7 @@ export class RoleEffects implements TrackedRole {
   /** Reports and writes in progress. */
   #tasks = 0;
   #save: "running" | "abandoned" | "done" | undefined;
+  #wasSaveCutOff = false;
 
   constructor(device: Effects, options: RoleEffectsOptions) {
     [this.device, this.options] = [device, options];
@@ -124,6 +125,7 @@ export class RoleEffects implements TrackedRole {
   /** The role continues with the journalled answer, in the first of these sessions. */
   used(key: string, usedBy: readonly string[]): void {
     const effect = this.#effects.get(key);
+    this.device.hasNewAnswer = true;
     if (effect !== undefined) this.#effects.set(key, { ...effect, usedBy, isJournalled: true });
     this.#review();
   }
@@ -176,7 +178,7 @@ export class RoleEffects implements TrackedRole {
   }
 
   abandon(): void {
-    if (this.#save === "running") this.#save = "abandoned";
+    if (this.#save === "running") [this.#save, this.#wasSaveCutOff] = ["abandoned", true];
     for (const effect of this.#effects.values()) {
       if (effect.end !== undefined || effect.isAbandoned) continue;
       effect.isAbandoned = true;
@@ -215,7 +217,8 @@ export class RoleEffects implements TrackedRole {
     const { step, idempotencyKey } = call;
     const resumes = this.#resumesAfter(roleEnd);
     const orphan = { session, role, step, idempotencyKey, once, resumes, ...end };
-    const undo = this.options.undo?.get(String(call.undo));
+    // A `save` that was cut off may still succeed.
+    const undo = this.#wasSaveCutOff ? undefined : this.options.undo?.get(String(call.undo));
     // An action of unknown outcome has no answer to undo, and a role that resumes may still use its answer.
     const onOrphan =
       undo === undefined || resumes || end.status !== "answered"

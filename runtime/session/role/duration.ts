@@ -9,8 +9,14 @@ import type { RoleEnv } from "./role-env.ts";
 const MARGIN = 60;
 
 /** Epochs that the slowest role needs if all its waits reach their deadlines, plus a margin. */
-export function sessionDuration({ script, scripts, session }: RoleEnv): number {
-  const roles = [script, ...Object.values(scripts)].map(({ steps }) => durationOf(steps, session));
+export function sessionDuration({
+  script,
+  scripts,
+  session,
+}: Pick<RoleEnv, "scripts" | "session"> & Partial<Pick<RoleEnv, "script">>): number {
+  const roles = [script ?? [], Object.values(scripts)]
+    .flat()
+    .map(({ steps }) => durationOf(steps, session));
   return Math.max(...roles) + MARGIN * (session.pace ?? 1);
 }
 

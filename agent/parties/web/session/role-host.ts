@@ -1,7 +1,6 @@
 /** Decides when this process runs a session's role, and records in the head what the role waits for. */
 import { ProtocolError } from "../../../../dsl/errors.ts";
 import { systemEntropy as random } from "../../../../runtime/crypto/system-entropy.ts";
-import type { Ledger } from "../../../../runtime/ledger/ledger.ts";
 import { withSealingSecret } from "../../../../runtime/parties/sealing.ts";
 import type { Pause, WakeCondition } from "../../../../runtime/task.ts";
 import { Notifier } from "../../../../runtime/time/notifier.ts";
@@ -17,6 +16,7 @@ import type { SessionLease } from "./lease.ts";
 import { clientOf } from "./served-session.ts";
 import { ServerRole } from "./server-role.ts";
 import { hasAborted } from "./session-ledger.ts";
+import type { SessionLedger } from "./session-ledger.ts";
 import type { SessionReplica } from "./session-replica.ts";
 
 export interface RoleHostOptions {
@@ -24,8 +24,7 @@ export interface RoleHostOptions {
   readonly log: SessionReplica;
   readonly lease: SessionLease;
   readonly backlog: LinkBacklog;
-  /** With all events that this process knows. */
-  readonly ledger: () => Ledger;
+  readonly events: SessionLedger;
   readonly onChange: () => void;
 }
 
@@ -127,7 +126,7 @@ export class RoleHost {
   #start(head: Head): void {
     const { context, log, lease, backlog, onChange } = this.#options;
     const { key, opening } = context;
-    const [ledger, { erasable }] = [this.#options.ledger(), log.secrets];
+    const [ledger, { erasable }] = [this.#options.events.forRole(), log.secrets];
     const device = { id: SERVER, signing: key.signing, random, erasable };
     const role = new ServerRole({
       context,
@@ -146,6 +145,7 @@ export class RoleHost {
       stored: opening === undefined ? undefined : () => this.#stored(),
       onJoin: () =>
         log.update((now) => (now.wasJoined === true ? now : { ...now, wasJoined: true })),
+      beginSave: () => this.#beginSave(),
       onChange,
       onPause: (name, pause) => {
         if (pause === undefined) this.#pauses.delete(name);
@@ -159,7 +159,7 @@ export class RoleHost {
   }
 
   async #play(role: ServerRole, head: Head): Promise<void> {
-    const { context, log, ledger, onChange } = this.#options;
+    const { context, log, events, onChange } = this.#options;
     const { protocol = context.served, time, opening } = context;
     const participants = castOf(protocol, [{ id: SERVER, roles: head.serverRoles }, ...head.seats]);
     const ending = head.isDone ? undefined : await role.play(participants, head.digest);
@@ -168,7 +168,7 @@ export class RoleHost {
     void log.secrets.erasable.erase(SEALING_SECRET);
     const age = time.epoch() - (log.head.overAt ?? time.epoch());
     this.#retryAt = time.epoch() + Math.min(Math.max(age, MIN_RETRY_SECONDS), MAX_RETRY_SECONDS);
-    const isAborted = hasAborted(ledger(), head.session ?? "");
+    const isAborted = hasAborted(events.ledger, head.session ?? "");
     if (this.#stage === "playing") this.#stage = "played";
     if (ending !== undefined) log.update(withEnding(ending));
     log.update((now) => (now.isDone ? now : { ...now, isDone: true, isAborted }));
@@ -176,7 +176,11 @@ export class RoleHost {
   }
 
   #obey(role: ServerRole, { reason, why }: Ending): void {
-    const { time, seconds } = this.#options.context;
+    const [{ time, seconds, opening }, { saved }] = [
+      this.#options.context,
+      this.#options.log.draft,
+    ];
+    if (opening !== undefined && saved !== undefined) return;
     this.#isCancelled = true;
     // A session whose result is about to be stored should count as completed.
     if (role.isSaving)
@@ -208,10 +212,19 @@ export class RoleHost {
     log.update((head) => ({ ...head, reportedAt: now, overAt: head.overAt ?? now }));
   }
 
+  /** Records that `save` begins, unless the session has an ending. */
+  async #beginSave(): Promise<Ending | undefined> {
+    const { log, events, context } = this.#options;
+    const saved = events.counts;
+    log.update((head) => ((head.ending ?? head.saved) === undefined ? { ...head, saved } : head));
+    if (context.opening !== undefined) await this.#stored();
+    return log.head.saved === undefined ? log.draft.ending : undefined;
+  }
+
   async #stored(): Promise<void> {
     const { log, lease } = this.#options;
     do {
-      log.touch();
+      if (!lease.isValid) log.touch();
       if (!(await log.flushed()))
         throw new ProtocolError({
           code: "Aborted",

@@ -43,6 +43,8 @@ export interface ServerRoleOptions extends Pick<AgentOptions, "onPause"> {
   readonly stored: (() => Promise<void>) | undefined;
   /** The role has accepted the opening. */
   readonly onJoin: () => void;
+  /** Resolves when `save` may begin, or with the ending that came first. */
+  readonly beginSave: () => Promise<Ending | undefined>;
   /** A callback has returned. */
   readonly onChange: () => void;
 }
@@ -228,12 +230,15 @@ export class ServerRole {
   }
 
   async #saveResult(result: unknown, client: Client): Promise<void> {
-    const { context, stored } = this.#options;
-    const { settings } = context;
+    const { context, beginSave } = this.#options;
+    const { settings, served } = context;
     if (settings.save === undefined) return;
+    const ending = await beginSave();
+    if (ending !== undefined) this.cancel(ending.reason, ending.why);
+    const { signal } = this.#cancelling;
+    if (signal.aborted) throw cancelled(signal.reason, { protocol: served.name });
     this.#save = "running";
     try {
-      if (stored !== undefined) await stored();
       await this.#callUntil(this.#abandoning.signal, () => settings.save?.(result, client));
     } finally {
       this.#save = "over";

@@ -92,9 +92,9 @@ export class ServerSession {
       onEnd,
       onChange,
     });
-    const [{ backlog }, ledger] = [this.#clients, () => this.#ledger.ledger];
+    const [{ backlog }, events] = [this.#clients, this.#ledger];
     backlog.watch(onRoleChange);
-    this.#host = new RoleHost({ context, log, lease, backlog, ledger, onChange: onRoleChange });
+    this.#host = new RoleHost({ context, log, lease, backlog, events, onChange: onRoleChange });
   }
 
   get head(): Head {
@@ -148,7 +148,9 @@ export class ServerSession {
   /** Seats a client in the room. Returns nothing if the session has left memory. */
   async enter(entrant: Entrant): Promise<Refusal | "seated" | undefined> {
     let outcome: Refusal | "seated" = "seated";
-    this.#log.update((head) => {
+    this.#log.update((given) => {
+      // The room may have been due while no process could attend to it.
+      const head = this.#gathered(given);
       const next = entered(head, entrant, this.context.time.epoch());
       outcome = "code" in next ? next : "seated";
       return "code" in next ? head : this.#gathered(next);
@@ -171,12 +173,12 @@ export class ServerSession {
     await this.#log.flushed();
   }
 
-  /** Resolves with whether the session was open, or with nothing if it has left memory. */
+  /** Resolves with whether the session was open and `save` was not running, or with nothing if it has left memory. */
   async cancel(why: string): Promise<boolean | undefined> {
     let wasOpen = false;
     const ending = withEnding({ reason: "Cancelled", why });
     this.#log.update((head) => {
-      wasOpen = isOpen(head);
+      wasOpen = isOpen(head) && (head.saved === undefined || head.isDone);
       return wasOpen ? this.#needing(ending(head)) : head;
     });
     return (await this.#log.flushed()) ? wasOpen : undefined;
@@ -235,7 +237,8 @@ export class ServerSession {
   }
 
   #hasActed(): boolean {
-    const [{ hasActed, isBusy }, { role }] = [this.#log.draft, this.#host];
+    const [{ hasActed, isBusy, saved }, { role }] = [this.#log.draft, this.#host];
+    if (saved !== undefined) return true;
     return hasActed === true || (role === undefined ? isBusy === true : role.hasActed);
   }
 
@@ -245,7 +248,6 @@ export class ServerSession {
 
   #gathered(head: Head): Head {
     const { protocol, key, time } = this.context;
-    if (protocol === undefined) return head;
     return gathered(head, { protocol, serverKey: key.signing.publicKey }, time.epoch());
   }
 

@@ -29,7 +29,7 @@ export class SessionLedger {
   #party: PartyLedger | undefined;
   /** How many of the log's events the ledger has. */
   #followed = 0;
-  /** Messages that wait for the lease. A role that another process has taken over must not see them. */
+  /** Messages that wait for the lease, or for the end of `save`. A role that another process has taken over must not see them. */
   readonly #inbox: (readonly [seat: string, frame: Frame<"events">])[] = [];
 
   constructor(options: SessionLedgerOptions) {
@@ -37,8 +37,35 @@ export class SessionLedger {
   }
 
   get ledger(): Ledger {
-    const { lease, isRead } = this.#options;
-    return (isRead() && !lease.isValid ? this.#party : undefined)?.ledger ?? this.#follow().ledger;
+    return ((this.#isHeld ? this.#party : undefined) ?? this.#follow()).ledger;
+  }
+
+  /** How many events of each party the ledger has. */
+  get counts(): Readonly<Record<string, number>> {
+    const counts: Record<string, number> = {};
+    for (const { author } of this.#party?.events ?? []) counts[author] = (counts[author] ?? 0) + 1;
+    return counts;
+  }
+
+  /** Whether the role must see no new event now. */
+  get #isHeld(): boolean {
+    const { context, log, lease, isRead } = this.#options;
+    const isSaving = context.opening !== undefined && log.draft.saved !== undefined;
+    return isRead() && (!lease.isValid || isSaving);
+  }
+
+  /** The ledger for a role that starts. If its `save` had begun, it has the events that it had then. */
+  forRole(): Ledger {
+    const { context, log } = this.#options;
+    const { saved, isDone } = log.draft;
+    if (saved === undefined || isDone) return this.ledger;
+    const [party, left] = [this.#open(log.head, context.key.signing.publicKey), { ...saved }];
+    for (const { author, bytes } of log.events) {
+      left[author] = (left[author] ?? 0) - 1;
+      if (author === SERVER || left[author] >= 0) party.restore(bytes);
+    }
+    [this.#party, this.#followed] = [party, 0];
+    return party.ledger;
   }
 
   /** Whether the role has events yet to see. */
@@ -50,17 +77,16 @@ export class SessionLedger {
 
   /** Returns false for an invalid message. */
   receive(seat: string, frame: Frame<"events">): boolean {
-    const { lease, isRead } = this.#options;
     if (frame.events.length === 0 && !frame.isDone) return true;
-    if (this.#inbox.length === 0 && (lease.isValid || !isRead())) return this.#admit(seat, frame);
+    if (this.#inbox.length === 0 && !this.#isHeld) return this.#admit(seat, frame);
     this.#inbox.push([seat, frame]);
     return true;
   }
 
   /** Gives the role what has arrived, if the lease allows it. */
   catchUp(): void {
-    const { lease, isRead, onEnd } = this.#options;
-    if (isRead() && !lease.isValid) return;
+    const { isRead, onEnd } = this.#options;
+    if (this.#isHeld) return;
     if (isRead()) this.#follow();
     for (const [seat, frame] of this.#inbox.splice(0))
       if (!this.#admit(seat, frame))

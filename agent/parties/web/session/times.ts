@@ -39,10 +39,12 @@ export function reportTime(head: Head, { opening, seconds }: SessionContext): nu
   const awaited = head.seats.filter((seat) => !hasFinished(seat));
   if (awaited.length === 0) return 0;
   if (overAt === undefined) {
-    // No role of the server bounds this room, so it lasts as long as its clients wait for each other.
-    const deadlines = awaited.flatMap(({ wait }) => wait?.deadline ?? []);
-    const last = deadlines.length > 0 ? Math.max(activeAt, ...deadlines) : Infinity;
-    return Math.min(last + RESUME_SECONDS, activeAt + seconds.retention);
+    // No role of the server bounds this room. A client without a folder does not come back after long.
+    const goneAt = awaited.map(({ isDurable, awayAt = Infinity }) =>
+      isDurable ? Infinity : awayAt,
+    );
+    const silence = Math.min(room?.duration ?? Infinity, seconds.retention);
+    return Math.min(Math.max(activeAt, ...goneAt), activeAt + silence) + RESUME_SECONDS;
   }
   const lastAway = Math.max(...awaited.map(({ awayAt = Infinity }) => awayAt));
   const patience = head.isAborted === true ? 0 : RESUME_SECONDS;

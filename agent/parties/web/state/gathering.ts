@@ -2,7 +2,9 @@
 import { ProtocolError } from "../../../../dsl/errors.ts";
 import { present } from "../../../../dsl/present.ts";
 import { fromHex, toHex } from "../../../../runtime/crypto/hash.ts";
+import type { Session } from "../../../../runtime/event/session.ts";
 import type { AnyProtocol } from "../../../../runtime/parties/requirements.ts";
+import { sessionDuration } from "../../../../runtime/session/role/duration.ts";
 import { PartyLedger } from "../../ledger.ts";
 import { encodeParams, sessionOf } from "../opening.ts";
 import type { Roster } from "../opening.ts";
@@ -15,7 +17,8 @@ import { RESUME_SECONDS } from "../web-frames.ts";
 
 /** What a room's session follows from, beside its head. */
 export interface Venue {
-  readonly protocol: AnyProtocol;
+  /** Absent if this process lacks the room's version. It can then only end the room. */
+  readonly protocol: AnyProtocol | undefined;
   readonly serverKey: Uint8Array;
 }
 
@@ -24,6 +27,8 @@ export interface Entrant {
   readonly digest: string;
   /** In hex. */
   readonly params: string | undefined;
+  /** Its user may enter no further session. */
+  readonly isAtLimit?: boolean;
 }
 
 const NO_PARAMS: Ending = {
@@ -38,6 +43,8 @@ export function entered(head: Head, entrant: Entrant, now: number): Head | Refus
   const { seat, digest, params } = entrant;
   if (head.seats.some(({ token }) => token === seat.token)) return head;
   if (head.room === undefined || !isGathering(head)) return refusals.ROOM_BEGUN;
+  if (entrant.isAtLimit === true && head.seats.every(({ owner }) => owner !== seat.owner))
+    return refusals.TOO_MANY_OF_USER;
   const { sizes } = head.room;
   const fullRole = (seats: readonly Seat[]): string | undefined =>
     sizes.find(({ role, max }) => seat.roles.includes(role) && players(seats, role).length >= max)
@@ -69,12 +76,13 @@ export function gathered(given: Head, venue: Venue, now: number): Head {
   const ready = without(head, (seat) => !seat.isDurable && isAway(seat, now));
   const lacking = (bound: "min" | "max"): readonly string[] =>
     sizes.filter((size) => players(ready.seats, size.role).length < size[bound]).map(roleOf);
-  if (lacking(now < deadline ? "max" : "min").length === 0) return begun(ready, venue, now);
+  const [{ protocol, serverKey }, missing] = [venue, lacking(now < deadline ? "max" : "min")];
+  if (missing.length === 0 && protocol !== undefined) return begun(ready, protocol, serverKey, now);
   if (now < deadline) return head;
   return withEnding({
     code: "Aborted",
     reason: "Timeout",
-    why: `its room still lacked ${lacking("min").join(", ")} at the server's roomTimeout`,
+    why: `its room still lacked ${missing.join(", ") || "a server with its version"} at the server's roomTimeout`,
   })(head);
 }
 
@@ -101,24 +109,34 @@ export function partiesOf(head: Head, serverKey: Uint8Array): Roster["parties"] 
     }));
 }
 
-function begun(head: Head, { protocol, serverKey }: Venue, now: number): Head {
+function begun(head: Head, protocol: AnyProtocol, serverKey: Uint8Array, now: number): Head {
   if (head.room === undefined) return head;
   try {
     const params = paramsOf(head.room, protocol);
     const parties = partiesOf(head, serverKey);
-    const { id } = sessionOf(protocol, new PartyLedger(parties, SERVER).ledger, {
+    const session = sessionOf(protocol, new PartyLedger(parties, SERVER).ledger, {
       parties,
       params,
     });
     const seats = head.seats.map((seat) =>
       isAway(seat, now) ? seat : { ...seat, awayAt: undefined },
     );
-    const room = { ...head.room, params: toHex(params) };
-    return { ...head, room, seats, session: id, activeAt: now };
+    const room = { ...head.room, params: toHex(params), duration: durationOf(protocol, session) };
+    return { ...head, room, seats, session: session.id, activeAt: now };
   } catch (error) {
     // Each client's keys and params were checked when it entered.
     if (!(error instanceof ProtocolError)) throw error;
     return withEnding(NO_PARAMS)(head);
+  }
+}
+
+/** Nothing if the params make a duration impossible, which the roles then report. */
+function durationOf({ scripts }: AnyProtocol, session: Session): number | undefined {
+  try {
+    const seconds = sessionDuration({ scripts, session });
+    return Number.isFinite(seconds) ? Math.ceil(seconds) : undefined;
+  } catch {
+    return undefined;
   }
 }
 

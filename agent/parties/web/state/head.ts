@@ -19,6 +19,11 @@ export interface Head {
   readonly activeAt: number;
   /** The server's role has accepted the opening, so the session gets a receipt. */
   readonly wasJoined?: boolean | undefined;
+  /**
+   * Set when `save` begins: how many events of each party the role had. From then on the role completes, whatever
+   * arrives later, and in whichever process.
+   */
+  readonly saved?: Readonly<Record<string, number>> | undefined;
   /** The server will write no more events. */
   readonly isDone: boolean;
   /** An end of which the ledger may have no record. Clients get it as a refusal. */
@@ -68,6 +73,8 @@ export interface Room {
   readonly sizes: readonly RoleSize[];
   readonly deadline: number;
   readonly params?: string | undefined;
+  /** How long its session lasts if every wait reaches its deadline. */
+  readonly duration?: number | undefined;
 }
 
 export interface RoleSize {

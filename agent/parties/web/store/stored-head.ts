@@ -43,6 +43,7 @@ const room = v.object({
   sizes: v.array(v.object({ role: v.string(), min: v.number(), max: v.number() })),
   deadline: v.number(),
   params: text,
+  duration: time,
 });
 const head = v.object({
   digest: v.string(),
@@ -56,6 +57,7 @@ const head = v.object({
   isAborted: flag,
   activeAt: v.number(),
   wasJoined: flag,
+  saved: v.optional(v.record(v.string(), v.number())),
   isDone: v.boolean(),
   ending,
   overAt: time,

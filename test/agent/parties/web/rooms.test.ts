@@ -2,7 +2,7 @@
 import { describe, expect, test, vi } from "vitest";
 import type { ScriptNode } from "../../../../dsl/projection/script.ts";
 import { checkReceipt } from "../../../../runtime/index.ts";
-import { Said, gather, protocolOf, say, scriptOf } from "../../../runtime/scripts.ts";
+import { Said, gather, hear, protocolOf, say, scriptOf, sleep } from "../../../runtime/scripts.ts";
 import { temporaryFolder } from "../../relay/harness.ts";
 import { awaits, expectFailure, stalled } from "../shop.ts";
 import { Cluster, STORES, usePostgres } from "./cluster.ts";
@@ -119,7 +119,7 @@ describe.each(EVERYWHERE)("a room in %s", (name, it) => {
   });
 
   it("gives a user its seat back after a reload, and waits for it", async () => {
-    const { cluster, enter } = await hall(name);
+    const { cluster, enter } = await hall(name, market(), { limits: { sessionsPerUser: 1 } });
     await enter("buyer", { folder: temporaryFolder() }).then(({ run }) => run.close());
     expectFailure(await enter("buyer", { credential: "eve" }), { code: "NotAdmitted" });
     const [buyer, seller] = [await enter("buyer"), await enter("seller")];
@@ -242,7 +242,7 @@ describe.each(EVERYWHERE)("a server without a role in %s", (name, it) => {
     for (const { run } of runs) await run.close();
     await cluster.pass(100);
     expect(await service.list()).toHaveLength(1);
-    await cluster.pass(700);
+    await cluster.pass(1400);
     expect(await service.list()).toEqual([]);
   });
 });
@@ -259,6 +259,47 @@ describe.each(STORES)("a stored room on %s", (name, it) => {
     const buyer = await enter("buyer", { folder });
     await cluster.pass(15);
     expect([buyer.value, seller.value, cluster.errors]).toEqual([DEAL, DEAL, []]);
+  });
+
+  it("is freed soon after a quorum has finished without a client that never returns", async () => {
+    const scripts = {
+      voter: scriptOf("voter", say("Vote", "yes"), hear("Tally", "shop")),
+      shop: scriptOf("shop", gather("Vote", "voter", 1), say("Tally", "passed")),
+    };
+    const protocol = { ...protocolOf(scripts), roles: { voter: "many", shop: "one" } } as const;
+    const { cluster, enter, service } = await hall(name, protocol, { families: { voter: 2 } });
+    await enter("voter", { folder: temporaryFolder() }).then(({ run }) => run.close());
+    const ann = await enter("voter", { credential: "ann" });
+    await cluster.pass(300);
+    expect([ann.value, await service.list(), cluster.outcomes.length]).toEqual([
+      { text: "passed" },
+      [],
+      1,
+    ]);
+  });
+
+  it("stays open through a sleep of its clients, on a server without a role", async () => {
+    const protocol = protocolOf({
+      ann: scriptOf("ann", say("Hi", "hi"), sleep("Nap", 400), say("Bye", "bye")),
+      bob: scriptOf("bob", hear("Hi", "ann"), sleep("Nap", 400), hear("Bye", "ann")),
+    });
+    const { cluster, enter, service } = await hall(name, protocol, { role: [] });
+    const [, bob] = [await enter("ann"), await enter("bob")];
+    await cluster.pass(390);
+    expect([await service.list(), cluster.outcomes]).toMatchObject([[{ waiting: [] }], []]);
+    await cluster.pass(15);
+    expect([bob.value, cluster.outcomes]).toEqual([{ text: "bye" }, ["completed"]]);
+  });
+
+  it("of a version that is no longer served gives up its name at roomTimeout", async () => {
+    const { cluster, enter } = await hall(name, market(), { roomTimeout: "1m" });
+    await enter("buyer", { folder: temporaryFolder() }).then(({ run }) => run.close());
+    for (const process of cluster.processes) await process.close();
+    const next = { ...market(), digest: "11".repeat(32) };
+    await cluster.start({}, next);
+    expectFailure(await enter("seller", {}, next), { code: "Outdated" });
+    await cluster.pass(61);
+    expect((await enter("seller", {}, next)).isOver).toBe(false);
   });
 
   it("frees the seat of a client that vanished with its process", async () => {

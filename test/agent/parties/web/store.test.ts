@@ -434,6 +434,67 @@ describe.each(STORES)("an undo on %s", (name, it) => {
   });
 });
 
+describe.each([["memory", test] as const, ...STORES])("a save that has begun in %s", (name, it) => {
+  async function saving() {
+    const [undo, save] = [vi.fn<() => void>(), stalled()];
+    const protocol = shopProtocol([ORDER, charges("Paid", passedAction)]);
+    const actions = { shop: { Paid: { run: () => PAID, undo } } };
+    const cluster = await Cluster.of(name, protocol, { actions, save: save.run, closeTimeout: 2 });
+    const order = cluster.connect();
+    await cluster.pass();
+    expect(save.calls).toBe(1);
+    return { cluster, order, undo, save, session: (await order.run.roster()).session };
+  }
+
+  it("cannot be cancelled, so both sides get the result", async () => {
+    const { cluster, order, undo, save, session } = await saving();
+    expect(await cluster.first.service.cancel(session)).toBe(false);
+    await cluster.pass(30);
+    save.resolve(undefined);
+    await cluster.pass();
+    expect([order.value, undo.mock.calls, cluster.orphans]).toEqual([PAID, [], []]);
+  });
+
+  it("has nothing undone when it outlasts its client", async () => {
+    const { cluster, order, undo } = await saving();
+    order.run.cancel();
+    await cluster.pass(30);
+    expect([undo.mock.calls, cluster.orphans.length]).toEqual([[], name === "memory" ? 1 : 0]);
+  });
+});
+
+describe.each(STORES)("a process that is killed on %s", (name, it) => {
+  it("in save leaves a role that completes, although the client aborts meanwhile", async () => {
+    const [undo, save] = [vi.fn<() => void>(), vi.fn<() => unknown>()];
+    const protocol = shopProtocol(
+      [ORDER, charges("Paid", passedAction)],
+      [say("Order", "tea"), awaits("Paid", "shop"), compute("Enjoy", stalled().run)],
+    );
+    const actions = { shop: { Paid: { run: () => PAID, undo } } };
+    const cluster = await Cluster.of(name, protocol, { actions, save });
+    save.mockImplementationOnce(() => (cluster.first.kill(), stalled().run()));
+    const order = cluster.connect();
+    await cluster.pass();
+    await cluster.start();
+    order.run.cancel();
+    await cluster.pass(30);
+    expect([save.mock.calls.length, undo.mock.calls, cluster.orphans]).toEqual([2, [], []]);
+    expect(await cluster.processes[0]?.service.list()).toEqual([]);
+  });
+
+  it("in an ordinary action does not repeat the once action before it", async () => {
+    const [charge, next] = [vi.fn<() => object>(() => PAID), vi.fn<() => object>(() => PAID)];
+    const protocol = shopProtocol([ORDER, charges("Paid", charge), compute("Note", next)]);
+    const cluster = await Cluster.of(name, protocol);
+    next.mockImplementationOnce(() => (cluster.first.kill(), PAID));
+    const order = cluster.connect();
+    await cluster.pass();
+    await cluster.start();
+    await cluster.pass(LEASE + 3);
+    expect([order.value, charge.mock.calls.length, next.mock.calls.length]).toEqual([PAID, 1, 2]);
+  });
+});
+
 describe.each(STORES)("a new version on %s", (name, it) => {
   const next = (protocol: ReturnType<typeof sale>["protocol"]) => {
     const digest = "11".repeat(32);
@@ -599,6 +660,26 @@ describe.each([["memory", STORES[0][1]] as const, ...STORES])("limits in %s", (n
     const again = cluster.connect({ credential: "ann" });
     await cluster.pass();
     expect([again.isOver, service.sessions]).toEqual([false, 3]);
+  });
+
+  it.each<[unknown, unknown]>([
+    ["ann", "ann"],
+    [7, 7],
+    [
+      { id: 1, at: 1 },
+      { id: 1, at: 2 },
+    ],
+    [
+      { sub: "ann", iat: 1 },
+      { sub: "ann", iat: 2 },
+    ],
+    [{ name: "ann" }, { name: "ann" }],
+  ])("take %j and %j for one user", async (...users) => {
+    const options = { limits: { sessionsPerUser: 1 }, authenticate: () => users.pop() };
+    const cluster = await Cluster.of(name, sale().protocol, options);
+    const runs = [cluster.connect(), cluster.connect()];
+    await cluster.pass();
+    expect(runs.flatMap(({ error }) => error?.reason ?? [])).toEqual(["LimitExceeded"]);
   });
 
   it("do not count anonymous clients as one user", async () => {
