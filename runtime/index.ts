@@ -4,6 +4,7 @@ export type { AgentOptions } from "./session/open/agent.ts";
 export type {
   Joining,
   OutcomesByRole,
+  PromptingRun,
   SessionRun,
   Starting,
 } from "./session/open/session-runner.ts";

@@ -6,7 +6,13 @@ import type { Participants } from "../../dsl/role.ts";
 import { toHex } from "../../runtime/crypto/hash.ts";
 import { sealingKeyOf } from "../../runtime/crypto/hpke.ts";
 import { refuseNewer } from "../../runtime/format.ts";
-import type { DeviceAgent, Invitation, Joining, Ledger, SessionRun } from "../../runtime/index.ts";
+import type {
+  DeviceAgent,
+  Invitation,
+  Joining,
+  Ledger,
+  PromptingRun,
+} from "../../runtime/index.ts";
 import type { Effects } from "../../runtime/session/journal/effects.ts";
 import { reportOrphan } from "../../runtime/session/journal/orphan.ts";
 import { requireRoles } from "../../runtime/session/open/arguments.ts";
@@ -136,13 +142,13 @@ export class Contacts {
     protocol: Protocol<Params, Who, Inputs, Result, unknown, Actions>,
     opening: Opening,
     joining: Joining<Inputs, Result, unknown, Actions>,
-  ): Promise<SessionRun<Result>>;
+  ): Promise<PromptingRun<Result>>;
   // The opening was made from typed params and participants.
   async start(
     protocol: Protocol<unknown, Participants, unknown, unknown>,
     { session, others }: Opening,
     joining: Joining<unknown, unknown>,
-  ): Promise<SessionRun<unknown>> {
+  ): Promise<PromptingRun<unknown>> {
     const { device, time } = this.#context;
     const charter = signCharter(
       session.id,

@@ -5,7 +5,7 @@
 import { ProtocolError } from "../../dsl/errors.ts";
 import { abortedStep, openedStep } from "../../runtime/event/record.ts";
 import { rolesPlayedBy } from "../../runtime/event/session.ts";
-import type { DeviceAgent, SessionRun } from "../../runtime/index.ts";
+import type { DeviceAgent, PromptingRun } from "../../runtime/index.ts";
 import type { ScriptsByRole } from "../../runtime/monitor/local-types.ts";
 import { abortRecord } from "../../runtime/session/finish/abort-record.ts";
 import { hasEnded } from "../../runtime/session/journal/secret.ts";
@@ -17,7 +17,7 @@ import type { OpenDevice } from "./lifecycle.ts";
 interface Started<Result, Asked = unknown, Known = unknown> {
   readonly agent: DeviceAgent;
   readonly scripts: ScriptsByRole;
-  readonly run: SessionRun<Result, Asked, Known>;
+  readonly run: PromptingRun<Result, Asked, Known>;
 }
 
 const RETRY_SECONDS = 1;
@@ -59,7 +59,7 @@ export class Starts {
 
   follow<Result, Asked, Known>(
     started: Started<Result, Asked, Known>,
-  ): SessionRun<Result, Asked, Known> {
+  ): PromptingRun<Result, Asked, Known> {
     const result = started.run.result.catch((error: unknown) => {
       throw this.#failed(started, error);
     });

@@ -1,9 +1,12 @@
 /** `serve` and `connect` take their types from the protocol. */
 import type { Server } from "node:http";
-import { expectError, expectType } from "tsd";
+import { expectAssignable, expectError, expectType } from "tsd";
 import { connect } from "../../agent/parties/web/client.ts";
+import type { ClientRun, ConnectOptions } from "../../agent/parties/web/client.ts";
 import { serve } from "../../agent/parties/web/server.ts";
 import type { RoleActions } from "../../dsl/index.ts";
+import type { Protocol } from "../../dsl/protocol.ts";
+import type { SessionRun } from "../../runtime/index.ts";
 import { sale as saleForCustomer } from "../contracts/shop/generated/sale.customer.protocol.ts";
 import type { sale } from "../contracts/shop/generated/sale.protocol.ts";
 import { checkout as forCustomer } from "../fixtures/protocols/checkout/generated/checkout.customer.protocol.ts";
@@ -74,3 +77,14 @@ expectError(connect(saleForCustomer, buyer));
 expectError(
   connect(saleForCustomer, { ...buyer, actions: { customer: { ...actions, Order: () => 1 } } }),
 );
+
+// Mocks and wrappers that were written for version 0.2.
+declare const started: SessionRun<string>;
+const { session, result, events, latest, cancel } = started;
+expectAssignable<SessionRun<string>>({ session, result, events, latest, cancel });
+expectAssignable<ClientRun<string>>({ result, cancel, receipt: () => Promise.reject(new Error()) });
+type Pair = { readonly a: string; readonly b: string };
+declare const pair: Protocol<{ q: string }, Pair, unknown, string>;
+declare const options: ConnectOptions<{ q: string }, Pair, unknown>;
+connect<{ q: string }, Pair, unknown, string>(pair, options);
+serve(pair, { server, role: "a", authenticate: ({ role }) => expectType<"a" | "b">(role) });

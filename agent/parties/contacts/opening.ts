@@ -7,7 +7,7 @@ import type { Device } from "../../../runtime/event/device.ts";
 import { openSession } from "../../../runtime/origin/new-session.ts";
 import type { Session } from "../../../runtime/event/session.ts";
 import { Progress } from "../../../runtime/session/observe/progress.ts";
-import type { RunWith, SessionRun } from "../../../runtime/session/open/session-runner.ts";
+import type { RunWith, PromptingRun } from "../../../runtime/session/open/session-runner.ts";
 import {
   openingParams,
   requirePace,
@@ -103,12 +103,12 @@ export function openWithContacts(
 /** Stands for a run that is still being set up. */
 export function pendingRun<Result, Actions>(
   session: Session,
-  start: (cancelled: AbortSignal, progress: Progress) => Promise<SessionRun<Result>>,
+  start: (cancelled: AbortSignal, progress: Progress) => Promise<PromptingRun<Result>>,
 ): RunWith<Result, Actions>;
 export function pendingRun(
   session: Session,
-  start: (cancelled: AbortSignal, progress: Progress) => Promise<SessionRun<unknown>>,
-): SessionRun<unknown> {
+  start: (cancelled: AbortSignal, progress: Progress) => Promise<PromptingRun<unknown>>,
+): PromptingRun<unknown> {
   const [cancelling, progress] = [new AbortController(), new Progress()];
   const starting = start(cancelling.signal, progress);
   const result = starting.then((started) => started.result);

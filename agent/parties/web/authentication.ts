@@ -66,10 +66,9 @@ export async function authenticate(
   if (protocol === undefined) return refusals.otherVersion(served.name);
   const fault =
     room === undefined
-      ? pairFault(hello, own, clientRoles)
+      ? pairFault(hello, context, clientRoles)
       : roomFault(hello, protocol, own, roles);
   if (fault !== undefined) return fault;
-  if (!isPublicKey(hello.key)) return refusals.INVALID_GREETING;
   if (!isPublicKey(hello.key)) return refusals.INVALID_GREETING;
   const [user] = users;
   const identity = identityOf(user, context);
@@ -92,10 +91,12 @@ export async function authenticate(
 
 function pairFault(
   { roles }: Frame<"hello">,
-  own: readonly string[],
+  { roles: own, settings }: ServiceContext,
   rest: readonly string[],
 ): Refusal | undefined {
-  if (own.length === 0) return refusals.NEEDS_ROOM;
+  // Alone, a client would play every role that the server means to divide.
+  if (own.length === 0 || (settings.families ?? settings.roomTimeout) !== undefined)
+    return refusals.NEEDS_ROOM;
   return sameValue(roles.toSorted(), rest.toSorted()) ? undefined : refusals.wrongRoles(rest);
 }
 

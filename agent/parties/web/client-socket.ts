@@ -107,6 +107,7 @@ export class ClientSocket {
   #retry(refusal: Frame<"refusal">): void {
     const { time, greeting, onLoss } = this.#options;
     const seconds = greeting().type === "hello" ? REFUSED_SECONDS : REFUSED_RESUME_SECONDS;
+    this.#cause = refusal.what;
     this.#socket.reconnect();
     if (time.epoch() < (this.#refusedAt ??= time.epoch()) + seconds) onLoss();
     else this.#giveUp(refused(refusal));

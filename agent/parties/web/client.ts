@@ -74,23 +74,28 @@ interface Joining<Role, Room> extends Playing<Role> {
 }
 
 /** A session that `connect` has started. */
-export interface ClientRun<
+export interface ClientRun<Result> {
+  /** The session's result. It resolves once the server has completed its role too. */
+  readonly result: Promise<Result>;
+  /** Aborts the session. The server can read the reason. */
+  readonly cancel: (reason?: string) => void;
+  /** The signed record of the session, once both sides have ended. */
+  readonly receipt: () => Promise<Receipt>;
+}
+
+/** What `connect` returns: a {@link ClientRun} with its notices, prompts and roster. */
+export interface ConnectedRun<
   Result,
   Params = unknown,
   Who = Participants,
   Asked = Prompt,
   Known = Values,
-> extends FollowedRun<Asked, Known> {
-  /** The session's result. It resolves once the server has completed its role too. */
-  readonly result: Promise<Result>;
-  /** Aborts the session. The server can read the reason. */
-  readonly cancel: (reason?: string) => void;
+>
+  extends ClientRun<Result>, FollowedRun<Asked, Known> {
   /** Stops the run as a reload does: `result` rejects with the reason `Paused`. Without a `folder`, it cancels the session. */
   readonly close: () => Promise<void>;
   /** Resolves when the session begins: in a room, once every role is taken. */
   readonly roster: () => Promise<ClientRoster<Params, Who>>;
-  /** The signed record of the session, once both sides have ended. */
-  readonly receipt: () => Promise<Receipt>;
 }
 
 /**
@@ -106,7 +111,7 @@ export function connect<
   Actions = unknown,
   Own extends string = string,
   Role extends Own = Own,
-  Room extends string | undefined = undefined,
+  Room extends string | undefined = string | undefined,
 >(
   protocol: Protocol<Params, Who, Inputs, Result, Input, Actions> & OnlyFor<Own>,
   options: NoInfer<
@@ -118,14 +123,14 @@ export function connect<
     >
   > &
     Joining<Role, Room>,
-): ClientRun<
+): ConnectedRun<
   Result,
   Params,
   Who,
   PromptsIn<OfRoles<Actions, Role>>,
   ValuesIn<OfRoles<Actions, Role>>
 >;
-export function connect(protocol: AnyProtocol, options: GivenOptions): ClientRun<unknown> {
+export function connect(protocol: AnyProtocol, options: GivenOptions): ConnectedRun<unknown> {
   const cancelling = new AbortController();
   const progress = new Progress();
   let session: ClientSession | undefined;

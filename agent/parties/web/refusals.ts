@@ -109,7 +109,7 @@ export const INVALID_GREETING: Refusal = {
 
 export const NEEDS_ROOM: Refusal = {
   ...INVALID_GREETING,
-  what: "the server plays no role, so its clients meet in rooms",
+  what: "this server's clients meet in rooms",
   todo: "Pass room",
 };
 

@@ -89,7 +89,7 @@ interface ServerSettings<Params, Who, Result, User> {
     /** Who will play each role, as in `ServedClient`. In a room, it has only this client and the server. */
     readonly participants: Participants;
     /** In a room, the function is called for each role that the client asks for. Otherwise this is the client's first. */
-    readonly role: string;
+    readonly role: keyof Who & string;
     readonly room: string | undefined;
   }) => Awaitable<User | false | null | undefined>;
   /**
@@ -101,7 +101,7 @@ interface ServerSettings<Params, Who, Result, User> {
   readonly retention?: number | Duration;
   /** How long a process may be silent before another takes its stored sessions over. Defaults to `"10s"`. */
   readonly lease?: number | Duration;
-  /** The sizes of a room's families, or a function that returns them for each room. */
+  /** The sizes of a room's families, or a function that returns them for each room. With this or `roomTimeout`, clients must pass `room`. */
   readonly families?: FamilySizes<Who> | ((room: string) => Awaitable<FamilySizes<Who>>);
   /** How long a room waits for its clients, from when the first one enters. Defaults to `"1h"`. */
   readonly roomTimeout?: number | Duration;

@@ -39,6 +39,9 @@ export function contextOf(served: AnyProtocol, given: Settings): ServiceContext 
   const path: unknown = settings.path ?? "/";
   if (typeof path !== "string" || !path.startsWith("/"))
     throw invalid("path", "a path that starts with /");
+  const key: unknown = settings.secretKey ?? new Uint8Array(32);
+  if (!(key instanceof Uint8Array) || key.length !== 32)
+    throw invalid("secretKey", 'a Uint8Array of 32 secret bytes, such as Buffer.from(hex, "hex")');
   const clientRoles = Object.keys(served.roles).filter((role) => !roles.includes(role));
   if (settings.families !== undefined && typeof settings.families !== "function")
     sizesOf(served, clientRoles, settings.families);

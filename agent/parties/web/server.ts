@@ -84,7 +84,7 @@ class ProtocolService implements SessionService {
   constructor(context: ServiceContext) {
     const { served, settings, time, limits, seconds, reporter } = (this.#context = context);
     const { server, path, store, secretKey } = settings;
-    const key = secretKey === undefined ? undefined : serverKey(secretKey);
+    const key = secretKey ? serverKey(secretKey) : undefined;
     if (store !== undefined)
       this.#store = new ServerStore(store, JSON.stringify([served.name, path ?? ""]), key);
     this.#handshakes = new Handshakes({

@@ -35,7 +35,7 @@ import type {
   OutcomesByRole,
   RunnerOptions,
   RunWith,
-  SessionRun,
+  PromptingRun,
   Starting,
 } from "./session-runner.ts";
 import { ServedVersions, versionsOf } from "./versions.ts";
@@ -92,7 +92,7 @@ export class DeviceAgent {
   }
 
   /** The sessions that this device is running. */
-  get playing(): readonly SessionRun<unknown>[] {
+  get playing(): readonly PromptingRun<unknown>[] {
     return [...this.#runner.playing.values()];
   }
 

@@ -116,10 +116,7 @@ export type Starting<Params, Who, Inputs, Result, Actions = unknown> = Joining<
 } & (object extends Params ? { readonly params?: Params } : { readonly params: Params });
 
 /** A session that this device is running. */
-export interface SessionRun<Result, Asked = Prompt, Known = Values> extends FollowedRun<
-  Asked,
-  Known
-> {
+export interface SessionRun<Result> extends Pick<FollowedRun, "events"> {
   readonly session: Session;
   /**
    * The session's result, the same on all devices. It rejects with a `ProtocolError` that gives the step, the cause and
@@ -132,14 +129,18 @@ export interface SessionRun<Result, Asked = Prompt, Known = Values> extends Foll
   readonly cancel: (reason?: string) => void;
 }
 
+/** What `start` and `join` return: a {@link SessionRun} with its prompts. */
+export interface PromptingRun<Result, Asked = Prompt, Known = Values>
+  extends SessionRun<Result>, FollowedRun<Asked, Known> {}
+
 /** The run of a protocol whose roles pass `Actions`. */
-export type RunWith<Result, Actions> = SessionRun<Result, PromptsIn<Actions>, ValuesIn<Actions>>;
+export type RunWith<Result, Actions> = PromptingRun<Result, PromptsIn<Actions>, ValuesIn<Actions>>;
 
 export class SessionRunner {
   /** Signs threshold events. It is set after construction, because it needs the agent. */
   group: Group | undefined;
   /** The running sessions, by id. */
-  readonly playing = new Map<string, SessionRun<unknown>>();
+  readonly playing = new Map<string, PromptingRun<unknown>>();
   readonly effects: Effects;
   readonly #options: RunnerOptions;
   readonly #account: AccountSteps | undefined;
@@ -239,7 +240,7 @@ export class SessionRunner {
     options: RunOptions<Result>,
   ): RunWith<Result, Actions>;
   // The implementation is untyped: every role returns the result of the protocol.
-  play(protocol: Versioned, session: Session, options: RunOptions<unknown>): SessionRun<unknown> {
+  play(protocol: Versioned, session: Session, options: RunOptions<unknown>): PromptingRun<unknown> {
     const { inputs, signal, save, onOrphan, untilExpiry, actions } = options;
     const { scripts } = protocol;
     requireRunnable(Object.values(scripts), session);
@@ -259,7 +260,7 @@ export class SessionRunner {
       this.#options.observe?.(notice);
     };
     const cancelling = new AbortController();
-    const run: SessionRun<unknown> = {
+    const run: PromptingRun<unknown> = {
       session,
       get result() {
         return result;

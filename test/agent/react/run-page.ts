@@ -3,13 +3,13 @@ import { StrictMode, createElement } from "react";
 import { hydrateRoot } from "react-dom/client";
 import { renderToString } from "react-dom/server";
 import { ask, localAgents } from "../../../runtime/index.ts";
-import type { SessionRun } from "../../../runtime/index.ts";
+import type { PromptingRun } from "../../../runtime/index.ts";
 import { poll } from "../../contracts/people/generated/poll.protocol.ts";
 import { RunView } from "./run-view.ts";
 
 const [ann, ben] = localAgents("ann", "ben");
 const main = document.body.appendChild(document.createElement("main"));
-let runs: readonly (SessionRun<unknown> | undefined)[] = [];
+let runs: readonly (PromptingRun<unknown> | undefined)[] = [];
 let root: ReturnType<typeof hydrateRoot> | undefined;
 
 const tree = () =>

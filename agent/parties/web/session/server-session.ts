@@ -159,7 +159,9 @@ export class ServerSession {
   }
 
   attach(socket: WebSocket, token: string, have: number, isResumed: boolean): void {
-    this.#clients.attach(socket, token, have, isResumed);
+    if (this.isResident || this.context.opening === undefined)
+      this.#clients.attach(socket, token, have, isResumed);
+    else socket.close();
   }
 
   /** Another process may have written this version. */

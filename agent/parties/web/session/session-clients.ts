@@ -62,6 +62,9 @@ export class SessionClients {
     const { head } = log;
     const seat = head.seats.find((each) => each.token === token);
     if (seat === undefined) return refuse(socket, this.#refusal(head.ending) ?? SEAT_LOST);
+    // The session may have left memory with its ending.
+    const refusal = context.opening === undefined ? this.#refusal(head.ending) : undefined;
+    if (refusal !== undefined) return refuse(socket, refusal);
     if (socket.readyState !== socket.OPEN) return this.#markAway(seat.id);
     const link = this.#links.get(seat.id) ?? this.#add(seat, isResumed);
     link.update(log.events, this.#progress(head));

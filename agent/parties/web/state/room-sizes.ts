@@ -28,7 +28,9 @@ export function sizesOf(
   const invalid = (what: string, todo: string): ProtocolError =>
     new ProtocolError({ code: "InvalidInput", what, todo, where: { protocol: name } });
   const sizes = roles.map((role) => {
-    const given = kinds[role] === "one" ? 1 : fieldOf(families, role);
+    const given = fieldOf(families, role) ?? (kinds[role] === "one" ? 1 : undefined);
+    if (kinds[role] === "one" && given !== 1)
+      throw invalid(`'${role}' is a single role, not a family`, "Remove it from families");
     if (!v.is(size, given))
       throw invalid(
         `the server's option families has no valid size for '${role}'`,

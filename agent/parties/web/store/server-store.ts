@@ -62,5 +62,5 @@ export class ServerStore {
 }
 
 function isUrlLike(location: string): boolean {
-  return /^\s*["']?[a-z][a-z\d+:]+:\/|\bpassword=|^:memory:$/i.test(location);
+  return /^\s*["']?[a-z][a-z\d+:]+:\/|\bpassword=|^:memory:$|^(?:file|sqlite):/i.test(location);
 }

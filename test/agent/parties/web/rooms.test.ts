@@ -1,4 +1,5 @@
 /** The server's side of rooms, in memory and on both databases. */
+import * as v from "valibot";
 import { describe, expect, test, vi } from "vitest";
 import type { ScriptNode } from "../../../../dsl/projection/script.ts";
 import { checkReceipt } from "../../../../runtime/index.ts";
@@ -118,6 +119,13 @@ describe.each(EVERYWHERE)("a room in %s", (name, it) => {
     expect((await seller.run.roster()).params).toEqual({ item: "tea" });
   });
 
+  it("refuses all its clients if none passes the params", async () => {
+    const { enter } = await hall(name, { ...market(), params: v.object({ item: v.string() }) });
+    const runs = [await enter("buyer"), await enter("seller")];
+    for (const run of runs)
+      expectFailure(run, { code: "InvalidInput", todo: expect.stringContaining("params") });
+  });
+
   it("gives a user its seat back after a reload, and waits for it", async () => {
     const { cluster, enter } = await hall(name, market(), { limits: { sessionsPerUser: 1 } });
     await enter("buyer", { folder: temporaryFolder() }).then(({ run }) => run.close());
@@ -179,6 +187,11 @@ describe.each(EVERYWHERE)("a family in %s", (name, it) => {
     expect(ann.isOver).toBe(false);
     await cluster.pass(5);
     expect(ann.value).toEqual({ text: "2 votes" });
+  });
+
+  it("cannot be played by one client without a room", async () => {
+    const { enter } = await hall(name, poll(), { families: { voter: 3 } });
+    expectFailure(await enter("voter", { room: undefined }), { todo: "Pass room" });
   });
 
   it("needs a size", async () => {
