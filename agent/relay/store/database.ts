@@ -27,7 +27,7 @@ export interface Appended {
 }
 
 /** Notifications from the other processes on the database. */
-export interface PeerListener {
+interface PeerListener {
   readonly onAppend: (account: string, channel: string) => void;
   readonly onBroadcast: (text: string) => void;
   /** Notifications may have been missed. */

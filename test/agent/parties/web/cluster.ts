@@ -1,6 +1,6 @@
 /**
  * Server processes on one store, behind a round-robin balancer, on a virtual clock and a network in memory. A process
- * can be paused or killed, and its database can fail. The test file must mock `open-tables.ts` with `watchedTables`.
+ * can be paused or killed, and its database can fail.
  */
 import { createServer } from "node:http";
 import type { IncomingMessage, Server } from "node:http";
@@ -10,6 +10,7 @@ import { afterAll, beforeAll, onTestFinished, test, vi } from "vitest";
 import { connect } from "../../../../agent/parties/web/client.ts";
 import { serve } from "../../../../agent/parties/web/server.ts";
 import type { ServeOptions, SessionService } from "../../../../agent/parties/web/server.ts";
+import * as tables from "../../../../agent/parties/web/store/open-tables.ts";
 import type { Protocol } from "../../../../dsl/protocol.ts";
 import type { Participants } from "../../../../dsl/role.ts";
 import { virtualClock } from "../../../../runtime/index.ts";
@@ -20,7 +21,7 @@ import { Postgres, postgresBin } from "../../relay/postgres.ts";
 import { MemoryNetwork } from "../memory-network.ts";
 import { watched } from "../shop.ts";
 import type { CustomerOptions } from "../shop.ts";
-import { Machine, databaseCalls, starting } from "./machine.ts";
+import { Machine, databaseCalls } from "./machine.ts";
 
 export type AnyProtocol = Protocol<object, Participants, unknown, unknown>;
 export type Options = Partial<ServeOptions<object, Participants, unknown, unknown, unknown>>;
@@ -31,6 +32,7 @@ export const STORES = [
   ["PostgreSQL", testWith(postgresBin)],
 ] as const;
 
+const { openSessionTables } = tables;
 let postgres: Postgres | undefined;
 
 export function usePostgres(): void {
@@ -69,6 +71,7 @@ export class Cluster {
   readonly #protocol: AnyProtocol;
   readonly #options: Options;
   readonly #all: ServerProcess[] = [];
+  readonly #opening = vi.spyOn(tables, "openSessionTables");
   #turn = 0;
 
   static async of(name: StoreName, protocol: AnyProtocol, options: Options = {}) {
@@ -91,7 +94,7 @@ export class Cluster {
 
   async start(options: Options = {}, protocol = this.#protocol): Promise<ServerProcess> {
     const [server, machine] = [createServer(), new Machine(this.time)];
-    starting.machine = machine;
+    this.#opening.mockImplementation((...given) => machine.open(openSessionTables, ...given));
     const service = serve(protocol, {
       server,
       role: "shop",
@@ -154,6 +157,7 @@ export class Cluster {
   async #close(): Promise<void> {
     for (const { machine } of this.#all) machine.kill();
     this.network.close();
+    this.#opening.mockRestore();
     await Promise.all(this.#all.map(({ machine }) => machine.closeTables()));
   }
 }

@@ -8,8 +8,6 @@ import type {
 import { ProtocolError } from "../../../../dsl/errors.ts";
 import type { TimeSource } from "../../../../runtime/index.ts";
 
-/** The machine of the next service that opens its tables. */
-export const starting: { machine?: Machine } = {};
 export const databaseCalls = { begun: 0, running: new Set<Promise<unknown>>() };
 
 const DOWN = { code: "Storage", what: "the database is down", todo: "Start it" } as const;
@@ -103,16 +101,4 @@ export class Machine {
     await new Promise<void>((resolve) => this.#run(resolve));
     return running;
   }
-}
-
-/** The module `open-tables.ts`, with each service's tables on its machine. */
-export function watchedTables({
-  openSessionTables: real,
-}: {
-  openSessionTables: typeof openSessionTables;
-}) {
-  return {
-    openSessionTables: (...given: Parameters<typeof real>) =>
-      starting.machine?.open(real, ...given) ?? real(...given),
-  };
 }

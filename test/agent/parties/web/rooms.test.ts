@@ -9,9 +9,6 @@ import { awaits, expectFailure, stalled } from "../shop.ts";
 import { Cluster, STORES, usePostgres } from "./cluster.ts";
 import type { AnyProtocol, Options, StoreName } from "./cluster.ts";
 
-vi.mock("../../../../agent/parties/web/store/open-tables.ts", async (original) =>
-  (await import("./machine.ts")).watchedTables(await original()),
-);
 usePostgres();
 
 const EVERYWHERE = [["memory", test] as const, ...STORES];

@@ -22,9 +22,6 @@ import {
 import { Cluster, STORES, usePostgres } from "./cluster.ts";
 import type { Options, StoreName } from "./cluster.ts";
 
-vi.mock("../../../../agent/parties/web/store/open-tables.ts", async (original) =>
-  (await import("./machine.ts")).watchedTables(await original()),
-);
 usePostgres();
 
 const TEA = { text: "tea" };
