@@ -100,7 +100,8 @@ async function leaveWaiting({ name, url, ask, idle }: Server, print: Print): Pro
   for (let done = 0; done < WAITING; done += PER_PROCESS)
     await once(fork(PROGRAM, ["clients", url, String(PER_PROCESS)]), "exit");
   await idle();
-  await sleep(10_000);
+  // A session stays in memory for a few seconds, in case its client returns.
+  await sleep(30_000);
   const added = ((await ask("heap")).heapBytes - before) / 1e6;
   const { open } = await ask("open");
   print(
