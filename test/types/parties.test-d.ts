@@ -47,10 +47,11 @@ expectError(serve(checkout, { ...shop, inputs: () => ({ cents: "1" }) }));
 expectError(serve(checkout, { server, role: "shop", inputs: {} }));
 expectError(connect(checkout, { ...client, handshakeTimeout: "soon" }));
 
-// A server without a role needs no inputs and no actions.
+// A server without a role needs no actions.
 const service = serve(checkout, {
   server,
   role: [],
+  inputs: {},
   store: "sessions",
   families: (room) => ({ customer: room.length }),
   authenticate: ({ role, room }) => ({ id: `${role} ${room ?? ""}` }),

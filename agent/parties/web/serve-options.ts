@@ -161,9 +161,7 @@ export type ServeOptions<
   readonly actions?:
     | Listed
     | ((client: ServedSession<Params, NoInfer<User>>) => Awaitable<Actions>);
-} & (unknown extends Inputs
-    ? unknown
-    : { readonly inputs: unknown } | { readonly role: readonly [] }) &
+} & (unknown extends Inputs ? unknown : { readonly inputs: unknown }) &
   (unknown extends Actions ? unknown : object extends Actions ? unknown : { readonly actions: {} });
 
 /**

@@ -63,10 +63,12 @@ export function contextOf(served: AnyProtocol, given: Settings): ServiceContext 
 }
 
 /** @throws ProtocolError `InvalidInput` if options that only a role uses show that it was forgotten */
-function isRoleless({ role = [], save, actions, inputs }: Partial<Settings>): boolean {
-  if ([role].flat().length > 0) return false;
+function isRoleless({ role, save, actions, inputs }: Partial<Settings>): boolean {
+  if ([role ?? []].flat().length > 0) return false;
   const hasActions = typeof actions === "function" || Object.keys(actions ?? {}).length > 0;
-  if (save === undefined && inputs === undefined && !hasActions) return true;
+  // The types ask for the inputs of a choreography that has some.
+  const hasInputs = inputs !== undefined && role === undefined;
+  if (save === undefined && !hasInputs && !hasActions) return true;
   throw new ProtocolError({
     code: "InvalidInput",
     what: "the server plays no role, so it has no use for actions, inputs or save",
