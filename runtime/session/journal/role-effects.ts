@@ -218,7 +218,8 @@ export class RoleEffects implements TrackedRole {
     const resumes = this.#resumesAfter(roleEnd);
     const orphan = { session, role, step, idempotencyKey, once, resumes, ...end };
     // A `save` that was cut off may still succeed.
-    const undo = this.#wasSaveCutOff ? undefined : this.options.undo?.get(String(call.undo));
+    const isDoubtful = this.#wasSaveCutOff || options.skipsUndo === true;
+    const undo = isDoubtful ? undefined : this.options.undo?.get(String(call.undo));
     // An action of unknown outcome has no answer to undo, and a role that resumes may still use its answer.
     const onOrphan =
       undo === undefined || resumes || end.status !== "answered"

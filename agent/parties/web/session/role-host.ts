@@ -60,6 +60,13 @@ export class RoleHost {
     return this.#stage === "playing";
   }
 
+  /** Whether a stored session's `save` has begun, here or before a restart, and has not ended here. */
+  get isSaving(): boolean {
+    const { context, log } = this.#options;
+    const hasBegun = context.opening !== undefined && log.draft.saved !== undefined;
+    return hasBegun && this.#role?.isSaveOver !== true;
+  }
+
   /** Whether stopping now would cut off a side effect or a callback. */
   get isActing(): boolean {
     return this.#stage === "concluding" || this.#role?.isActing === true;
@@ -142,6 +149,7 @@ export class RoleHost {
       },
       client: clientOf(context, head, ledger),
       isResumed: head.wasJoined === true,
+      mayHaveSaved: head.saved !== undefined,
       stored: opening === undefined ? undefined : () => this.#stored(),
       onJoin: () =>
         log.update((now) => (now.wasJoined === true ? now : { ...now, wasJoined: true })),
@@ -171,16 +179,18 @@ export class RoleHost {
     const isAborted = hasAborted(events.ledger, head.session ?? "");
     if (this.#stage === "playing") this.#stage = "played";
     if (ending !== undefined) log.update(withEnding(ending));
-    log.update((now) => (now.isDone ? now : { ...now, isDone: true, isAborted }));
+    // The only call of `save` has failed, so later reports can be trusted too.
+    if (ending !== undefined && head.saved === undefined)
+      log.update((now) => ({ ...now, saved: undefined, hasActed: role.hasActed || now.hasActed }));
+    log.update((now) =>
+      now.isDone ? now : { ...now, isDone: true, isAborted: isAborted || now.isAborted },
+    );
     onChange();
   }
 
   #obey(role: ServerRole, { reason, why }: Ending): void {
-    const [{ time, seconds, opening }, { saved }] = [
-      this.#options.context,
-      this.#options.log.draft,
-    ];
-    if (opening !== undefined && saved !== undefined) return;
+    const { time, seconds } = this.#options.context;
+    if (this.isSaving) return;
     this.#isCancelled = true;
     // A session whose result is about to be stored should count as completed.
     if (role.isSaving)

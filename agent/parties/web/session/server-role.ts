@@ -39,6 +39,8 @@ export interface ServerRoleOptions extends Pick<AgentOptions, "onPause"> {
   readonly client: Client | undefined;
   /** The role has run before, so it may have effects to report. */
   readonly isResumed: boolean;
+  /** An earlier run began `save`, and was cut off. */
+  readonly mayHaveSaved: boolean;
   /** Given with a store. Resolves when all changes so far are stored under a valid lease. */
   readonly stored: (() => Promise<void>) | undefined;
   /** The role has accepted the opening. */
@@ -68,7 +70,8 @@ export class ServerRole {
   #save: "unused" | "running" | "over" = "unused";
 
   constructor(options: ServerRoleOptions) {
-    const { context, device, ledger, time, backlog, client, stored, onPause } = options;
+    const { context, device, ledger, time, backlog, client, stored, onPause, mayHaveSaved } =
+      options;
     const { observe, onOrphan } = context.settings;
     const reporter = new Reporter(context.settings, options.onChange);
     const off = this.#off.signal;
@@ -83,11 +86,12 @@ export class ServerRole {
         ? { isVolatile: true }
         : { off, stored, keepsDeadlines: true, keepsLeftovers: true }),
       onError: (error) => reporter.error(error, client),
-      onOrphan:
-        client &&
-        onOrphan &&
-        ((orphan: Orphan) =>
-          reporter.track(() => onOrphan({ ...orphan, user: client.user }, client))),
+      skipsUndo: mayHaveSaved,
+      onOrphan: mayHaveSaved
+        ? (orphan) => void (orphan.once && reporter.error(doubtfulOrphan(orphan), client))
+        : client &&
+          onOrphan &&
+          ((orphan) => reporter.track(() => onOrphan({ ...orphan, user: client.user }, client))),
       ...present({
         observe: observe && ((notice: Notice) => void reporter.call(() => observe(notice), client)),
       }),
@@ -105,6 +109,10 @@ export class ServerRole {
 
   get isSaving(): boolean {
     return this.#save === "running";
+  }
+
+  get isSaveOver(): boolean {
+    return this.#save === "over";
   }
 
   /** Whether a `once` action, `save` or a callback is running. */
@@ -287,4 +295,15 @@ export class ServerRole {
     this.cancel(reason, why);
     await this.#run(invitation, this.#joining ?? { signal: this.#cancelling.signal });
   }
+}
+
+/** No handler should undo it unseen. */
+function doubtfulOrphan({ session, role, step, idempotencyKey }: Orphan): ProtocolError {
+  return new ProtocolError({
+    code: "Aborted",
+    reason: "OutcomeUnknown",
+    what: `session ${session.id} failed after a call of save that was cut off and may have succeeded, so the action with the idempotency key ${idempotencyKey} was not undone`,
+    todo: "Look for the saved result, and undo the action only if there is none",
+    where: { protocol: session.protocol, role, step },
+  });
 }

@@ -83,7 +83,8 @@ export class ServerSession {
     const isRead = (): boolean => this.#host.isPlaying;
     // A client that this process waits for may be back, elsewhere.
     const onForwarded = (): void => this.#clients.backlog.clear();
-    this.#ledger = new SessionLedger({ context, log, lease, isRead, onForwarded, onEnd });
+    const isSaving = (): boolean => this.#host.isSaving;
+    this.#ledger = new SessionLedger({ context, log, lease, isRead, isSaving, onForwarded, onEnd });
     this.#clients = new SessionClients({
       context,
       log,
@@ -180,7 +181,8 @@ export class ServerSession {
     let wasOpen = false;
     const ending = withEnding({ reason: "Cancelled", why });
     this.#log.update((head) => {
-      wasOpen = isOpen(head) && (head.saved === undefined || head.isDone);
+      const isSaving = head.saved !== undefined && !head.isDone;
+      wasOpen = isOpen(head) && (!isSaving || this.context.protocol === undefined);
       return wasOpen ? this.#needing(ending(head)) : head;
     });
     return (await this.#log.flushed()) ? wasOpen : undefined;
@@ -320,7 +322,8 @@ export class ServerSession {
     this.#clients.update();
     if (isGathering(log.draft)) log.update((head) => this.#gathered(head));
     const isWorking = this.#state === "resident" && this.#work(now);
-    if (log.head.ending !== undefined) this.#clients.backlog.clear();
+    const { backlog } = this.#clients;
+    if (log.head.ending !== undefined && backlog.isUnread()) backlog.clear();
     if (this.context.opening === undefined && log.head.reportedAt !== undefined) return this.drop();
     if (this.#mayLeave(isWorking)) return void this.#leave();
     const own = this.#lease.isOwn(log.draft) && !isGathering(log.draft);

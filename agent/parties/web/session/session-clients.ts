@@ -82,6 +82,11 @@ export class SessionClients {
     const { context, log } = this.#options;
     const [{ head }, now] = [log, context.time.epoch()];
     const progress = this.#progress(head);
+    // All seats are renewed by one write.
+    const isRenewalDue = log.draft.seats.some(
+      ({ id, awayAt = Infinity }) =>
+        awayAt < now + RESUME_SECONDS / 2 && this.#links.get(id)?.isConnected === true,
+    );
     for (const [id, link] of this.#links) {
       const seat = head.seats.find((each) => each.id === id);
       const refusal = this.#refusal(head.ending ?? seat?.ending) ?? (seat ? undefined : SEAT_LOST);
@@ -90,7 +95,7 @@ export class SessionClients {
         link.update(log.events, progress);
       if (refusal !== undefined) link.refuse(refusal, isStored && head.isOpened === true);
       else if (link.silentSince + RESUME_SECONDS <= now) this.#disconnect(id, link);
-      else if (link.isConnected) this.#markPresent(id, now);
+      else if (link.isConnected) this.#markPresent(id, now, isRenewalDue);
       if (seat === undefined) this.#links.delete(id);
     }
   }
@@ -135,13 +140,12 @@ export class SessionClients {
     if (isNews) log.update(withSeat(id, { awayAt: context.time.epoch() }));
   }
 
-  #markPresent(id: string, now: number): void {
+  #markPresent(id: string, now: number, isRenewalDue: boolean): void {
     const { log } = this.#options;
     const seat = log.draft.seats.find((each) => each.id === id);
     if (seat?.awayAt === undefined || log.draft.reportedAt !== undefined) return;
     if (!isGathering(log.draft)) log.update(withSeat(id, { awayAt: undefined }));
-    else if (seat.awayAt < now + RESUME_SECONDS / 2)
-      log.update(withSeat(id, { awayAt: now + RESUME_SECONDS }));
+    else if (isRenewalDue) log.update(withSeat(id, { awayAt: now + RESUME_SECONDS }));
   }
 
   /** Only its clients know what a room waits for, unless the server's role is running. */

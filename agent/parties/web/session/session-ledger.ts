@@ -1,5 +1,6 @@
 /** A served session's ledger in this process. It admits the clients' events, and follows the log. */
 import type { SignedEvent } from "../../../../runtime/event/envelope.ts";
+import { recordStep } from "../../../../runtime/event/record.ts";
 import type { Ledger } from "../../../../runtime/ledger/ledger.ts";
 import { hasEnded } from "../../../../runtime/session/journal/secret.ts";
 import { PartyLedger, readEvents } from "../../ledger.ts";
@@ -18,6 +19,8 @@ interface SessionLedgerOptions {
   readonly lease: SessionLease;
   /** Whether a role in this process reads the ledger. */
   readonly isRead: () => boolean;
+  /** Whether a stored session's `save` has begun and not ended. */
+  readonly isSaving: () => boolean;
   /** The role has an event that came through another process. */
   readonly onForwarded: () => void;
   readonly onEnd: (seat: string, ending: Ending) => void;
@@ -37,7 +40,7 @@ export class SessionLedger {
   }
 
   get ledger(): Ledger {
-    return ((this.#isHeld ? this.#party : undefined) ?? this.#follow()).ledger;
+    return ((this.#lacksLease ? this.#party : undefined) ?? this.#follow()).ledger;
   }
 
   /** How many events of each party the ledger has. */
@@ -48,10 +51,16 @@ export class SessionLedger {
   }
 
   /** Whether the role must see no new event now. */
-  get #isHeld(): boolean {
-    const { context, log, lease, isRead } = this.#options;
-    const isSaving = context.opening !== undefined && log.draft.saved !== undefined;
-    return isRead() && (!lease.isValid || isSaving);
+  get #lacksLease(): boolean {
+    const { lease, isRead } = this.#options;
+    return isRead() && !lease.isValid;
+  }
+
+  /** An abort waits until `save` has ended. The role would otherwise undo what may be saved. */
+  #mustWait(events: () => readonly SignedEvent[]): boolean {
+    const { isRead, isSaving } = this.#options;
+    const isAbort = ({ step }: SignedEvent): boolean => recordStep(step)?.kind === "aborted";
+    return this.#lacksLease || (isRead() && isSaving() && events().some(isAbort));
   }
 
   /** The ledger for a role that starts. If its `save` had begun, it has the events that it had then. */
@@ -78,7 +87,8 @@ export class SessionLedger {
   /** Returns false for an invalid message. */
   receive(seat: string, frame: Frame<"events">): boolean {
     if (frame.events.length === 0 && !frame.isDone) return true;
-    if (this.#inbox.length === 0 && !this.#isHeld) return this.#admit(seat, frame);
+    const isWaiting = this.#inbox.length > 0 || this.#mustWait(() => readEvents(frame.events));
+    if (!isWaiting && this.#isCurrent()) return this.#admit(seat, frame);
     this.#inbox.push([seat, frame]);
     return true;
   }
@@ -86,20 +96,32 @@ export class SessionLedger {
   /** Gives the role what has arrived, if the lease allows it. */
   catchUp(): void {
     const { isRead, onEnd } = this.#options;
-    if (this.#isHeld) return;
-    if (isRead()) this.#follow();
-    for (const [seat, frame] of this.#inbox.splice(0))
+    if (this.#lacksLease || (isRead() && !this.#isCurrent())) return;
+    for (let next = this.#inbox[0]; next !== undefined; next = this.#inbox[0]) {
+      const [seat, frame] = next;
+      if (this.#mustWait(() => readEvents(frame.events))) return;
+      this.#inbox.shift();
       if (!this.#admit(seat, frame))
         onEnd(seat, { reason: "Rejected", why: "the client sent an invalid message" });
+    }
+  }
+
+  /** Whether the role has all stored events, on which a client's next ones may depend. */
+  #isCurrent(): boolean {
+    const { log, isRead } = this.#options;
+    if (!isRead()) return true;
+    this.#follow();
+    return this.#followed === log.events.length;
   }
 
   #follow(): PartyLedger {
     const { context, log, isRead, onForwarded } = this.#options;
     const party = (this.#party ??= this.#open(log.head, context.key.signing.publicKey));
-    const added = log.events.slice(this.#followed);
-    this.#followed = log.events.length;
-    for (const event of added) {
-      if (party.ledger.get(event.hash) !== undefined) continue;
+    for (const event of log.events.slice(this.#followed)) {
+      const isKnown = party.ledger.get(event.hash) !== undefined;
+      if (!isKnown && this.#mustWait(() => [event])) break;
+      this.#followed += 1;
+      if (isKnown) continue;
       if (!isRead()) party.restore(event.bytes);
       else if (party.receive([event])) onForwarded();
     }
@@ -117,7 +139,9 @@ export class SessionLedger {
     const { log, onEnd } = this.#options;
     const seat = log.draft.seats.find((each) => each.id === id);
     if (isGathering(log.head)) return frame.events.length === 0;
-    if (seat === undefined || (seat.ending ?? log.draft.ending) !== undefined) return true;
+    // What a client sent before it left still counts.
+    const { reason = "Disconnected" } = seat?.ending ?? log.draft.ending ?? {};
+    if (seat === undefined || reason !== "Disconnected") return true;
     const [party, events] = [this.#follow(), readEvents(frame.events)];
     const isOwn = events.filter(({ author }) => author === id).length === frame.events.length;
     const known = party.events.length;

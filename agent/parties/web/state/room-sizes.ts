@@ -5,7 +5,8 @@ import type { AnyProtocol } from "../../../../runtime/parties/requirements.ts";
 import { fieldOf } from "../../../../runtime/session/open/passed-actions.ts";
 import type { RoleSize } from "./head.ts";
 
-const MAX_CLIENTS = 64;
+/** With the server, if it has a role. */
+const MAX_PARTIES = 64;
 
 const count = v.pipe(v.number(), v.safeInteger(), v.minValue(1));
 const size = v.union([
@@ -39,6 +40,7 @@ export function sizesOf(
     const { min, max } = typeof given === "number" ? { min: given, max: given } : given;
     return { role, min, max };
   });
-  if (sizes.reduce((sum, { max }) => sum + max, 0) <= MAX_CLIENTS) return sizes;
-  throw invalid(`a room has at most ${MAX_CLIENTS} clients`, "Lower the sizes in families");
+  const most = MAX_PARTIES - Number(roles.length < Object.keys(kinds).length);
+  if (sizes.reduce((sum, { max }) => sum + max, 0) <= most) return sizes;
+  throw invalid(`a room has at most ${most} clients`, "Lower the sizes in families");
 }

@@ -198,7 +198,7 @@ describe.each(EVERYWHERE)("a family in %s", (name, it) => {
       todo: expect.stringContaining("families"),
     });
     expect(cluster.errors).toMatchObject([{ todo: expect.stringContaining("{ voter: 3 }") }]);
-    for (const voter of [0, 1.5, 65, { min: 3, max: 2 }])
+    for (const voter of [0, 1.5, 64, { min: 3, max: 2 }])
       await expect(cluster.start({ families: { voter } })).rejects.toMatchObject({
         code: "InvalidInput",
       });

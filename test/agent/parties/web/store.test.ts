@@ -452,6 +452,21 @@ describe.each([["memory", test] as const, ...STORES])("a save that has begun in 
     expect([order.value, undo.mock.calls, cluster.orphans]).toEqual([PAID, [], []]);
   });
 
+  it("keeps no other role of the server from its messages", async () => {
+    const think = stalled();
+    const protocol = protocolOf({
+      shop: scriptOf("shop", say("Paid", "paid")),
+      bank: scriptOf("bank", ORDER),
+      customer: scriptOf("customer", say("Order", think.run), awaits("Paid", "shop")),
+    });
+    const cluster = await Cluster.of(name, protocol, { role: ["shop", "bank"], save: () => 0 });
+    const order = cluster.connect();
+    await cluster.pass(3);
+    think.resolve(TEA);
+    await cluster.pass(3);
+    expect([order.value, cluster.errors]).toEqual([PAID, []]);
+  });
+
   it("has nothing undone when it outlasts its client", async () => {
     const { cluster, order, undo } = await saving();
     order.run.cancel();
@@ -477,6 +492,23 @@ describe.each(STORES)("a process that is killed on %s", (name, it) => {
     await cluster.pass(30);
     expect([save.mock.calls.length, undo.mock.calls, cluster.orphans]).toEqual([2, [], []]);
     expect(await cluster.processes[0]?.service.list()).toEqual([]);
+  });
+
+  it.each(["save", "actions"])("in save has nothing undone if %s then throws", async (option) => {
+    const undo = vi.fn<() => void>();
+    const protocol = shopProtocol([ORDER, charges("Paid", passedAction)]);
+    const actions = { shop: { Paid: { run: () => PAID, undo } } };
+    const save = () => (cluster.first.kill(), stalled().run());
+    const cluster = await Cluster.of(name, protocol, { actions, save });
+    cluster.connect();
+    await cluster.pass();
+    await cluster.start({ [option]: () => Promise.reject(new Error("duplicate key")) });
+    await cluster.pass(30);
+    expect([undo.mock.calls, cluster.orphans]).toEqual([[], []]);
+    expect(cluster.errors).toMatchObject([
+      {},
+      { reason: "OutcomeUnknown", where: { step: "Paid" } },
+    ]);
   });
 
   it("in an ordinary action does not repeat the once action before it", async () => {
