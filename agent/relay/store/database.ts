@@ -11,6 +11,10 @@ export const RESERVE_BYTES = 1_000_000;
 /** How long one call may take, including its wait for a lock. */
 export const DEADLINE_MS = 5000;
 
+export function isPostgresUrl(text: string): boolean {
+  return /^postgres(?:ql)?:\/\//.test(text);
+}
+
 export interface NewMessage {
   readonly account: string;
   readonly channel: string;

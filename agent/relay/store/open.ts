@@ -6,6 +6,7 @@ import { fileError } from "../../../dsl/file-error.ts";
 import { FORMAT_FILE, refuseNewerFolder } from "../../../runtime/store/folder-format.ts";
 import { nodeFiles } from "../../../runtime/store/node-files.ts";
 import type { TimeSource } from "../../../runtime/time/time-source.ts";
+import { isPostgresUrl } from "./database.ts";
 import type { Database } from "./database.ts";
 
 export const SQLITE_FILE = "relay.db";
@@ -21,7 +22,7 @@ export async function openDatabase(
   use: "serve" | "manage" = "manage",
 ): Promise<Database> {
   requireFolder(folder);
-  if (url !== undefined && !/^postgres(?:ql)?:\/\//.test(url)) {
+  if (url !== undefined && !isPostgresUrl(url)) {
     throw new ProtocolError({
       code: "InvalidInput",
       what: "the database URL does not begin with postgres://",

@@ -6,13 +6,12 @@ import { systemEntropy } from "../../../../runtime/crypto/system-entropy.ts";
 import { getOrMake } from "../../../../runtime/get-or-make.ts";
 import type { TimeSource } from "../../../../runtime/time/time-source.ts";
 import { wallClock } from "../../../../runtime/time/wall-clock.ts";
+import { isPostgresUrl } from "../../../relay/store/database.ts";
 import { unusable } from "../../../relay/store/owner.ts";
 import { SERVER } from "./session-database.ts";
 import type { SessionDatabase, Writer, WritesListener } from "./session-database.ts";
 import { sessionQueries } from "./session-queries.ts";
 import type { SessionTables, TablesListener } from "./session-tables.ts";
-
-const POSTGRES_URL = /^postgres(?:ql)?:\/\//;
 
 interface OpenStore {
   readonly opening: string;
@@ -34,7 +33,7 @@ export async function openSessionTables(
   listener: TablesListener,
   clock: TimeSource = wallClock({ epochMs: 1 }),
 ): Promise<SessionTables> {
-  const place = POSTGRES_URL.test(store) ? store : realFolder(store);
+  const place = isPostgresUrl(store) ? store : realFolder(store);
   const { opening, users, database: opened } = getOrMake(stores, place, () => open(place, clock));
   // A hash, because an index takes neither long texts nor every character.
   const writer = { service: sha256Hex(utf8ToBytes(service)).slice(0, 16), name: randomName() };
@@ -80,7 +79,7 @@ async function openDatabase(
   clock: TimeSource,
   listener: WritesListener,
 ): Promise<SessionDatabase> {
-  const isUrl = POSTGRES_URL.test(place);
+  const isUrl = isPostgresUrl(place);
   try {
     return isUrl
       ? await (await import("./postgres-sessions.ts")).openPostgresSessions(place, clock, listener)

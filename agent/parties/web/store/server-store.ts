@@ -1,12 +1,11 @@
 /** The option `store`: its tables, which open in the background and again after a failure, and the server's keys. */
 import { resolve } from "node:path";
 import { ProtocolError } from "../../../../dsl/errors.ts";
+import { isPostgresUrl } from "../../../relay/store/database.ts";
 import { folderKey, sharedKey } from "./server-keys.ts";
 import type { ServerKey } from "./server-keys.ts";
 import type { SessionTables, TablesListener } from "./session-tables.ts";
 import { kindOf } from "./session-row.ts";
-
-const URL_START = /^postgres(?:ql)?:\/\//;
 
 export class ServerStore {
   /** The first signs new sessions. A stored key beside a given one finishes the sessions that it began. */
@@ -18,7 +17,7 @@ export class ServerStore {
 
   /** @throws ProtocolError `InvalidInput` for neither a folder nor a URL; `Storage` for a folder that cannot be used */
   constructor(location: unknown, service: string, given: ServerKey | undefined) {
-    const isUrl = typeof location === "string" && URL_START.test(location);
+    const isUrl = typeof location === "string" && isPostgresUrl(location);
     // A URL is not repeated, because it may hold a password.
     if (typeof location !== "string" || location.trim() === "" || (!isUrl && isUrlLike(location)))
       throw new ProtocolError({
