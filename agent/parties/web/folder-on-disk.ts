@@ -15,6 +15,8 @@ const LOG = "log";
 export async function openDiskLog(given: string, key: string): Promise<SessionLog> {
   const folder = needed("node:path").resolve(given);
   const own = `${folder}/${key}`;
+  const unusable = (error: unknown): Error =>
+    fileError("Storage", `the session cannot be stored in ${given}`, error);
   let unlock: (() => void) | undefined;
   try {
     files.makeFolder(own);
@@ -23,12 +25,18 @@ export async function openDiskLog(given: string, key: string): Promise<SessionLo
     removeUnused(folder, lastUse(own));
     return {
       records,
-      write: async (added, isReplacement) => write(own, added, isReplacement),
+      write: async (added, isReplacement) => {
+        try {
+          write(own, added, isReplacement);
+        } catch (error) {
+          throw unusable(error);
+        }
+      },
       close: async (isRemoved) => (isRemoved ? remove(own, release) : release()),
     };
   } catch (error) {
     unlock?.();
-    throw fileError("Storage", `the session cannot be stored in ${given}`, error);
+    throw unusable(error);
   }
 }
 

@@ -204,6 +204,7 @@ function recordOf([name, value]: readonly [string, Uint8Array]): Uint8Array {
 
 function unwritten(folder: string, error: unknown): ProtocolError {
   const cause = error instanceof Error ? (error.cause ?? error) : error;
+  if (cause instanceof ProtocolError) return cause;
   return new ProtocolError({
     code: "Storage",
     what: `the session cannot be written to ${folder} (${String(cause)})`,

@@ -162,7 +162,7 @@ describe("a client that stops", () => {
         break;
       expectFailure(first, {
         code: "Storage",
-        what: expect.stringMatching(/ENOSPC/),
+        what: expect.stringMatching(/the disk is full/),
         todo: RESUMES,
       });
       await expect(buy(options).run.result).resolves.toEqual(PAID);
@@ -438,6 +438,21 @@ describe("a folder", () => {
     await pass();
     expectFailure(second, { code, what: expect.stringContaining(folder) });
     expect([fs.readFileSync(logIn(folder)), charge.calls]).toEqual([changed, 1]);
+  });
+
+  it("that becomes unwritable names the cause and its remedy", async () => {
+    const { buy } = openShop();
+    const write = fs.writeFileSync;
+    const spy = vi.spyOn(fs, "writeFileSync").mockImplementation((path, bytes, options) => {
+      if (bytes instanceof Uint8Array) throw Object.assign(new Error("no"), { code: "EACCES" });
+      write(path, bytes, options);
+    });
+    onTestFinished(() => spy.mockRestore());
+    await expect(buy({ folder: temporaryFolder() }).run.result).rejects.toMatchObject({
+      code: "Storage",
+      what: expect.stringContaining("permission is denied"),
+      todo: expect.stringContaining("Give this user access"),
+    });
   });
 
   it("that is a file is refused before the server hears of the client", async () => {
