@@ -376,6 +376,17 @@ describe.each(STORES)("an end without a result on %s", (name, it) => {
     ]);
   });
 
+  it.each(["onOrphan", "onReceipt"])("does no work while %s runs", async (option) => {
+    const callback = stalled();
+    const { cluster, order } = await quoted(name, { [option]: callback.run });
+    const { session } = await order.run.roster();
+    await cluster.first.service.cancel(session);
+    await cluster.pass(30);
+    const epoch = vi.spyOn(cluster.first.machine.time, "epoch");
+    await cluster.pass();
+    expect([callback.calls, epoch.mock.calls.length]).toEqual([1, 0]);
+  });
+
   it("reports an orphan again until its handler succeeds", async () => {
     const onOrphan = vi.fn<() => void>().mockRejectedValueOnce(new Error("refund failed"));
     const { cluster, order } = await quoted(name, { onOrphan });
