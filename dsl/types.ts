@@ -20,6 +20,7 @@ export type * from "./chain/halted.ts";
 export type * from "./chain/locks.ts";
 export type * from "./chain/parts.ts";
 export type * from "./passing.ts";
+export type { PromptsIn, ValuesIn } from "./prompt.ts";
 export type * from "./protocol.ts";
 export type * from "./projection/actions-type.ts";
 export type { ActionsOf, ChangeIn, ScriptOf, Unchanged } from "./projection/current-type.ts";

@@ -10,6 +10,7 @@ export type {
 } from "./session/open/session-runner.ts";
 export type { Orphan } from "./session/journal/orphan.ts";
 export { ask } from "./session/actions/ask.ts";
+export type { Prompt } from "../dsl/prompt.ts";
 export { localAgents } from "./session/open/local.ts";
 export { withVersions } from "./session/open/versions.ts";
 export type { Invitation, Invitations } from "./session/open/invitations.ts";

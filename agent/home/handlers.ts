@@ -2,6 +2,7 @@
 import type { Awaitable } from "../../dsl/action.ts";
 import { ProtocolError } from "../../dsl/errors.ts";
 import { present } from "../../dsl/present.ts";
+import type { PromptsIn, ValuesIn } from "../../dsl/prompt.ts";
 import type { Protocol } from "../../dsl/protocol.ts";
 import type { Participants } from "../../dsl/role.ts";
 import type { Asking } from "../../protocols/index.ts";
@@ -10,7 +11,7 @@ import { peerText } from "../../runtime/event/peer-text.ts";
 import { answerInvitations } from "../../runtime/session/open/answer-invitations.ts";
 import { requireProtocol } from "../../runtime/session/open/arguments.ts";
 import { fieldOf } from "../../runtime/session/open/passed-actions.ts";
-import type { RunWith } from "../../runtime/session/open/session-runner.ts";
+import type { PromptingRun } from "../../runtime/session/open/session-runner.ts";
 import { askWhileWanted } from "../account/asking.ts";
 import type { OpenDevice } from "./lifecycle.ts";
 import type { FromContact } from "../parties/contacts/card.ts";
@@ -23,7 +24,9 @@ import type { Starts } from "./starts.ts";
 export type HandlerAnswer<Inputs, Result, Actions = unknown> =
   | (Joining<Inputs, Result, FromContact, Actions> & {
       /** Receives the run, with its prompts. Without it, `ask` is refused, and a failure of the session goes to `onError`. */
-      readonly onRun?: (run: RunWith<Result, Actions>) => Awaitable<void>;
+      readonly onRun?: (
+        run: PromptingRun<Result, PromptsIn<Actions>, ValuesIn<Actions>>,
+      ) => Awaitable<void>;
       readonly decline?: undefined;
     })
   | {
@@ -116,7 +119,7 @@ export class Handlers {
     const signal = AbortSignal.any([stopped, this.#open.closing]);
     const { session, from, outdated, resumed } = invitation;
     if (this.#starts.hasFailed(session.id)) return;
-    let run: RunWith<Result, Actions> | undefined;
+    let run: PromptingRun<Result, PromptsIn<Actions>, ValuesIn<Actions>> | undefined;
     try {
       if (outdated === true) {
         const what = `${from} runs version ${peerText(session.digest)} of ${session.protocol}, which this device does not handle`;

@@ -1,5 +1,6 @@
 /** The object that an application uses: one device of an account, with its folder and its connections. */
 import { ProtocolError } from "../../dsl/errors.ts";
+import type { PromptsIn, ValuesIn } from "../../dsl/prompt.ts";
 import type { GivenParams, Protocol } from "../../dsl/protocol.ts";
 import type { Participants } from "../../dsl/role.ts";
 import type { CountedValues, DerivedKey, DkdRequest, Link } from "../../protocols/index.ts";
@@ -11,7 +12,7 @@ import type {
   Receipt,
   Starting,
 } from "../../runtime/index.ts";
-import type { RunWith } from "../../runtime/session/open/session-runner.ts";
+import type { PromptingRun } from "../../runtime/session/open/session-runner.ts";
 import { makeReceipt } from "../../runtime/receipt/make.ts";
 import type { ApprovalOptions, CallOptions } from "../account/calls.ts";
 import type { AccountDevice } from "../account/device.ts";
@@ -182,7 +183,7 @@ export class Home {
   start<Params, Who extends Participants, Inputs, Result, Input = unknown, Actions = unknown>(
     protocol: Protocol<Params, Who, Inputs, Result, Input, Actions>,
     starting: NoInfer<Starting<GivenParams<Params, Input>, Who, Inputs, Result, Actions>>,
-  ): RunWith<Result, Actions> {
+  ): PromptingRun<Result, PromptsIn<Actions>, ValuesIn<Actions>> {
     this.#open.requireOpen();
     this.#open.requireWritable();
     if (hasContacts(starting.participants)) return this.#contacts.start(protocol, starting);

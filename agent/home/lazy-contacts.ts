@@ -1,8 +1,9 @@
 /** Loads the code for sessions with contacts when a device first needs it. */
+import type { PromptsIn, ValuesIn } from "../../dsl/prompt.ts";
 import type { GivenParams, Protocol } from "../../dsl/protocol.ts";
 import type { Participants } from "../../dsl/role.ts";
 import type { Starting } from "../../runtime/index.ts";
-import type { RunWith } from "../../runtime/session/open/session-runner.ts";
+import type { PromptingRun } from "../../runtime/session/open/session-runner.ts";
 import { fieldOf, requireActions } from "../../runtime/session/open/passed-actions.ts";
 import type { Contacts } from "./contacts.ts";
 import { INBOXES_RECORD } from "../parties/contacts/identity.ts";
@@ -43,7 +44,7 @@ export class LazyContacts {
   start<Params, Who extends Participants, Inputs, Result, Input, Actions>(
     protocol: Protocol<Params, Who, Inputs, Result, Input, Actions>,
     starting: Starting<GivenParams<Params, Input>, Who, Inputs, Result, Actions>,
-  ): RunWith<Result, Actions> {
+  ): PromptingRun<Result, PromptsIn<Actions>, ValuesIn<Actions>> {
     const opening = openWithContacts(protocol, starting, this.#open.device, this.#open.time);
     requireActions(
       protocol,

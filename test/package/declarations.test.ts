@@ -72,6 +72,31 @@ export const locked = choreography("locked", {
 export const sharing = voted.local("End", { at: "chair", action: () => 1 }).returns("nothing");
 `;
 
+/** The types of runs are inferred, for a choreography, a contract and a type parameter. */
+const runs = `
+import type { Home } from "aura-choreography";
+import { ask, connect } from "aura-choreography/client";
+import type { Participants, Protocol } from "aura-choreography/dsl/types";
+import { useRun } from "aura-choreography/react";
+import type { DeviceAgent } from "aura-choreography/runtime";
+import { checkout } from "./02-checkout/generated/checkout.protocol.ts";
+
+declare const plain: Protocol<object, { shop: string; customer: string }, unknown, number>;
+const participants = { shop: "a", customer: "b" };
+const asking = { params: { item: "tea" }, actions: { customer: { Order: ask } } } as const;
+const client = { url: "ws://localhost", role: "customer" } as const;
+export const onHome = (home: Home) => home.start(plain, { participants });
+export const onAgent = (agent: DeviceAgent) => agent.start(plain, { participants });
+export const contract = (home: Home) => home.start(checkout, { participants, ...asking });
+export const connected = () => connect(plain, client);
+export const asked = () => connect(checkout, { ...client, ...asking });
+export const states = () => [useRun(connected()), useRun(asked())] as const;
+export const generic = <Who extends Participants, Actions>(
+  agent: DeviceAgent,
+  protocol: Protocol<object, Who, unknown, number, unknown, Actions>,
+) => agent.start(protocol, {} as never);
+`;
+
 const options = {
   target: "es2022",
   lib: ["es2023"],
@@ -89,9 +114,11 @@ describe("a project that uses the package", () => {
   let generation: ReturnType<typeof generate>;
 
   beforeAll(() => {
-    install(folder);
+    install(folder, "zod");
     for (const each of folders) copyExample(each, sources);
     writeFileSync(join(sources, "unfinished.ts"), unfinished);
+    copyExample(join(root, "examples/02-checkout"), sources, ["choreography.ts", "generated"]);
+    writeFileSync(join(sources, "runs.ts"), runs);
     generation = generate(folder, join("sources", caller, "choreography.ts"));
   });
 
@@ -121,7 +148,7 @@ describe("a project that uses the package", () => {
       expect(compile(compiler, sources, emitted)).toBe("");
 
       // The generated scripts are sources again, and are checked against the declarations.
-      for (const each of folders) {
+      for (const each of [...folders, "02-checkout"]) {
         const generated = join(basename(each), "generated");
         cpSync(join(sources, generated), join(declarations, generated), { recursive: true });
       }
@@ -131,9 +158,9 @@ describe("a project that uses the package", () => {
 });
 
 /** Copies an example with its imports of the language as somebody else writes them. */
-function copyExample(from: string, to: string): void {
+function copyExample(from: string, to: string, parts = ["."]): void {
   const example = basename(from);
-  cpSync(from, join(to, example), { recursive: true });
+  for (const part of parts) cpSync(join(from, part), join(to, example, part), { recursive: true });
   for (const name of readdirSync(join(to, example), { recursive: true, encoding: "utf8" })) {
     if (!name.endsWith(".ts")) continue;
     const path = join(to, example, name);

@@ -1,4 +1,5 @@
 /** The synchronous part of starting a session with contacts. */
+import type { PromptsIn, ValuesIn } from "../../../dsl/prompt.ts";
 import type { Duration } from "../../../dsl/duration.ts";
 import { ProtocolError } from "../../../dsl/errors.ts";
 import { present } from "../../../dsl/present.ts";
@@ -7,7 +8,7 @@ import type { Device } from "../../../runtime/event/device.ts";
 import { openSession } from "../../../runtime/origin/new-session.ts";
 import type { Session } from "../../../runtime/event/session.ts";
 import { Progress } from "../../../runtime/session/observe/progress.ts";
-import type { RunWith, PromptingRun } from "../../../runtime/session/open/session-runner.ts";
+import type { PromptingRun } from "../../../runtime/session/open/session-runner.ts";
 import {
   openingParams,
   requirePace,
@@ -104,7 +105,7 @@ export function openWithContacts(
 export function pendingRun<Result, Actions>(
   session: Session,
   start: (cancelled: AbortSignal, progress: Progress) => Promise<PromptingRun<Result>>,
-): RunWith<Result, Actions>;
+): PromptingRun<Result, PromptsIn<Actions>, ValuesIn<Actions>>;
 export function pendingRun(
   session: Session,
   start: (cancelled: AbortSignal, progress: Progress) => Promise<PromptingRun<unknown>>,

@@ -1,5 +1,6 @@
 /** A device's entry to sessions: it starts them, answers invitations and publishes sealing keys. */
 import { ProtocolError } from "../../../dsl/errors.ts";
+import type { PromptsIn, ValuesIn } from "../../../dsl/prompt.ts";
 import type { GivenParams, Protocol } from "../../../dsl/protocol.ts";
 import type { Participants } from "../../../dsl/role.ts";
 import { scriptsUnder } from "../../compat/scripts.ts";
@@ -34,7 +35,6 @@ import type {
   Joining,
   OutcomesByRole,
   RunnerOptions,
-  RunWith,
   PromptingRun,
   Starting,
 } from "./session-runner.ts";
@@ -131,7 +131,7 @@ export class DeviceAgent {
   start<Params, Who extends Participants, Inputs, Result, Input = unknown, Actions = unknown>(
     protocol: Protocol<Params, Who, Inputs, Result, Input, Actions>,
     starting: NoInfer<Starting<GivenParams<Params, Input>, Who, Inputs, Result, Actions>>,
-  ): RunWith<Result, Actions> {
+  ): PromptingRun<Result, PromptsIn<Actions>, ValuesIn<Actions>> {
     return this.#runner.start<Params, Who, Inputs, Result, Input, Actions>(protocol, starting);
   }
 
@@ -174,7 +174,7 @@ export class DeviceAgent {
   join<Params, Who extends Participants, Inputs, Result, Actions = unknown>(
     invitation: Invitation<Params, Who, Inputs, Result, Actions>,
     joining: NoInfer<Joining<Inputs, Result, unknown, Actions>>,
-  ): RunWith<Result, Actions> {
+  ): PromptingRun<Result, PromptsIn<Actions>, ValuesIn<Actions>> {
     requireAwaited(invitation, this.device.id);
     requireSameVersion(invitation, this.device.id);
     const { protocol, session } = invitation;

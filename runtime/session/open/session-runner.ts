@@ -133,9 +133,6 @@ export interface SessionRun<Result> extends Pick<FollowedRun, "events"> {
 export interface PromptingRun<Result, Asked = Prompt, Known = Values>
   extends SessionRun<Result>, FollowedRun<Asked, Known> {}
 
-/** The run of a protocol whose roles pass `Actions`. */
-export type RunWith<Result, Actions> = PromptingRun<Result, PromptsIn<Actions>, ValuesIn<Actions>>;
-
 export class SessionRunner {
   /** Signs threshold events. It is set after construction, because it needs the agent. */
   group: Group | undefined;
@@ -156,7 +153,7 @@ export class SessionRunner {
   start<Params, Who extends Participants, Inputs, Result, Input = unknown, Actions = unknown>(
     protocol: Protocol<Params, Who, Inputs, Result, Input, Actions>,
     starting: NoInfer<Starting<GivenParams<Params, Input>, Who, Inputs, Result, Actions>>,
-  ): RunWith<Result, Actions> {
+  ): PromptingRun<Result, PromptsIn<Actions>, ValuesIn<Actions>> {
     const { params = {}, participants, pace } = starting;
     const expires = deadlineOf("expires", starting.expires, this.#options.time);
     const { ledger, device } = this.#options;
@@ -238,7 +235,7 @@ export class SessionRunner {
     protocol: Protocol<Params, Who, Inputs, Result, unknown, Actions>,
     session: Session,
     options: RunOptions<Result>,
-  ): RunWith<Result, Actions>;
+  ): PromptingRun<Result, PromptsIn<Actions>, ValuesIn<Actions>>;
   // The implementation is untyped: every role returns the result of the protocol.
   play(protocol: Versioned, session: Session, options: RunOptions<unknown>): PromptingRun<unknown> {
     const { inputs, signal, save, onOrphan, untilExpiry, actions } = options;
