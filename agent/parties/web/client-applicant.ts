@@ -7,6 +7,7 @@ import type { Device } from "../../../runtime/event/device.ts";
 import { memorySecrets } from "../../../runtime/event/erasable.ts";
 import type { AnyProtocol } from "../../../runtime/parties/requirements.ts";
 import { withSealingSecret } from "../../../runtime/parties/sealing.ts";
+import { bindRoles } from "../../../runtime/session/open/passed-actions.ts";
 import { isSealed } from "../../../runtime/session/sealing/offers.ts";
 import type { ClientOptions } from "./client-options.ts";
 import type { Identity, StoredSession } from "./folder-session.ts";
@@ -23,12 +24,15 @@ export interface Applicant {
 
 export async function applicantFor(
   protocol: AnyProtocol,
-  { room, roles, credential, params }: ClientOptions,
+  { room, roles, credential, params, actions }: ClientOptions,
   stored: StoredSession | undefined,
 ): Promise<Applicant> {
   const { token, seed, sealingSecret, digest } = await identityFor(protocol, stored);
   const version =
     [protocol, ...(protocol.earlier ?? [])].find((each) => each.digest === digest) ?? protocol;
+  // Only the current version's actions have been checked so far.
+  if (version !== protocol)
+    bindRoles(version.scripts, roles, protocol.versions?.actionsFor(version.scripts, actions));
   const signing = signatures.keyPair(seed);
   const optional = present({
     credential,

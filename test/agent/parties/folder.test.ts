@@ -1,8 +1,9 @@
 /** `connect({ folder })` in Node: a session outlives its client's process. */
 import fs from "node:fs";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
-import { connect } from "../../../agent/parties/web/client.ts";
+import { ask, connect } from "../../../agent/parties/web/client.ts";
 import { serve } from "../../../agent/parties/web/server.ts";
+import { passedAction } from "../../../dsl/contract.ts";
 import type { ScriptNode } from "../../../dsl/projection/script.ts";
 import { withVersions } from "../../../runtime/index.ts";
 import type { Orphan } from "../../../runtime/index.ts";
@@ -524,6 +525,27 @@ describe("a stored session of an earlier version", () => {
     charge.resolve(PAID);
     await pass();
     expect([await run.result, charge.calls]).toEqual([PAID, 1]);
+  });
+
+  it("stays in the folder if an action of its version is missing", async () => {
+    const earlier = shopProtocol(
+      [ORDER, say("Paid", "paid")],
+      [say("Order", passedAction), awaits("Paid", "shop")],
+    );
+    const { network, time, pass } = openShop(earlier);
+    const options = { url: network.url, role: "customer", time, folder: temporaryFolder() };
+    const resume = (actions: object) =>
+      connect(withVersions(current, earlier), { ...options, actions } as never).result;
+    const first = connect(earlier, { ...options, actions: { customer: { Order: ask } } } as never);
+    await first.prompts()[Symbol.asyncIterator]().next();
+    await first.close();
+    await expect(resume({})).rejects.toMatchObject({
+      code: "InvalidInput",
+      what: expect.stringContaining("no action for 'Order'"),
+    });
+    const last = watched(resume({ customer: { Order: () => ({ text: "tea" }) } }));
+    await pass();
+    expect(last.value).toEqual(PAID);
   });
 
   it("is ended by a client without that version, whose next run starts afresh", async () => {
