@@ -23,11 +23,12 @@ export async function openTabLog(
   ];
   const cancelTimer = time.at(time.epoch() + RELOAD_SECONDS, () => late.abort());
   let unlock: (() => Promise<void>) | undefined;
+  let opened: IDBDatabase | undefined;
   try {
     unlock = await lock(`${name}/${key}`, { ifOpen: "wait", signal: late.signal }).finally(
       cancelTimer,
     );
-    const database = await openDatabase(name);
+    const database = (opened = await openDatabase(name));
     const parts = await readParts(database);
     const own = parts.filter(({ path }) => path === key);
     // A record's number is the time of its writing, or the next free number.
@@ -60,12 +61,13 @@ export async function openTabLog(
       },
     };
   } catch (cause) {
+    opened?.close();
     await unlock?.();
     if (late.signal.aborted) throw alreadyOpen("another tab or run", folder);
     if (cause instanceof ProtocolError && cause.code === "Outdated") throw cause;
     throw new ProtocolError({
       code: "Storage",
-      what: "this page cannot store the session: IndexedDB or Web Locks are unavailable",
+      what: "this page cannot store the session: IndexedDB or Web Locks failed",
       todo: "Serve the page over https and allow site data, or connect without folder",
       cause,
     });
