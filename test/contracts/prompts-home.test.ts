@@ -1,6 +1,7 @@
 /** Prompts on whole Homes: restarts, quorums, closing and contacts. */
 import { expect, it } from "vitest";
 import { contact } from "../../agent/index.ts";
+import { storeOf } from "../../agent/react/run-store.ts";
 import { ask } from "../../index.ts";
 import { World } from "../agent/world/world.ts";
 import { form } from "./people/generated/form.protocol.ts";
@@ -53,6 +54,21 @@ it("asks again only what was not answered before a crash, with the same deadline
   await world.until(() => third.isOver, 60);
   expect(third.steps).toEqual([]);
   expect(thanks.at("Thanks").context).toMatchObject({ Name: { euros: 200 }, Secret: "hush" });
+});
+
+it("gives the React hook the state of a Home's run", async () => {
+  const { world, run, inbox, thanks } = await office();
+  const { snapshot } = storeOf(run);
+  await answer(world, inbox, "Draft", { note: "hi" });
+  await world.pass(1);
+  expect(snapshot()).toMatchObject({ prompt: { step: "Name" }, values: { Draft: { note: "hi" } } });
+  await answer(world, inbox, "Name", NAME);
+  await answer(world, inbox, "Secret", "hush");
+  await world.pass(1);
+  expect(snapshot()).toMatchObject({ status: "waiting", waitingFor: ["desk"] });
+  await answer(world, thanks, "Thanks", "bye");
+  await world.run(run.result);
+  expect(snapshot()).toMatchObject({ status: "done", result: "bye" });
 });
 
 it("closes at once with an open prompt on a `once` step, and reports no orphan", async () => {
