@@ -20,7 +20,7 @@ export interface ServedClient<Params, User> {
   readonly params: Params;
   /** The session's id. */
   readonly session: string;
-  /** Who plays each role: `"server"`, or the id that the server gave this client. The client cannot choose. */
+  /** Who plays each role: `"server"`, or the id that the server gave this client. Outside a room, it cannot choose. */
   readonly participants: Participants;
 }
 
@@ -118,7 +118,7 @@ interface ServerSettings<Params, Who, Result, User> {
     client: ServedSession<Params, NoInfer<User>>,
   ) => unknown;
   /**
-   * Receives failed sessions and errors thrown by these callbacks, with the client unless `authenticate` failed. By
+   * Receives failed sessions and errors thrown by these callbacks, with the client if the error is its session's. By
    * default, all but a client's faults are process warnings.
    */
   readonly onError?: (error: unknown, client?: ServedSession<Params, NoInfer<User>>) => void;
