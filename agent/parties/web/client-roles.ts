@@ -32,6 +32,7 @@ interface ClientRolesOptions {
   readonly off: AbortSignal;
   /** Whether the server may have events that cannot be fetched now. */
   readonly isOffline: () => boolean;
+  readonly isInDoubt: () => boolean;
   readonly observe: (notice: Notice) => void;
   /** Resolves when the server has completed. The answers of `once` actions are orphans unless it does. */
   readonly save: () => Promise<void>;
@@ -80,6 +81,7 @@ export class ClientRoles {
         isUnread: () =>
           link.backlog.isUnread() || (stored !== undefined && isOffline() && this.isOverdue),
       },
+      isInDoubt: given.isInDoubt,
       keepsDeadlines: stored !== undefined,
       // Only a paused session stays in the folder.
       get isVolatile() {

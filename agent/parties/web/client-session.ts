@@ -297,6 +297,7 @@ export class ClientSession {
       stored,
       off: this.#pausing.signal,
       isOffline: () => !this.#isOnline && !this.#isClosed,
+      isInDoubt: () => this.#isInDoubt(),
       observe: (notice) => this.#observe(notice),
       save: async () => {
         this.#isSaving = true;
@@ -336,6 +337,13 @@ export class ClientSession {
   #isPlaying(): boolean {
     const isHeld = this.#stored !== undefined && this.#roles?.isOverdue === true;
     return this.#roles !== undefined && !this.#link.isDone && !this.#isSaving && !isHeld;
+  }
+
+  /** Whether the server may have saved a result unseen: after this side's last step, or while it was stopped. */
+  #isInDoubt(): boolean {
+    const mayHaveMissed = this.#isSaving || this.#stored?.roster !== undefined;
+    const { reason } = finalError(this.#failure, this.#hasEffects !== false);
+    return mayHaveMissed && reason === "OutcomeUnknown";
   }
 
   /** Whether this side can finish alone. */

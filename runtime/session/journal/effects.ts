@@ -21,8 +21,8 @@ export interface EffectsOptions extends OrphanHandlers {
    * @internal
    */
   readonly stored?: () => Promise<void>;
-  /** @internal Orphans go to `onOrphan` even if their action has an `undo`. */
-  readonly skipsUndo?: boolean;
+  /** @internal Whether the session may have a result elsewhere, so that orphans go to `onOrphan` and not to `undo`. */
+  readonly isInDoubt?: () => boolean;
   /** @internal The device runs built-in protocols, whose answers hold key shares: `onOrphan` gets only `once` actions. */
   readonly hasBuiltIns?: boolean;
 }

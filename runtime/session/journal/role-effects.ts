@@ -33,6 +33,8 @@ interface Effect {
   usedBy?: readonly string[];
   isAbandoned?: true;
   isDiscarded?: true;
+  /** A run before a restart discarded it. */
+  readonly wasDiscarded?: boolean;
   /** A run before a restart had begun it too. */
   readonly isRepeat?: boolean;
 }
@@ -50,6 +52,8 @@ interface RoleEffectsOptions extends Pick<OrphanHandlers, "onOrphan"> {
 }
 
 const PREFIX = "effect ";
+/** Marks an effect whose nested session failed. */
+const DISCARDED = "discarded ";
 const REPORTED = "";
 const entryShape = v.object({
   step: v.string(),
@@ -86,6 +90,7 @@ export class RoleEffects implements TrackedRole {
             ? { status: "unknown" }
             : { status: "answered", answer: restore(answer) },
         isJournalled: true,
+        wasDiscarded: journal.recovered(DISCARDED + key) !== undefined,
       });
     }
     device.roles.add(this);
@@ -132,17 +137,19 @@ export class RoleEffects implements TrackedRole {
 
   /** The role continues without the result of this nested session. */
   discard(session: string): void {
-    for (const effect of this.#effects.values())
-      if (effect.usedBy?.includes(session) === true) effect.isDiscarded = true;
+    for (const [key, effect] of this.#effects) {
+      if (effect.usedBy?.includes(session) !== true) continue;
+      effect.isDiscarded = true;
+      this.options.journal.record(DISCARDED + key, "1");
+    }
   }
 
   /** An action ended when it was no longer awaited. */
   late(call: ActionCall, end: ActionEnd, once: boolean): void {
-    const { onOrphan, journal } = this.options;
+    const { onOrphan } = this.options;
     // An action that resumes usually throws only because its signal fired.
     const isNews = end.status === "answered" || (once && !this.#resumes);
     if (once) this.#effects.delete(call.key);
-    if (once && this.#end === undefined) journal.record(PREFIX + call.key, REPORTED);
     if (once && this.isFinal && end.status === "answered" && this.options.off?.aborted !== true)
       this.#keep(call, end.answer);
     const isWanted = once || onOrphan !== undefined || this.device.options.hasBuiltIns !== true;
@@ -174,7 +181,7 @@ export class RoleEffects implements TrackedRole {
   /** For a role that completed before a restart: its result had the journalled answers. */
   assumeUsed(): void {
     for (const effect of this.#effects.values())
-      if (effect.end?.status === "answered") effect.usedBy = [];
+      if (effect.end?.status === "answered" && effect.wasDiscarded !== true) effect.usedBy = [];
   }
 
   abandon(): void {
@@ -218,7 +225,7 @@ export class RoleEffects implements TrackedRole {
     const resumes = this.#resumesAfter(roleEnd);
     const orphan = { session, role, step, idempotencyKey, once, resumes, ...end };
     // A `save` that was cut off may still succeed.
-    const isDoubtful = this.#wasSaveCutOff || options.skipsUndo === true;
+    const isDoubtful = this.#wasSaveCutOff || options.isInDoubt?.() === true;
     const undo = isDoubtful ? undefined : this.options.undo?.get(String(call.undo));
     // An action of unknown outcome has no answer to undo, and a role that resumes may still use its answer.
     const onOrphan =
@@ -231,6 +238,8 @@ export class RoleEffects implements TrackedRole {
     this.#track(
       andThen(stored?.then(report, () => false) ?? report(), (isHandled) => {
         this.isUnhandled ||= once && !isHandled;
+        if (once && isHandled && roleEnd === undefined)
+          this.options.journal.record(PREFIX + call.key, REPORTED);
       }),
     );
   }

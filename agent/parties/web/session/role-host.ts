@@ -150,6 +150,7 @@ export class RoleHost {
       client: clientOf(context, head, ledger),
       isResumed: head.wasJoined === true,
       mayHaveSaved: head.saved !== undefined,
+      isSaved: head.isSaved === true,
       stored: opening === undefined ? undefined : () => this.#stored(),
       onJoin: () =>
         log.update((now) => (now.wasJoined === true ? now : { ...now, wasJoined: true })),

@@ -1,4 +1,5 @@
 /** Runs the server's roles in one session, with the application's `inputs`, `save` and callbacks. */
+import type { Awaitable } from "../../../../dsl/action.ts";
 import { ProtocolError } from "../../../../dsl/errors.ts";
 import type { ProtocolErrorReason } from "../../../../dsl/errors.ts";
 import { present } from "../../../../dsl/present.ts";
@@ -11,6 +12,7 @@ import { makeReceipt } from "../../../../runtime/receipt/make.ts";
 import { abortCauseOf } from "../../../../runtime/session/finish/abort-record.ts";
 import type { Effects } from "../../../../runtime/session/journal/effects.ts";
 import { eraseLeftOver } from "../../../../runtime/session/journal/erase.ts";
+import { reportOrphan } from "../../../../runtime/session/journal/orphan.ts";
 import type { Orphan } from "../../../../runtime/session/journal/orphan.ts";
 import { hasEnded } from "../../../../runtime/session/journal/secret.ts";
 import type { Notice } from "../../../../runtime/session/observe/notices.ts";
@@ -23,6 +25,7 @@ import type { TimeSource } from "../../../../runtime/time/time-source.ts";
 import { waitUntil } from "../../../../runtime/time/wait-until.ts";
 import { sameValue } from "../../../../runtime/value/canonical.ts";
 import type { Backlog } from "../../../../runtime/wait/backlog.ts";
+import { secondAfter } from "../../seconds.ts";
 import { Reporter } from "../reporter.ts";
 import { SERVER } from "../roles.ts";
 import type { SessionContext } from "./context.ts";
@@ -41,6 +44,8 @@ export interface ServerRoleOptions extends Pick<AgentOptions, "onPause"> {
   readonly isResumed: boolean;
   /** An earlier run began `save`, and was cut off. */
   readonly mayHaveSaved: boolean;
+  /** An earlier run finished `save`, for another of the server's roles. */
+  readonly isSaved: boolean;
   /** Given with a store. Resolves when all changes so far are stored under a valid lease. */
   readonly stored: (() => Promise<void>) | undefined;
   /** The role has accepted the opening. */
@@ -66,32 +71,34 @@ export class ServerRole {
   readonly #cancelling = new AbortController();
   readonly #abandoning = new AbortController();
   readonly #off = new AbortController();
+  /** A `save` was cut off, and none has succeeded since. */
+  #isInDoubt: boolean;
   #joining: object | undefined;
   #save: "unused" | "running" | "over" = "unused";
 
   constructor(options: ServerRoleOptions) {
-    const { context, device, ledger, time, backlog, client, stored, onPause, mayHaveSaved } =
-      options;
-    const { observe, onOrphan } = context.settings;
+    const { context, device, ledger, time, backlog, client, stored, onPause } = options;
+    const { observe, onOrphan: handler } = context.settings;
     const reporter = new Reporter(context.settings, options.onChange);
+    const onOrphan: AgentOptions["onOrphan"] =
+      client &&
+      handler &&
+      ((orphan) => reporter.track(() => handler({ ...orphan, user: client.user }, client)));
     const off = this.#off.signal;
-    [this.#options, this.#reporter] = [options, reporter];
+    [this.#options, this.#reporter, this.#isInDoubt] = [options, reporter, options.mayHaveSaved];
     this.#agent = new DeviceAgent({
       device,
       ledger,
       time,
       backlog,
       onPause,
-      ...(stored === undefined
-        ? { isVolatile: true }
-        : { off, stored, keepsDeadlines: true, keepsLeftovers: true }),
+      keepsLeftovers: true,
+      ...(stored === undefined ? { isVolatile: true } : { off, stored, keepsDeadlines: true }),
       onError: (error) => reporter.error(error, client),
-      skipsUndo: mayHaveSaved,
-      onOrphan: mayHaveSaved
-        ? (orphan) => void (orphan.once && reporter.error(doubtfulOrphan(orphan), client))
-        : client &&
-          onOrphan &&
-          ((orphan) => reporter.track(() => onOrphan({ ...orphan, user: client.user }, client))),
+      isInDoubt: () => this.#isInDoubt,
+      onOrphan: options.mayHaveSaved
+        ? (orphan) => this.#reportAfterCut(orphan, onOrphan)
+        : onOrphan,
       ...present({
         observe: observe && ((notice: Notice) => void reporter.call(() => observe(notice), client)),
       }),
@@ -222,7 +229,7 @@ export class ServerRole {
     const option = context.settings[name];
     if (typeof option !== "function") return option;
     const call = (): unknown => Reflect.apply(option, undefined, [client]);
-    if (isResumed) return this.#callUntil(this.#abandoning.signal, call);
+    if (isResumed) return this.#callResumed(call);
     // The session may have ended while the other option was computed.
     const { signal } = this.#cancelling;
     if (signal.aborted) throw cancelled(signal.reason, { protocol: context.served.name });
@@ -237,10 +244,25 @@ export class ServerRole {
     return this.#callUntil(signal, call).finally(stop);
   }
 
+  /** A cancelled role still needs its `undo` functions, so it waits `closeTimeout` for them. */
+  #callResumed(call: () => unknown): Promise<unknown> {
+    const [{ time, context }, { signal }] = [this.#options, this.#cancelling];
+    const late = new AbortController();
+    let cancelTimer: (() => void) | undefined;
+    const limit = (): void => {
+      cancelTimer = time.at(secondAfter(time, context.seconds.close), () => late.abort());
+    };
+    if (signal.aborted) limit();
+    else signal.addEventListener("abort", limit);
+    return this.#callUntil(AbortSignal.any([this.#abandoning.signal, late.signal]), call).finally(
+      () => (signal.removeEventListener("abort", limit), cancelTimer?.()),
+    );
+  }
+
   async #saveResult(result: unknown, client: Client): Promise<void> {
-    const { context, beginSave } = this.#options;
+    const { context, beginSave, isSaved } = this.#options;
     const { settings, served } = context;
-    if (settings.save === undefined) return;
+    if (settings.save === undefined || isSaved) return;
     const ending = await beginSave();
     if (ending !== undefined) this.cancel(ending.reason, ending.why);
     const { signal } = this.#cancelling;
@@ -248,6 +270,7 @@ export class ServerRole {
     this.#save = "running";
     try {
       await this.#callUntil(this.#abandoning.signal, () => settings.save?.(result, client));
+      this.#isInDoubt = false;
     } finally {
       this.#save = "over";
     }
@@ -265,6 +288,12 @@ export class ServerRole {
         reject(new Reported());
       });
     });
+  }
+
+  #reportAfterCut(orphan: Orphan, onOrphan: AgentOptions["onOrphan"]): Awaitable<void> {
+    const onError = (error: unknown): void => this.#reporter.error(error, this.#options.client);
+    if (this.#isInDoubt) return void (orphan.once && onError(doubtfulOrphan(orphan)));
+    return onOrphan === undefined ? void reportOrphan(orphan, { onError }) : onOrphan(orphan);
   }
 
   #hasEnded({ session, participants }: Client): boolean {

@@ -241,8 +241,8 @@ export class ServerSession {
   }
 
   #hasActed(): boolean {
-    const [{ hasActed, isBusy, saved }, { role }] = [this.#log.draft, this.#host];
-    if (saved !== undefined) return true;
+    const [{ hasActed, isBusy, saved, isSaved }, { role }] = [this.#log.draft, this.#host];
+    if (saved !== undefined || isSaved === true) return true;
     return hasActed === true || (role === undefined ? isBusy === true : role.hasActed);
   }
 

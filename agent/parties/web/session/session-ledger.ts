@@ -32,7 +32,9 @@ export class SessionLedger {
   #party: PartyLedger | undefined;
   /** How many of the log's events the ledger has. */
   #followed = 0;
-  /** Messages that wait for the lease, or for the end of `save`. A role that another process has taken over must not see them. */
+  /** Admits the clients' events once this ledger has had to hold one back. The role then gets them from the log. */
+  #bypass: SessionLedger | undefined;
+  /** Messages that wait for the lease. A role that another process has taken over must not see them. */
   readonly #inbox: (readonly [seat: string, frame: Frame<"events">])[] = [];
 
   constructor(options: SessionLedgerOptions) {
@@ -59,19 +61,22 @@ export class SessionLedger {
   /** An abort waits until `save` has ended. The role would otherwise undo what may be saved. */
   #mustWait(events: () => readonly SignedEvent[]): boolean {
     const { isRead, isSaving } = this.#options;
-    const isAbort = ({ step }: SignedEvent): boolean => recordStep(step)?.kind === "aborted";
     return this.#lacksLease || (isRead() && isSaving() && events().some(isAbort));
   }
 
-  /** The ledger for a role that starts. If its `save` had begun, it has the events that it had then. */
+  /** The ledger for a role that starts. If its `save` had begun, its events end before the first abort since then. */
   forRole(): Ledger {
     const { context, log } = this.#options;
     const { saved, isDone } = log.draft;
     if (saved === undefined || isDone) return this.ledger;
     const [party, left] = [this.#open(log.head, context.key.signing.publicKey), { ...saved }];
-    for (const { author, bytes } of log.events) {
+    let isHeld = false;
+    for (const event of log.events) {
+      const { author, bytes } = event;
       left[author] = (left[author] ?? 0) - 1;
-      if (author === SERVER || left[author] >= 0) party.restore(bytes);
+      const wasKnown = author === SERVER || left[author] >= 0;
+      isHeld ||= !wasKnown && isAbort(event);
+      if (wasKnown || !isHeld) party.restore(bytes);
     }
     [this.#party, this.#followed] = [party, 0];
     return party.ledger;
@@ -87,8 +92,8 @@ export class SessionLedger {
   /** Returns false for an invalid message. */
   receive(seat: string, frame: Frame<"events">): boolean {
     if (frame.events.length === 0 && !frame.isDone) return true;
-    const isWaiting = this.#inbox.length > 0 || this.#mustWait(() => readEvents(frame.events));
-    if (!isWaiting && this.#isCurrent()) return this.#admit(seat, frame);
+    if (this.#inbox.length === 0 && !this.#lacksLease)
+      return this.#admitting(frame).#admit(seat, frame);
     this.#inbox.push([seat, frame]);
     return true;
   }
@@ -96,14 +101,23 @@ export class SessionLedger {
   /** Gives the role what has arrived, if the lease allows it. */
   catchUp(): void {
     const { isRead, onEnd } = this.#options;
-    if (this.#lacksLease || (isRead() && !this.#isCurrent())) return;
-    for (let next = this.#inbox[0]; next !== undefined; next = this.#inbox[0]) {
-      const [seat, frame] = next;
-      if (this.#mustWait(() => readEvents(frame.events))) return;
-      this.#inbox.shift();
-      if (!this.#admit(seat, frame))
+    if (this.#lacksLease) return;
+    if (isRead()) this.#follow();
+    for (const [seat, frame] of this.#inbox.splice(0))
+      if (!this.#admitting(frame).#admit(seat, frame))
         onEnd(seat, { reason: "Rejected", why: "the client sent an invalid message" });
-    }
+  }
+
+  /** An abort that waits for `save` must not hold up the other clients. */
+  #admitting({ events }: Frame<"events">): SessionLedger {
+    if (this.#bypass !== undefined) return this.#bypass;
+    if (this.#isCurrent() && !this.#mustWait(() => readEvents(events))) return this;
+    const bypass = (this.#bypass = new SessionLedger({ ...this.#options, isRead: () => false }));
+    const party = bypass.#follow();
+    // These are not stored yet.
+    for (const { hash, bytes } of this.#follow().events)
+      if (party.ledger.get(hash) === undefined) party.restore(bytes);
+    return bypass;
   }
 
   /** Whether the role has all stored events, on which a client's next ones may depend. */
@@ -130,7 +144,14 @@ export class SessionLedger {
 
   #open(head: Head, serverKey: Uint8Array): PartyLedger {
     const { log } = this.#options;
-    const party = new PartyLedger(partiesOf(head, serverKey), SERVER, (added) => log.append(added));
+    // A role completes only after `save` has returned.
+    const isCompletion = ({ author, session, step }: SignedEvent): boolean =>
+      author === SERVER && session === log.draft.session && recordStep(step)?.kind === "completed";
+    const party = new PartyLedger(partiesOf(head, serverKey), SERVER, (added) => {
+      log.append(added);
+      if (log.draft.saved !== undefined && added.some(isCompletion))
+        log.update((now) => ({ ...now, saved: undefined, isSaved: true }));
+    });
     if (head.room !== undefined) party.expected = head.session;
     return party;
   }
@@ -166,6 +187,10 @@ export class SessionLedger {
       return needingRole({ ...next, isAborted: isAborted || head.isAborted }, now);
     };
   }
+}
+
+function isAbort({ step }: SignedEvent): boolean {
+  return recordStep(step)?.kind === "aborted";
 }
 
 /** In a room, the process that has the role in memory gets a moment to answer before another replays it. */

@@ -20,10 +20,12 @@ export interface Head {
   /** The server's role has accepted the opening, so the session gets a receipt. */
   readonly wasJoined?: boolean | undefined;
   /**
-   * Set when `save` begins: how many events of each party the role had. From then on the role completes, whatever
+   * Set from the beginning of `save` until a role completes: how many events of each party the role had. It completes, whatever
    * arrives later, and in whichever process.
    */
   readonly saved?: Readonly<Record<string, number>> | undefined;
+  /** `save` has returned. The server's other roles may still run. */
+  readonly isSaved?: boolean | undefined;
   /** The server will write no more events. */
   readonly isDone: boolean;
   /** An end of which the ledger may have no record. Clients get it as a refusal. */

@@ -58,6 +58,7 @@ const head = v.object({
   activeAt: v.number(),
   wasJoined: flag,
   saved: v.optional(v.record(v.string(), v.number())),
+  isSaved: flag,
   isDone: v.boolean(),
   ending,
   overAt: time,

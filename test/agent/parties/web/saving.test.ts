@@ -1,0 +1,220 @@
+/** What is undone around a server's `save`, when the session goes on beside it or after it. */
+import { describe, expect, test, vi } from "vitest";
+import { passedAction } from "../../../../dsl/contract.ts";
+import type { ScriptNode } from "../../../../dsl/projection/script.ts";
+import { compute, gather, hear, protocolOf, say, scriptOf } from "../../../runtime/scripts.ts";
+import { temporaryFolder } from "../../relay/harness.ts";
+import { ORDER, PAID, awaits, charges, expectFailure, shopProtocol, stalled } from "../shop.ts";
+import { Cluster, STORES, usePostgres } from "./cluster.ts";
+import type { Options, StoreName } from "./cluster.ts";
+
+usePostgres();
+
+const EVERYWHERE = [["memory", test] as const, ...STORES];
+const TEA = { text: "tea" };
+const undoable = () => ({ run: vi.fn<() => unknown>(() => PAID), undo: vi.fn<() => unknown>() });
+
+/** The shop has ended and saved. The server's other role, a bank, holds money and waits for the order. */
+async function banked(name: StoreName) {
+  const [think, hold, save] = [stalled(), undoable(), vi.fn<() => void>()];
+  const settle = vi.fn<() => unknown>(() => PAID);
+  const protocol = protocolOf({
+    shop: scriptOf("shop", say("Quote", "paid")),
+    bank: scriptOf("bank", compute("Hold", passedAction), ORDER, charges("Paid", settle)),
+    customer: scriptOf(
+      "customer",
+      awaits("Quote", "shop"),
+      say("Order", think.run),
+      awaits("Paid", "bank"),
+    ),
+  });
+  const actions = { bank: { Hold: hold } };
+  const cluster = await Cluster.of(name, protocol, { role: ["shop", "bank"], actions, save });
+  const folder = temporaryFolder();
+  const order = cluster.connect({ folder });
+  await cluster.pass(3);
+  expect([save.mock.calls.length, hold.run.mock.calls.length]).toEqual([1, 1]);
+  return { cluster, order, folder, think, hold, save, settle };
+}
+
+describe.each(STORES)("a role that outlasts save on %s", (name, it) => {
+  async function restarted() {
+    const parts = await banked(name);
+    await parts.cluster.first.close();
+    const { service } = await parts.cluster.start();
+    await parts.cluster.pass(5);
+    return { ...parts, service };
+  }
+
+  it("completes after a restart without another save", async () => {
+    const { cluster, order, think, save } = await restarted();
+    think.resolve(TEA);
+    await cluster.pass(5);
+    expect([order.value, save.mock.calls.length, cluster.errors]).toEqual([PAID, 1, []]);
+  });
+
+  it.each(["the client cancels", "the service cancels", "it fails"])(
+    "is undone after a restart when %s",
+    async (end) => {
+      const { cluster, order, think, hold, settle, service } = await restarted();
+      settle.mockRejectedValue(new Error("declined"));
+      if (end === "it fails") think.resolve(TEA);
+      else if (end === "the client cancels") order.run.cancel();
+      else await service.cancel((await order.run.roster()).session);
+      await cluster.pass(5);
+      expect([hold.undo.mock.calls.length, await service.list()]).toEqual([1, []]);
+    },
+  );
+
+  it("keeps a message that it had acted on, across a late restart", async () => {
+    const { cluster, order, folder, think, settle } = await banked(name);
+    settle.mockImplementationOnce(() => (cluster.first.kill(), stalled().run()));
+    think.resolve(TEA);
+    await cluster.pass();
+    await order.run.close();
+    await cluster.pass(700);
+    await cluster.start();
+    await cluster.pass(5);
+    const back = cluster.connect({ folder });
+    await cluster.pass(5);
+    expect([back.value, settle.mock.calls.length, cluster.errors]).toEqual([PAID, 2, []]);
+  });
+});
+
+describe.each(EVERYWHERE)("a cancellation during save in %s", (name, it) => {
+  it("holds up no other client of a room", async () => {
+    const [save, vote] = [stalled(), stalled()];
+    const quoted = awaits("Quote", "shop");
+    const scripts = {
+      shop: scriptOf("shop", say("Quote", "paid")),
+      chair: scriptOf("chair", quoted, gather("Vote", "voter", 1), say("Paid", "paid")),
+      voter: scriptOf("voter", quoted, say("Vote", vote.run), awaits("Paid", "chair")),
+    };
+    const roles = { shop: "one", chair: "one", voter: "many" } as const;
+    const options = { families: { voter: 2 }, save: save.run };
+    const cluster = await Cluster.of(name, { ...protocolOf(scripts), roles }, options);
+    const [chair, leaver, voter] = ["chair", "voter", "voter"].map((role, at) =>
+      cluster.connect({ role, room: "a", credential: `user ${at}` }),
+    );
+    await cluster.pass(3);
+    expect(save.calls).toBe(1);
+    leaver?.run.cancel();
+    await cluster.pass(1);
+    vote.resolve(TEA);
+    await cluster.pass(30);
+    save.resolve(undefined);
+    await cluster.pass(15);
+    expect([chair?.value, voter?.value]).toEqual([PAID, PAID]);
+  });
+
+  it("has each action undone once if save then throws", async () => {
+    const [save, charge] = [stalled(), undoable()];
+    const protocol = shopProtocol(
+      [ORDER, charges("Paid", passedAction)],
+      [say("Order", "tea"), awaits("Paid", "shop"), compute("Enjoy", stalled().run)],
+    );
+    const actions = { shop: { Paid: charge } };
+    const cluster = await Cluster.of(name, protocol, { actions, save: save.run });
+    const order = cluster.connect();
+    await cluster.pass(3);
+    order.run.cancel();
+    await cluster.pass();
+    save.reject(new Error("the disk is full"));
+    await cluster.pass(30);
+    expect([charge.undo.mock.calls.length, cluster.orphans]).toEqual([1, []]);
+  });
+});
+
+describe.each(STORES)("an optional call that failed on %s", (name, it) => {
+  const call = (role: string, ...nodes: readonly ScriptNode[]): ScriptNode => ({
+    instruction: "RunSubProtocol",
+    label: "Extra",
+    script: { ...scriptOf(role, ...nodes), protocol: "extra" },
+    roles: { giver: "shop", taker: "customer" },
+    params: () => ({}),
+    onAbort: "absent",
+  });
+  const protocol = shopProtocol(
+    [call("giver", charges("Gift", passedAction), hear("Thanks", "taker")), say("Paid", "paid")],
+    [call("taker", hear("Gift", "giver")), awaits("Paid", "shop")],
+  );
+  const open = (gift: object, options: Options = {}) =>
+    Cluster.of(name, protocol, { actions: { shop: { Extra: { Gift: gift } } }, ...options });
+
+  it("is undone when save succeeds after a crash", async () => {
+    const [gift, save] = [undoable(), vi.fn<() => unknown>()];
+    const cluster = await open(gift, { save });
+    save.mockImplementationOnce(() => (cluster.first.kill(), stalled().run()));
+    const order = cluster.connect();
+    await cluster.pass(15);
+    await cluster.start();
+    await cluster.pass(30);
+    expect([order.value, save.mock.calls.length, cluster.errors]).toEqual([PAID, 2, []]);
+    expect(gift.undo).toHaveBeenCalledOnce();
+  });
+
+  it("is reported again if its undo throws", async () => {
+    const gift = undoable();
+    gift.undo.mockRejectedValue(new Error("refund failed"));
+    const cluster = await open(gift);
+    const order = cluster.connect();
+    await cluster.pass(600);
+    expect(order.value).toEqual(PAID);
+    expect(cluster.orphans).toMatchObject([{ step: "Gift", status: "answered", answer: PAID }]);
+  });
+
+  it("is reported again if its action answered late, and the handler threw", async () => {
+    const [gift, think] = [stalled(), stalled()];
+    const onOrphan = vi.fn<() => void>().mockRejectedValueOnce(new Error("refund failed"));
+    const slow = shopProtocol(
+      [call("giver", charges("Gift", gift.run)), ORDER, charges("Paid", () => PAID)],
+      [call("taker", hear("Gift", "giver")), say("Order", think.run), awaits("Paid", "shop")],
+    );
+    const cluster = await Cluster.of(name, slow, { onOrphan });
+    const order = cluster.connect();
+    await cluster.pass(30);
+    gift.resolve(PAID);
+    await cluster.pass(5);
+    expect(onOrphan).toHaveBeenCalledOnce();
+    think.resolve(TEA);
+    await cluster.pass(600);
+    expect([order.value, onOrphan.mock.calls.length]).toEqual([PAID, 2]);
+  });
+});
+
+describe.each(STORES)("a session that resumes on %s", (name, it) => {
+  it("can be cancelled while its actions never come", async () => {
+    const protocol = shopProtocol(
+      [charges("Quote", () => PAID), ORDER],
+      [awaits("Quote", "shop"), say("Order", stalled().run)],
+    );
+    const cluster = await Cluster.of(name, protocol);
+    const order = cluster.connect();
+    await cluster.pass();
+    await cluster.first.close();
+    const { service } = await cluster.start({ actions: stalled().run });
+    await service.cancel((await order.run.roster()).session);
+    await cluster.pass(30);
+    expect([cluster.orphans, cluster.outcomes]).toMatchObject([[{ step: "Quote" }], ["aborted"]]);
+  });
+
+  it("after the retention has nothing undone on its client", async () => {
+    const [save, pay, orphans] = [stalled(), undoable(), Array<unknown>()];
+    const protocol = shopProtocol([ORDER], [charges("Order", passedAction)]);
+    const cluster = await Cluster.of(name, protocol, { save: save.run, retention: "1m" });
+    const options = {
+      folder: temporaryFolder(),
+      actions: { customer: { Order: pay } },
+      onOrphan: (orphan: unknown) => void orphans.push(orphan),
+    };
+    const first = cluster.connect(options);
+    await cluster.pass();
+    await first.run.close();
+    save.resolve(undefined);
+    await cluster.pass(7200);
+    const back = cluster.connect(options);
+    await cluster.pass(5);
+    expectFailure(back, { reason: "OutcomeUnknown" });
+    expect([pay.undo.mock.calls, orphans]).toMatchObject([[], [{ answer: PAID, resumes: false }]]);
+  });
+});
