@@ -339,11 +339,14 @@ export class ClientSession {
     return this.#roles !== undefined && !this.#link.isDone && !this.#isSaving && !isHeld;
   }
 
-  /** Whether the server may have saved a result unseen: after this side's last step, or while it was stopped. */
+  /** Whether the server may have saved a result unseen: after this side's last step, or while it was away. */
   #isInDoubt(): boolean {
-    const mayHaveMissed = this.#isSaving || this.#stored?.roster !== undefined;
-    const { reason } = finalError(this.#failure, this.#hasEffects !== false);
-    return mayHaveMissed && reason === "OutcomeUnknown";
+    const [failure, hasEffects] = [this.#failure, this.#hasEffects !== false];
+    const isStored = this.#welcome?.isDurable === true || this.#stored?.roster !== undefined;
+    if (failure === undefined)
+      return hasEffects && !this.#link.isPeerDone && (this.#isSaving || !this.#isOnline);
+    const isUnknown = finalError(failure, hasEffects).reason === "OutcomeUnknown";
+    return isUnknown && (this.#isSaving || isStored);
   }
 
   /** Whether this side can finish alone. */

@@ -150,8 +150,7 @@ export class RoleEffects implements TrackedRole {
     // An action that resumes usually throws only because its signal fired.
     const isNews = end.status === "answered" || (once && !this.#resumes);
     if (once) this.#effects.delete(call.key);
-    if (once && this.isFinal && end.status === "answered" && this.options.off?.aborted !== true)
-      this.#keep(call, end.answer);
+    if (once && this.isFinal && end.status === "answered") this.#keep(call, end.answer);
     const isWanted = once || onOrphan !== undefined || this.device.options.hasBuiltIns !== true;
     if (isNews && isWanted) this.#report(call, end, once);
     this.#review();
@@ -238,19 +237,22 @@ export class RoleEffects implements TrackedRole {
     this.#track(
       andThen(stored?.then(report, () => false) ?? report(), (isHandled) => {
         this.isUnhandled ||= once && !isHandled;
-        if (once && isHandled && roleEnd === undefined)
-          this.options.journal.record(PREFIX + call.key, REPORTED);
+        if (once && isHandled && !resumes) this.#write(PREFIX + call.key, REPORTED);
       }),
     );
   }
 
   /** Journals an answer that came after the role's end, in case it has to be reported again. */
   #keep({ key }: ActionCall, answer: unknown): void {
-    const { journal } = this.options;
     const snapshot = snapshotOf(answer);
-    if (typeof snapshot !== "string") return;
-    journal.record(key, snapshot);
-    // Without the entry, a later report says "unknown".
+    if (typeof snapshot === "string") this.#write(key, snapshot);
+  }
+
+  /** If this fails, a later report is a repetition, or says "unknown". */
+  #write(key: string, entry: string): void {
+    const { journal, off } = this.options;
+    if (off?.aborted === true) return;
+    journal.record(key, entry);
     this.#track(drive(journal.flush()).catch(() => undefined));
   }
 

@@ -35,7 +35,7 @@ const [MIN_RETRY_SECONDS, MAX_RETRY_SECONDS] = [60, 24 * 60 * 60];
 
 export class RoleHost {
   readonly #options: RoleHostOptions;
-  readonly #leased = new Notifier();
+  readonly #released = new Notifier();
   /** Why each of the server's running roles waits. */
   readonly #pauses = new Map<string, Pause>();
   #role: ServerRole | undefined;
@@ -44,7 +44,7 @@ export class RoleHost {
   #retryAt = 0;
   #isCancelled = false;
   #isPaused = false;
-  #awaitsLease = false;
+  #isWaiting = false;
   #cancelTimer: (() => void) | undefined;
 
   constructor(options: RoleHostOptions) {
@@ -102,10 +102,10 @@ export class RoleHost {
     const isNeeded = (this.wake ?? Infinity) <= nowOf(context.time);
     const isRetry = this.#stage === "played" && isNeeded && !this.isActing;
     if (isRetry || (this.#stage === "absent" && (isNeeded || isReportDue))) this.#start(head);
-    // Waking the role causes another call, so it is woken only if it waits for the lease.
-    if (this.#awaitsLease) {
-      this.#awaitsLease = false;
-      this.#leased.notify();
+    // Waking the role causes another call, so it is woken only if it was held up, and is free.
+    if (this.#isWaiting && !this.#isHeldUp()) {
+      this.#isWaiting = false;
+      this.#released.notify();
     }
     if (this.#role === undefined) return;
     if (head.ending !== undefined && !this.#isCancelled) this.#obey(this.#role, head.ending);
@@ -120,9 +120,12 @@ export class RoleHost {
     this.#role?.pause();
   }
 
-  #lacksLease(): boolean {
-    if (this.#options.lease.isValid) return false;
-    this.#awaitsLease = true;
+  /** Whether the role lacks the lease, or the events behind an abort that waits for `save`. */
+  #isHeldUp(): boolean {
+    const [{ lease, events }, role] = [this.#options, this.#role];
+    const hasSaveBegun = role?.isSaving === true || role?.isSaveOver === true;
+    if (lease.isValid && !(hasSaveBegun && events.isBehind)) return false;
+    this.#isWaiting = true;
     return true;
   }
 
@@ -141,9 +144,9 @@ export class RoleHost {
       ledger,
       time: lease.time,
       backlog: {
-        isUnread: () => backlog.isUnread() || this.#lacksLease(),
+        isUnread: () => backlog.isUnread() || this.#isHeldUp(),
         watch: (wake) => {
-          const stops = [backlog.watch(wake), this.#leased.watch(wake)];
+          const stops = [backlog.watch(wake), this.#released.watch(wake)];
           return () => stops.forEach((stop) => stop());
         },
       },

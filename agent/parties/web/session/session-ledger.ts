@@ -60,7 +60,8 @@ export class SessionLedger {
 
   /** An abort waits until `save` has ended. The role would otherwise undo what may be saved. */
   #mustWait(events: () => readonly SignedEvent[]): boolean {
-    const { isRead, isSaving } = this.#options;
+    const { log, isRead, isSaving } = this.#options;
+    const isAbort = (event: SignedEvent): boolean => isRecord("aborted", event, log.draft);
     return this.#lacksLease || (isRead() && isSaving() && events().some(isAbort));
   }
 
@@ -75,7 +76,7 @@ export class SessionLedger {
       const { author, bytes } = event;
       left[author] = (left[author] ?? 0) - 1;
       const wasKnown = author === SERVER || left[author] >= 0;
-      isHeld ||= !wasKnown && isAbort(event);
+      isHeld ||= !wasKnown && isRecord("aborted", event, log.draft);
       if (wasKnown || !isHeld) party.restore(bytes);
     }
     [this.#party, this.#followed] = [party, 0];
@@ -145,8 +146,8 @@ export class SessionLedger {
   #open(head: Head, serverKey: Uint8Array): PartyLedger {
     const { log } = this.#options;
     // A role completes only after `save` has returned.
-    const isCompletion = ({ author, session, step }: SignedEvent): boolean =>
-      author === SERVER && session === log.draft.session && recordStep(step)?.kind === "completed";
+    const isCompletion = (event: SignedEvent): boolean =>
+      event.author === SERVER && isRecord("completed", event, log.draft);
     const party = new PartyLedger(partiesOf(head, serverKey), SERVER, (added) => {
       log.append(added);
       if (log.draft.saved !== undefined && added.some(isCompletion))
@@ -189,8 +190,9 @@ export class SessionLedger {
   }
 }
 
-function isAbort({ step }: SignedEvent): boolean {
-  return recordStep(step)?.kind === "aborted";
+/** Of the session itself, and not of one of its calls. */
+function isRecord(kind: string, { session, step }: SignedEvent, head: Head): boolean {
+  return session === head.session && recordStep(step)?.kind === kind;
 }
 
 /** In a room, the process that has the role in memory gets a moment to answer before another replays it. */

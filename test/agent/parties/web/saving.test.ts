@@ -107,6 +107,44 @@ describe.each(EVERYWHERE)("a cancellation during save in %s", (name, it) => {
     expect([chair?.value, voter?.value]).toEqual([PAID, PAID]);
   });
 
+  it("times out no other role of the server", async () => {
+    const [save, vote] = [stalled(), stalled()];
+    const quoted = awaits("Quote", "shop");
+    const scripts = {
+      shop: scriptOf("shop", say("Quote", "paid")),
+      bank: scriptOf("bank", gather("Vote", "voter", 1), say("Paid", "paid")),
+      voter: scriptOf("voter", quoted, say("Vote", vote.run), awaits("Paid", "bank")),
+    };
+    const roles = { shop: "one", bank: "one", voter: "many" } as const;
+    const options = { role: ["shop", "bank"], families: { voter: 2 }, save: save.run };
+    const cluster = await Cluster.of(name, { ...protocolOf(scripts), roles }, options);
+    const [leaver, voter] = ["ann", "bob"].map((credential) =>
+      cluster.connect({ role: "voter", room: "a", credential }),
+    );
+    await cluster.pass(3);
+    leaver?.run.cancel();
+    await cluster.pass(1);
+    vote.resolve(TEA);
+    await cluster.pass(30);
+    save.resolve(undefined);
+    await cluster.pass(15);
+    expect([save.calls, voter?.value]).toEqual([1, PAID]);
+  });
+
+  it("has nothing undone on the client, whose order is then saved", async () => {
+    const [save, pay, orphans] = [stalled(), undoable(), Array<unknown>()];
+    const protocol = shopProtocol([ORDER], [charges("Order", passedAction)]);
+    const cluster = await Cluster.of(name, protocol, { save: save.run });
+    const order = cluster.connect({
+      actions: { customer: { Order: pay } },
+      onOrphan: (orphan: unknown) => void orphans.push(orphan),
+    });
+    await cluster.pass(3);
+    order.run.cancel();
+    await cluster.pass(5);
+    expect([save.calls, pay.undo.mock.calls, orphans]).toMatchObject([1, [], [{ answer: PAID }]]);
+  });
+
   it("has each action undone once if save then throws", async () => {
     const [save, charge] = [stalled(), undoable()];
     const protocol = shopProtocol(
@@ -152,6 +190,39 @@ describe.each(STORES)("an optional call that failed on %s", (name, it) => {
     expect([order.value, save.mock.calls.length, cluster.errors]).toEqual([PAID, 2, []]);
     expect(gift.undo).toHaveBeenCalledOnce();
   });
+
+  it.each(["in time", "late"])(
+    "is undone once across restarts, if it answered %s",
+    async (when) => {
+      const [gift, late, think] = [undoable(), stalled(), stalled()];
+      if (when === "late") gift.run.mockImplementation(late.run);
+      const extra = call("giver", charges("Gift", passedAction), hear("Thanks", "taker"));
+      const scripts = {
+        shop: scriptOf("shop", extra, ...(when === "late" ? [ORDER] : [])),
+        bank: scriptOf("bank", ORDER, say("Paid", "paid")),
+        customer: scriptOf(
+          "customer",
+          call("taker", hear("Gift", "giver")),
+          say("Order", think.run),
+          awaits("Paid", "bank"),
+        ),
+      };
+      const actions = { shop: { Extra: { Gift: gift } } };
+      const cluster = await Cluster.of(name, protocolOf(scripts), {
+        role: ["shop", "bank"],
+        actions,
+      });
+      const order = cluster.connect();
+      await cluster.pass(30);
+      late.resolve(PAID);
+      await cluster.pass(5);
+      await cluster.first.close();
+      await cluster.start();
+      think.resolve(TEA);
+      await cluster.pass(30);
+      expect([order.value, gift.undo.mock.calls.length, cluster.orphans]).toEqual([PAID, 1, []]);
+    },
+  );
 
   it("is reported again if its undo throws", async () => {
     const gift = undoable();
