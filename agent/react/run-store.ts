@@ -94,13 +94,13 @@ function follow({ result, "~progress": progress }: Run<unknown>): RunStore {
   };
 }
 
-function stateOf({ participants, latest, values, open }: RunProgress): RunState<unknown> {
+function stateOf({ participants, waits, values, open }: RunProgress): RunState<unknown> {
   if (participants === undefined) return CONNECTING;
   const [prompt] = open;
   if (prompt !== undefined) return { ...IDLE, status: "asking", values, prompt, prompts: open };
-  const missing = latest?.kind === "waiting" ? latest.from : [];
+  const missing = new Set(waits.flatMap(({ from }) => from));
   const waitingFor = Object.entries(participants).flatMap(([role, who]) =>
-    [who].flat().some((device) => missing.includes(device)) ? role : [],
+    [who].flat().some((device) => missing.has(device)) ? role : [],
   );
   return { ...IDLE, status: waitingFor.length > 0 ? "waiting" : "running", values, waitingFor };
 }

@@ -276,7 +276,9 @@ function join(
 export function learnt({ state, instruction }: Step, result: InstructionResult): Facts {
   const node = nodeOf(state.frames);
   const isPart = instruction.kind === "Compute" && instruction.purpose !== "value";
-  return node === undefined || isPart ? {} : factOf(node, result);
+  // A member of a collect learns all contributions, and not its own alone.
+  const isShare = result.kind === "Written" && nodeOf(advance(state.frames))?.label === node?.label;
+  return node === undefined || isPart || isShare ? {} : factOf(node, result);
 }
 
 function factOf(node: ScriptNode, result: InstructionResult): Facts {

@@ -26,8 +26,9 @@ export async function applicantFor(
   protocol: AnyProtocol,
   { room, roles, credential, params, actions }: ClientOptions,
   stored: StoredSession | undefined,
+  wanted: string = protocol.digest,
 ): Promise<Applicant> {
-  const { token, seed, sealingSecret, digest } = await identityFor(protocol, stored);
+  const { token, seed, sealingSecret, digest } = await identityFor(wanted, stored);
   const version =
     [protocol, ...(protocol.earlier ?? [])].find((each) => each.digest === digest) ?? protocol;
   // Only the current version's actions have been checked so far.
@@ -52,10 +53,7 @@ export async function applicantFor(
 }
 
 /** New secrets are durable before the server hears of them. A client that was never admitted is bound to no version. */
-async function identityFor(
-  { digest }: AnyProtocol,
-  stored: StoredSession | undefined,
-): Promise<Identity> {
+async function identityFor(digest: string, stored: StoredSession | undefined): Promise<Identity> {
   const earlier = stored?.identity;
   if (earlier !== undefined && (stored?.welcome !== undefined || earlier.digest === digest))
     return earlier;

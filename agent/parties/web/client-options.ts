@@ -25,7 +25,6 @@ export interface GivenOptions extends Pick<OrphanHandlers, "onOrphan"> {
   readonly actions?: unknown;
   readonly signal?: AbortSignal;
   readonly handshakeTimeout?: number | Duration;
-  readonly progress?: Progress;
   readonly observe?: Observer;
   readonly time?: TimeSource;
 }
@@ -35,6 +34,7 @@ export interface ClientOptions extends GivenOptions {
   /** Sorted. */
   readonly roles: string[];
   readonly signal: AbortSignal;
+  readonly progress: Progress;
   /** In seconds. */
   readonly time: TimeSource;
 }
@@ -45,7 +45,7 @@ export function checked(
   protocol: AnyProtocol,
   options: GivenOptions,
   cancel: AbortSignal,
-): ClientOptions {
+): Omit<ClientOptions, "progress"> {
   if (![protocol, options].every(Boolean))
     throw invalid("an argument is missing", "Call connect(protocol, { url, role })");
   const { credential, room, folder, params, signal = cancel } = options;

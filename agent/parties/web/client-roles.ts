@@ -7,6 +7,7 @@ import type { Session } from "../../../runtime/event/session.ts";
 import type { AnyProtocol } from "../../../runtime/parties/requirements.ts";
 import { abortCauseOf } from "../../../runtime/session/finish/abort-record.ts";
 import type { Notice } from "../../../runtime/session/observe/notices.ts";
+import type { Progress } from "../../../runtime/session/observe/progress.ts";
 import { bindRoles } from "../../../runtime/session/open/passed-actions.ts";
 import { SessionRunner } from "../../../runtime/session/open/session-runner.ts";
 import type { SessionRun } from "../../../runtime/session/open/session-runner.ts";
@@ -38,18 +39,17 @@ interface ClientRolesOptions {
   readonly save: () => Promise<void>;
 }
 
-type Waiting = Extract<Notice, { readonly kind: "waiting" }>;
-
 export class ClientRoles {
   readonly party: PartyLedger;
   readonly runner: SessionRunner;
   /** With the params as the application reads them. */
   readonly session: Session;
   readonly roster: Roster;
+  /** Tells a room's server of a changed wait. */
+  readonly reportWait: (() => void) | undefined;
   run: SessionRun<unknown> | undefined;
   readonly #options: ClientRolesOptions;
   readonly #opened: Session;
-  #waiting: Waiting | undefined;
   /** Of the current waits. Each of them is announced again after every event. */
   #deadline = Infinity;
 
@@ -70,6 +70,7 @@ export class ClientRoles {
     const versions = version === protocol ? undefined : protocol.versions;
     const params = versions?.paramsFor(session.params, readOrigin(session.origin)?.params);
     this.session = { ...session, params: params ?? session.params };
+    this.reportWait = options.room === undefined ? undefined : reportWaits(options.progress, link);
     this.runner = new SessionRunner({
       device,
       ledger: party.ledger,
@@ -97,9 +98,11 @@ export class ClientRoles {
 
   /** The current wait, as a room's server is told of it. */
   get waiting(): Frame<"events">["waiting"] {
-    if (this.#waiting === undefined) return undefined;
-    const { step, from, deadline } = this.#waiting;
-    const seconds = Math.min(deadline - this.#options.options.time.epoch(), 2 ** 31);
+    const { progress, time } = this.#options.options;
+    const [wait] = progress.waits;
+    if (wait === undefined) return undefined;
+    const { step, from, epoch } = wait;
+    const seconds = Math.min(epoch - time.epoch(), 2 ** 31);
     return { step, from: [...from], seconds: Math.max(seconds, 0) };
   }
 
@@ -140,15 +143,21 @@ export class ClientRoles {
   }
 
   #observe(notice: Notice): void {
-    const { options, link, observe } = this.#options;
-    if (notice.kind === "waiting") {
-      const [before, { step, from, deadline }] = [this.#waiting, notice];
-      this.#waiting = notice;
-      this.#deadline = this.isOverdue ? deadline : Math.min(this.#deadline, deadline);
-      const isSame =
-        before?.step === step && before.deadline === deadline && before.from.join() === from.join();
-      if (options.room !== undefined && !isSame) link.flush();
-    } else this.#waiting = undefined;
-    observe(notice);
+    if (notice.kind === "waiting")
+      this.#deadline = this.isOverdue ? notice.deadline : Math.min(this.#deadline, notice.deadline);
+    this.#options.observe(notice);
   }
+}
+
+/** Sends each change of the first wait. The server records waits only once its own roles have ended. */
+function reportWaits(progress: Progress, link: Link): () => void {
+  let told = "";
+  const report = (): void => {
+    const [wait] = progress.waits;
+    const news = String([link.isPeerDone, wait?.step, wait?.epoch, wait?.from]);
+    if (link.isPeerDone && !link.isDone && news !== told) link.flush();
+    told = news;
+  };
+  progress.watch(report);
+  return report;
 }

@@ -134,15 +134,16 @@ export class ClientSession {
     const isKnown = applicant.hello.digest === applicant.version.digest;
     const roster = this.#stored?.roster;
     if (isKnown && roster !== undefined) this.#begin(applicant, roster);
-    // Even a cancelled run tells the server of a stored session.
-    if (!this.#isClosed && (!signal.aborted || this.#welcome !== undefined))
-      this.#connect(applicant);
     if (!isKnown && !this.#isClosed) {
       this.#isEnded = true;
-      await this.#stored?.reportOrphans(applicant.device, this.#options);
+      this.#link.offer((await this.#stored?.decline(applicant, this.#options)) ?? []);
+      this.#connect(applicant);
       await this.#leave();
       throw otherVersion(this.#protocol.name, roster !== undefined);
     }
+    // Even a cancelled run tells the server of a stored session.
+    if (!this.#isClosed && (!signal.aborted || this.#welcome !== undefined))
+      this.#connect(applicant);
     if (await this.#until(() => this.#isOnline, signal, deadline)) return;
     const isUnreachable = this.#welcome !== undefined && this.#socket?.isOpen === false;
     if (!signal.aborted)
@@ -248,6 +249,8 @@ export class ClientSession {
   #receive(applicant: Applicant, frame: Frame, send: (frame: Frame) => void): void {
     const [{ version, hello }, welcome, roles] = [applicant, this.#welcome, this.#roles];
     if (frame.type === "refusal") {
+      const earlier = this.#protocol.earlier?.find(({ digest }) => digest === frame.digest);
+      if (earlier !== undefined && version === this.#protocol) return this.#applyAgain(earlier);
       this.#hasEffects = frame.hasActed ?? this.#hasEffects;
       throw refused(frame);
     }
@@ -265,14 +268,21 @@ export class ClientSession {
     }
   }
 
+  /** For a room that began to fill under an earlier version. */
+  #applyAgain({ digest }: AnyProtocol): void {
+    this.#socket?.close();
+    applicantFor(this.#protocol, this.#options, this.#stored, digest)
+      .then((applicant) => this.#isClosed || this.#connect(applicant))
+      .catch((error: unknown) => this.#close(error));
+  }
+
   #admitted(applicant: Applicant, frame: Frame<"welcome">, send: (frame: Frame) => void): void {
     const [{ version, hello }, { room, params }] = [applicant, this.#options];
     if (room !== undefined && frame.isRoom !== true) throw noRooms();
     if (this.#welcome === undefined) this.#stored?.keepFrame(frame);
     const welcome = (this.#welcome ??= frame);
     [this.#hasEffects, this.#isOnline] = [frame.hasEffects, true];
-    if (this.#isEnded && this.#roles === undefined) return;
-    if (room === undefined && this.#roles === undefined)
+    if (room === undefined && this.#roles === undefined && !this.#isEnded)
       this.#begin(
         applicant,
         pairRoster(version, hello, welcome, encodeParams(version, params ?? {})),
@@ -329,6 +339,7 @@ export class ClientSession {
     this.#isOver = frame.isOver === true && frame.hasMore !== true;
     // A resumed session waits until here, so that it acts on nothing outdated.
     roles?.start();
+    roles?.reportWait?.();
     const isLast = this.#options.room === undefined ? link.isPeerDone : this.#isOver;
     if (link.isDone && link.isDelivered && isLast) this.#close();
   }

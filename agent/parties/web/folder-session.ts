@@ -6,13 +6,16 @@ import type { ErasableSecrets } from "../../../runtime/event/erasable.ts";
 import { Effects } from "../../../runtime/session/journal/effects.ts";
 import { eraseRole } from "../../../runtime/session/journal/erase.ts";
 import { drive } from "../../../runtime/task.ts";
-import type { Device } from "../../../runtime/event/device.ts";
+import type { SignedEvent } from "../../../runtime/event/envelope.ts";
+import { openedStep, readRecord } from "../../../runtime/event/record.ts";
+import { abortUnknownVersion } from "../../../runtime/session/open/unknown-abort.ts";
 import { WriteBehind } from "../../../runtime/store/write-behind.ts";
 import type { TimeSource } from "../../../runtime/time/time-source.ts";
 import { canonicalText } from "../../../runtime/value/canonical.ts";
 import { encode } from "../../../runtime/value/cbor.ts";
 import { VERSION, binary, readAs } from "../encoding.ts";
 import { PartyLedger } from "../ledger.ts";
+import type { Applicant } from "./client-applicant.ts";
 import type { ClientOptions } from "./client-options.ts";
 import { readFrame, writeFrame } from "./web-frames.ts";
 import type { Frame } from "./web-frames.ts";
@@ -153,22 +156,28 @@ export class StoredSession {
     this.#writing.after(send);
   }
 
-  /** Reports the `once` actions of a session that cannot resume, because the client lacks its version. */
-  async reportOrphans(
-    device: Omit<Device, "id">,
-    { roles, onOrphan }: Pick<ClientOptions, "roles" | "onOrphan">,
-  ): Promise<void> {
+  /** Aborts a session whose version the client lacks, and reports its `once` actions. Returns all of the client's events. */
+  async decline(
+    { device, version }: Applicant,
+    { roles, time, onOrphan }: ClientOptions,
+  ): Promise<readonly SignedEvent[]> {
     const { roster, welcome } = this;
-    if (roster === undefined || welcome === undefined) return;
-    const party = new PartyLedger(roster.parties, welcome.client);
+    if (roster === undefined || welcome === undefined) return [];
+    const party = new PartyLedger(roster.parties, welcome.client, (events) =>
+      events.forEach(({ bytes }) => this.keepEvent(bytes)),
+    );
     for (const bytes of this.events) party.restore(bytes);
-    const eraser = {
-      device: { ...device, id: welcome.client },
-      ledger: party.ledger,
-      effects: new Effects({ onOrphan }),
-    };
-    for (const role of roles)
-      if (party.session) await drive(eraseRole(eraser, party.session.id, role));
+    const [{ ledger }, [script]] = [party, Object.values(version.scripts)];
+    const [opened] = ledger
+      .events({ session: party.session?.id ?? "", step: openedStep })
+      .map(readRecord);
+    if (opened?.kind !== "opened" || script === undefined) return [];
+    const session = { ...opened.session, account: ledger.account, origin: opened.origin };
+    const own = { device: { ...device, id: welcome.client }, ledger, time };
+    abortUnknownVersion({ ...own, session }, script);
+    const effects = new Effects({ onOrphan });
+    for (const role of roles) await drive(eraseRole({ ...own, effects }, session.id, role));
+    return party.events.filter(({ author }) => author === welcome.client);
   }
 
   /** Finishes writing, and releases the lock. Never rejects. */

@@ -129,7 +129,7 @@ export const ROOM_VERSION: Refusal = {
   code: "Outdated",
   reason: "Declined",
   what: "the clients in this room have another version of the protocol",
-  todo: "Update the older clients, or use another room",
+  todo: "Update this client, pass the room's version with withVersions, or use another room",
 };
 
 export const ROOM_BEGUN: Refusal = {

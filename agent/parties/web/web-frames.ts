@@ -79,6 +79,8 @@ const frame = v.union([
     hasActed: flag,
     /** Only this process refuses, and only for now. The session, if there is one, is unharmed. */
     isTemporary: flag,
+    /** The version of a room that refuses another. */
+    digest: v.optional(v.string()),
   }),
 ]);
 

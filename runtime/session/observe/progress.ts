@@ -1,6 +1,7 @@
 /** What an application can follow of one run: its notices, the values that its roles know, and its open prompts. */
 import type { Prompt, Values } from "../../../dsl/prompt.ts";
 import type { Participants } from "../../../dsl/role.ts";
+import type { Pause, WakeCondition } from "../../task.ts";
 import { Notifier } from "../../time/notifier.ts";
 import type { Notice } from "./notices.ts";
 
@@ -8,7 +9,8 @@ import type { Notice } from "./notices.ts";
 export interface RunProgress<Asked = Prompt, Known = Values> {
   /** Absent until the session is open. */
   readonly participants: Participants | undefined;
-  readonly latest: Notice | undefined;
+  /** What the roles wait for from other devices, in all parallel blocks. */
+  readonly waits: readonly WakeCondition[];
   readonly values: Known;
   readonly open: readonly Asked[];
   readonly watch: (listener: () => void) => () => void;
@@ -29,12 +31,18 @@ export class Progress implements RunProgress {
   values: Values = {};
   open: readonly Prompt[] = [];
   readonly #notices: Notice[] = [];
+  readonly #pauses = new Map<string, Pause | undefined>();
   readonly #changes = new Notifier();
   readonly watch = this.#changes.watch;
   #isOver = false;
 
   get latest(): Notice | undefined {
     return this.#notices.at(-1);
+  }
+
+  get waits(): readonly WakeCondition[] {
+    const conditions = [...this.#pauses.values()].flatMap((pause) => pause?.wake?.() ?? []);
+    return conditions.filter(({ kind, from }) => kind !== "EpochReached" && from.length > 0);
   }
 
   /** The members of a run. */
@@ -49,6 +57,12 @@ export class Progress implements RunProgress {
 
   tell(notice: Notice): void {
     this.#notices.push(notice);
+    this.#changes.notify();
+  }
+
+  /** Without a pause, the role has stopped. */
+  pause(role: string, pause?: Pause): void {
+    this.#pauses.set(role, pause);
     this.#changes.notify();
   }
 

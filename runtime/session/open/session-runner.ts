@@ -216,7 +216,10 @@ export class SessionRunner {
     const roleOptions = own.map((script) => ({ ...common, session, script, scripts, inputs }));
     const endings = await Promise.allSettled(
       roleOptions.map((role) => {
-        const tell = (pause?: Pause): void => onPause?.(role.script.role, pause);
+        const tell = (pause?: Pause): void => {
+          onPause?.(role.script.role, pause);
+          more.progress?.pause(role.script.role, pause);
+        };
         return drive(roleTask(role), off, tell).finally(tell);
       }),
     );

@@ -59,7 +59,7 @@ export function entered(head: Head, entrant: Entrant, now: number): Head | Refus
   const twice = seat.roles.find((role) => players(own, role).length > 0);
   if (twice !== undefined) return refusals.alreadyMember(twice);
   if (rest.seats.some(({ key }) => key === seat.key)) return refusals.INVALID_GREETING;
-  if (digest !== head.digest) return refusals.ROOM_VERSION;
+  if (digest !== head.digest) return { ...refusals.ROOM_VERSION, digest: head.digest };
   const agreed = rest.room?.params ?? params;
   if (params !== undefined && params !== agreed) return refusals.OTHER_PARAMS;
   return { ...rest, room: { ...head.room, params: agreed }, seats: [...rest.seats, seat] };

@@ -2,7 +2,7 @@
 import * as v from "valibot";
 import { describe, expect, test, vi } from "vitest";
 import type { ScriptNode } from "../../../../dsl/projection/script.ts";
-import { checkReceipt } from "../../../../runtime/index.ts";
+import { checkReceipt, withVersions } from "../../../../runtime/index.ts";
 import { Said, gather, hear, protocolOf, say, scriptOf, sleep } from "../../../runtime/scripts.ts";
 import { temporaryFolder } from "../../relay/harness.ts";
 import { awaits, expectFailure, stalled } from "../shop.ts";
@@ -254,6 +254,60 @@ describe.each(EVERYWHERE)("a server without a role in %s", (name, it) => {
     expect(await service.list()).toHaveLength(1);
     await cluster.pass(1400);
     expect(await service.list()).toEqual([]);
+  });
+});
+
+describe.each(EVERYWHERE)("a room across a deploy in %s", (name, it) => {
+  const digest = "11".repeat(32);
+  const nextOf = (protocol: AnyProtocol): AnyProtocol => ({
+    ...protocol,
+    digest,
+    scripts: Object.fromEntries(
+      Object.entries(protocol.scripts).map(([role, script]) => [role, { ...script, digest }]),
+    ),
+  });
+
+  it("admits a newer client that has the room's version too", async () => {
+    const both = withVersions(nextOf(market()), market());
+    const { cluster, enter } = await hall(name, both);
+    const buyer = await enter("buyer", {}, market());
+    const seller = await enter("seller", { folder: temporaryFolder() }, both);
+    await cluster.pass(3);
+    expect([buyer.value, seller.value]).toEqual([DEAL, DEAL]);
+  });
+
+  it("ends for all when a client returns without its version", async () => {
+    const [first, folder] = [market(stalled().run), temporaryFolder()];
+    const { cluster, enter, service } = await hall(name, first);
+    const buyer = await enter("buyer");
+    await enter("seller", { folder }).then(({ run }) => run.close());
+    const seller = await enter("seller", { folder }, nextOf(first));
+    await cluster.pass(5);
+    expectFailure(seller, { code: "Outdated" });
+    expectFailure(buyer, { code: "Aborted", message: expect.stringContaining("this version") });
+    expect(await service.list()).toEqual([]);
+  });
+});
+
+describe.each(EVERYWHERE)("the list of rooms in %s", (name, it) => {
+  it.each([[[]], [["shop"]]])("follows the clients' waits after the roles %j", async (role) => {
+    const [topic, vote] = [stalled(), stalled()];
+    const hasShop = role.length > 0;
+    const protocol = protocolOf<string>({
+      chair: scriptOf("chair", say("Topic", topic.run), awaits("Vote", "voter")),
+      voter: scriptOf("voter", awaits("Topic", "chair"), say("Vote", vote.run)),
+      ...(hasShop && { shop: scriptOf("shop", sleep("Nap", 2)) }),
+    });
+    const { cluster, enter, service } = await hall(name, protocol, { role });
+    const steps = async () => {
+      await cluster.pass(4);
+      return (await service.list()).flatMap(({ waiting }) => waiting.map(({ step }) => step));
+    };
+    await enter("chair");
+    await enter("voter");
+    expect(await steps()).toEqual(["Topic"]);
+    topic.resolve({ text: "tea" });
+    expect(await steps()).toEqual(["Vote"]);
   });
 });
 

@@ -1,0 +1,37 @@
+/** Writes the abort records of a device that does not have a session's version. */
+import { ProtocolError } from "../../../dsl/errors.ts";
+import { event } from "../../../dsl/event.ts";
+import type { Script } from "../../../dsl/projection/script.ts";
+import { abortedStep } from "../../event/record.ts";
+import { rolesPlayedBy } from "../../event/session.ts";
+import { UNKNOWN_VERSION } from "../../event/unknown-version.ts";
+import { abortPayload } from "../../schema.ts";
+import { abortRecord } from "../finish/abort-record.ts";
+import { hasEnded } from "../journal/secret.ts";
+import { writeRecordAlone } from "../send/write.ts";
+import type { Participant } from "../send/write.ts";
+
+/**
+ * @param script of another version. Its abort event names the record, which peers of earlier releases require
+ * @returns the roles that had not ended yet
+ */
+export function abortUnknownVersion(
+  participant: Participant,
+  script: Script,
+  reason?: string,
+): readonly string[] {
+  const { session, device, ledger } = participant;
+  const what = reason === undefined ? UNKNOWN_VERSION : `${UNKNOWN_VERSION}: ${reason}`;
+  const refusal = new ProtocolError({ code: "Outdated", reason: "Declined", what, todo: "" });
+  const roles = rolesPlayedBy(session.participants, device.id).filter(
+    (role) => !hasEnded({ ledger, device: device.id }, session.id, role),
+  );
+  for (const role of roles)
+    writeRecordAlone(participant, {
+      step: abortedStep(role),
+      event: event(script.abort.name, abortPayload, "device"),
+      payload: abortRecord(refusal, []),
+      place: { protocol: session.protocol, role, device: device.id },
+    });
+  return roles;
+}
