@@ -19,6 +19,7 @@ export interface Eraser {
   readonly device: Device;
   readonly ledger: Ledger;
   readonly effects?: Effects;
+  readonly off?: AbortSignal;
 }
 
 /** If the role, one of its `once` actions or `onOrphan` is still running, this happens later, in the background. */
@@ -70,7 +71,7 @@ export function* eraseLeftOver(
  * @param running the result of the device's run of a session, if it has one
  */
 export function eraseAborted(
-  eraser: Eraser & { readonly off?: AbortSignal },
+  eraser: Eraser,
   running: (session: string) => Promise<unknown> | undefined,
 ): void {
   const { ledger, off } = eraser;
@@ -103,7 +104,7 @@ function* isReadable(journal: Journal): Task<boolean> {
 
 /** Reports the orphans of a role that ran before a restart. */
 function reportJournal(
-  { device, ledger, effects }: Required<Eraser>,
+  { device, ledger, effects, off }: Eraser & { readonly effects: Effects },
   id: string,
   role: string,
   journal: Journal,
@@ -112,7 +113,7 @@ function reportJournal(
   const opened = records.find((record) => record.kind === "opened");
   if (opened === undefined) return;
   const session = { ...opened.session, account: ledger.account, origin: opened.origin };
-  const left = new RoleEffects(effects, { session, role, journal });
+  const left = new RoleEffects(effects, { session, role, journal, off });
   const completion = { session: id, step: completedStep(role), authors: [device.id] };
   const isCompleted = ledger.events(completion).length > 0;
   if (isCompleted) left.assumeUsed();

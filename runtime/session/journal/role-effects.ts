@@ -152,7 +152,7 @@ export class RoleEffects implements TrackedRole {
     if (once) this.#effects.delete(call.key);
     if (once && this.isFinal && end.status === "answered") this.#keep(call, end.answer);
     const isWanted = once || onOrphan !== undefined || this.device.options.hasBuiltIns !== true;
-    if (isNews && isWanted) this.#report(call, end, once);
+    if (isNews && isWanted) this.#report(call, end, once, "unused");
     this.#review();
   }
 
@@ -188,7 +188,7 @@ export class RoleEffects implements TrackedRole {
     for (const effect of this.#effects.values()) {
       if (effect.end !== undefined || effect.isAbandoned) continue;
       effect.isAbandoned = true;
-      this.#report(effect.call, { status: "unknown" }, true, this.#end ?? "interrupted");
+      this.#report(effect.call, { status: "unknown" }, true, "running");
     }
     this.#review();
   }
@@ -210,21 +210,25 @@ export class RoleEffects implements TrackedRole {
         if (end === undefined) continue;
         this.#effects.delete(key);
         const isKept = isPaused ? isJournalled === true : hasResult && usedBy !== undefined;
-        if (!isKept || isDiscarded) this.#report(call, end, true);
+        if (!isKept || isDiscarded) this.#report(call, end, true, isDiscarded && "unused");
       }
     }
     if (this.isDone && !this.isFinal) this.device.roles.delete(this);
     this.device.changes.notify();
   }
 
-  #report(call: ActionCall, end: ActionEnd, once: boolean, roleEnd = this.#end): void {
+  /** @param state `unused` if no result can hold the answer, and `running` if the action may still give one */
+  #report(call: ActionCall, end: ActionEnd, once: boolean, state?: "unused" | "running"): void {
     const { options } = this.device;
     const { session, role, onOrphan: general = options.onOrphan } = this.options;
     const { step, idempotencyKey } = call;
-    const resumes = this.#resumesAfter(roleEnd);
+    const resumes = this.#resumesAfter(
+      this.#end ?? (state === "running" ? "interrupted" : undefined),
+    );
     const orphan = { session, role, step, idempotencyKey, once, resumes, ...end };
     // A `save` that was cut off may still succeed.
-    const isDoubtful = this.#wasSaveCutOff || options.isInDoubt?.() === true;
+    const isDoubtful =
+      this.#wasSaveCutOff || (state !== "unused" && options.isInDoubt?.() === true);
     const undo = isDoubtful ? undefined : this.options.undo?.get(String(call.undo));
     // An action of unknown outcome has no answer to undo, and a role that resumes may still use its answer.
     const onOrphan =
@@ -237,7 +241,8 @@ export class RoleEffects implements TrackedRole {
     this.#track(
       andThen(stored?.then(report, () => false) ?? report(), (isHandled) => {
         this.isUnhandled ||= once && !isHandled;
-        if (once && isHandled && !resumes) this.#write(PREFIX + call.key, REPORTED);
+        if (once && isHandled && !resumes && state !== "running")
+          this.#write(PREFIX + call.key, REPORTED);
       }),
     );
   }

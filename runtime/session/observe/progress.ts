@@ -9,7 +9,7 @@ import type { Notice } from "./notices.ts";
 export interface RunProgress<Asked = Prompt, Known = Values> {
   /** Absent until the session is open. */
   readonly participants: Participants | undefined;
-  /** What the roles wait for from other devices, in all parallel blocks. */
+  /** The messages that the roles wait for, in all parallel blocks. A role that is busy has none. */
   readonly waits: readonly WakeCondition[];
   readonly values: Known;
   readonly open: readonly Asked[];

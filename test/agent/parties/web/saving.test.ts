@@ -224,6 +224,25 @@ describe.each(STORES)("an optional call that failed on %s", (name, it) => {
     },
   );
 
+  it("is undone on a client whose action answers during save", async () => {
+    const [gift, late, save] = [undoable(), stalled(), stalled()];
+    gift.run.mockImplementation(late.run);
+    const roles = { giver: "customer", taker: "shop" };
+    const reversed = shopProtocol(
+      [{ ...call("taker", hear("Gift", "giver")), roles } as ScriptNode, say("Paid", "paid")],
+      [
+        { ...call("giver", charges("Gift", passedAction)), roles } as ScriptNode,
+        awaits("Paid", "shop"),
+      ],
+    );
+    const cluster = await Cluster.of(name, reversed, { save: save.run });
+    cluster.connect({ actions: { customer: { Extra: { Gift: gift } } } });
+    await cluster.pass(30);
+    late.resolve(PAID);
+    await cluster.pass(1);
+    expect([save.calls, gift.undo.mock.calls.length]).toEqual([1, 1]);
+  });
+
   it("is reported again if its undo throws", async () => {
     const gift = undoable();
     gift.undo.mockRejectedValue(new Error("refund failed"));
