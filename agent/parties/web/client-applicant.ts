@@ -26,11 +26,15 @@ export async function applicantFor(
   protocol: AnyProtocol,
   { room, roles, credential, params, actions }: ClientOptions,
   stored: StoredSession | undefined,
-  wanted: string = protocol.digest,
+  wanted?: string,
 ): Promise<Applicant> {
-  const { token, seed, sealingSecret, digest } = await identityFor(wanted, stored);
-  const version =
-    [protocol, ...(protocol.earlier ?? [])].find((each) => each.digest === digest) ?? protocol;
+  // A room may have seated the stored identity, although its welcome was lost.
+  const seated = room === undefined ? undefined : versionOf(protocol, stored?.identity?.digest);
+  const { token, seed, sealingSecret, digest } = await identityFor(
+    wanted ?? (seated ?? protocol).digest,
+    stored,
+  );
+  const version = versionOf(protocol, digest) ?? protocol;
   // Only the current version's actions have been checked so far.
   if (version !== protocol)
     bindRoles(version.scripts, roles, protocol.versions?.actionsFor(version.scripts, actions));
@@ -50,6 +54,13 @@ export async function applicantFor(
     hello: { type: "hello", token, digest, roles, key: signing.publicKey, ...optional },
     device: withSealingSecret({ id: "", signing, random, erasable }, sealingSecret),
   };
+}
+
+export function versionOf(
+  protocol: AnyProtocol,
+  digest: string | undefined,
+): AnyProtocol | undefined {
+  return [protocol, ...(protocol.earlier ?? [])].find((each) => each.digest === digest);
 }
 
 /** New secrets are durable before the server hears of them. A client that was never admitted is bound to no version. */

@@ -11,7 +11,7 @@ import { Notifier } from "../../../runtime/time/notifier.ts";
 import { waitUntil } from "../../../runtime/time/wait-until.ts";
 import { sameValue } from "../../../runtime/value/canonical.ts";
 import { secondAfter } from "../seconds.ts";
-import { applicantFor } from "./client-applicant.ts";
+import { applicantFor, versionOf } from "./client-applicant.ts";
 import type { Applicant } from "./client-applicant.ts";
 import {
   cancelled,
@@ -137,7 +137,7 @@ export class ClientSession {
     if (!isKnown && !this.#isClosed) {
       this.#isEnded = true;
       this.#link.offer((await this.#stored?.decline(applicant, this.#options)) ?? []);
-      this.#connect(applicant);
+      if (!this.#isClosed) this.#connect(applicant);
       await this.#leave();
       throw otherVersion(this.#protocol.name, roster !== undefined);
     }
@@ -249,8 +249,8 @@ export class ClientSession {
   #receive(applicant: Applicant, frame: Frame, send: (frame: Frame) => void): void {
     const [{ version, hello }, welcome, roles] = [applicant, this.#welcome, this.#roles];
     if (frame.type === "refusal") {
-      const earlier = this.#protocol.earlier?.find(({ digest }) => digest === frame.digest);
-      if (earlier !== undefined && version === this.#protocol) return this.#applyAgain(earlier);
+      const wanted = versionOf(this.#protocol, frame.digest);
+      if (wanted !== undefined && wanted !== version) return this.#applyAgain(wanted);
       this.#hasEffects = frame.hasActed ?? this.#hasEffects;
       throw refused(frame);
     }
@@ -268,7 +268,7 @@ export class ClientSession {
     }
   }
 
-  /** For a room that began to fill under an earlier version. */
+  /** For a room that began to fill under another version. */
   #applyAgain({ digest }: AnyProtocol): void {
     this.#socket?.close();
     applicantFor(this.#protocol, this.#options, this.#stored, digest)

@@ -276,6 +276,29 @@ describe.each(EVERYWHERE)("a room across a deploy in %s", (name, it) => {
     expect([buyer.value, seller.value]).toEqual([DEAL, DEAL]);
   });
 
+  it("keeps the seat of a newer client that stops at any message", async () => {
+    const both = withVersions(nextOf(market()), market());
+    const { cluster, enter } = await hall(name, both);
+    const { network } = cluster;
+    for (let steps = 0; steps < 10; steps += 1) {
+      const [room, folder] = [`room ${steps}`, temporaryFolder()];
+      const buyer = await enter("buyer", { room }, market());
+      network.hold("client");
+      const { run } = await enter("seller", { room, folder }, both);
+      for (let step = 0; step < steps; step += 1) {
+        network.deliverOne("client");
+        await cluster.pass();
+      }
+      await run.close();
+      network.drop();
+      network.release("client");
+      const seller = await enter("seller", { room, folder }, both);
+      await cluster.pass(15);
+      expect(buyer.value, `after ${steps} messages`).toEqual(DEAL);
+      seller.run.cancel();
+    }
+  });
+
   it("ends for all when a client returns without its version", async () => {
     const [first, folder] = [market(stalled().run), temporaryFolder()];
     const { cluster, enter, service } = await hall(name, first);
