@@ -137,13 +137,12 @@ export class ClientSession {
     if (!isKnown && !this.#isClosed) {
       this.#isEnded = true;
       this.#link.offer((await this.#stored?.decline(applicant, this.#options)) ?? []);
-      if (!this.#isClosed) this.#connect(applicant);
+      this.#connect(applicant);
       await this.#leave();
       throw otherVersion(this.#protocol.name, roster !== undefined);
     }
     // Even a cancelled run tells the server of a stored session.
-    if (!this.#isClosed && (!signal.aborted || this.#welcome !== undefined))
-      this.#connect(applicant);
+    if (!signal.aborted || this.#welcome !== undefined) this.#connect(applicant);
     if (await this.#until(() => this.#isOnline, signal, deadline)) return;
     const isUnreachable = this.#welcome !== undefined && this.#socket?.isOpen === false;
     if (!signal.aborted)
@@ -212,6 +211,7 @@ export class ClientSession {
   }
 
   #connect(applicant: Applicant): void {
+    if (this.#isClosed) return;
     const [{ url, time }, { hello }, link] = [this.#options, applicant, this.#link];
     try {
       this.#socket = new ClientSocket({
@@ -272,7 +272,7 @@ export class ClientSession {
   #applyAgain({ digest }: AnyProtocol): void {
     this.#socket?.close();
     applicantFor(this.#protocol, this.#options, this.#stored, digest)
-      .then((applicant) => this.#isClosed || this.#connect(applicant))
+      .then((applicant) => this.#connect(applicant))
       .catch((error: unknown) => this.#close(error));
   }
 
