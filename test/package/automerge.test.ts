@@ -46,7 +46,7 @@ const ACCOUNT = `
     new aura.DeviceAgent({ device, ledger, time }).offerSealingKey();`;
 
 beforeAll(() => {
-  install(project);
+  install(project, "react");
   symlinkSync(join(root, "node_modules", OWN), join(project, "node_modules", OWN));
   writeFileSync(join(project, "watch.js"), WATCH);
   writeFileSync(join(project, "hooks.js"), HOOKS);
