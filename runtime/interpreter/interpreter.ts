@@ -277,7 +277,8 @@ export function learnt({ state, instruction }: Step, result: InstructionResult):
   const node = nodeOf(state.frames);
   const isPart = instruction.kind === "Compute" && instruction.purpose !== "value";
   // A member of a collect learns all contributions, and not its own alone.
-  const isShare = result.kind === "Written" && nodeOf(advance(state.frames))?.label === node?.label;
+  const next = result.kind === "Written" ? nodeOf(advance(state.frames)) : undefined;
+  const isShare = next?.instruction === "AwaitThreshold" && next.label === node?.label;
   return node === undefined || isPart || isShare ? {} : factOf(node, result);
 }
 
