@@ -20,10 +20,17 @@ export interface Patience {
   readonly signal?: AbortSignal | undefined;
 }
 
+interface Holder {
+  isInUse: boolean;
+  /** The calls up to this number have waited long enough. */
+  overdue: number;
+}
+
 /** How long a `Home` has to start closing, in milliseconds. A cleanup function may shut other things down first. */
 const GRACE = 3000;
-const holders = new Map<string, { isInUse: boolean }>();
+const holders = new Map<string, Holder>();
 const changes = new Notifier();
+let calls = 0;
 
 /**
  * Waits for the earlier calls. If a `Home` stays in use, the caller goes on and meets the folder's lock.
@@ -36,13 +43,21 @@ export async function takeTurn(
 ): Promise<Turn> {
   const { folder } = options;
   const time = platformOf(options).clock;
-  const own = { isInUse: false };
+  const own: Holder = { isInUse: false, overdue: 0 };
   for (let other = holders.get(folder); other !== undefined; other = holders.get(folder)) {
     const [holder, { isInUse }] = [other, other];
     const hasChanged = (): boolean => holders.get(folder) !== holder || holder.isInUse !== isInUse;
-    const deadline = { time, epoch: isInUse ? time.epoch() + grace : Infinity };
     if (isInUse && grace === 0) break;
-    if (!(await waitUntil(hasChanged, { watch: changes.watch, deadline, signal }))) break;
+    const call = (calls += 1);
+    // Timers of nearly the same time fire in any order, so each also ends the earlier calls' waits.
+    const expire = (): void => {
+      holder.overdue = Math.max(holder.overdue, call);
+      changes.notify();
+    };
+    const cancel = isInUse ? time.at(time.epoch() + grace, expire, "deadline") : undefined;
+    await waitUntil(() => hasChanged() || holder.overdue >= call, { watch: changes.watch, signal });
+    cancel?.();
+    if (!hasChanged()) break;
     // The earlier caller's next call goes first, as `createAccount` does after `hasAccount`.
     await aMoment();
   }
