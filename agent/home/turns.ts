@@ -57,7 +57,7 @@ export async function takeTurn(
     const cancel = isInUse ? time.at(time.epoch() + grace, expire, "deadline") : undefined;
     await waitUntil(() => hasChanged() || holder.overdue >= call, { watch: changes.watch, signal });
     cancel?.();
-    if (!hasChanged()) break;
+    if (signal?.aborted === true || (holder.overdue >= call && !hasChanged())) break;
     // The earlier caller's next call goes first, as `createAccount` does after `hasAccount`.
     await aMoment();
   }

@@ -39,3 +39,22 @@ it("calls go on in their order, also if a later one's timer fires first", async 
   await third();
   expect(order).toEqual(["first", "second", "third"]);
 });
+
+it.each([0, 1, 2, 3, 4, 5, 6, 7])(
+  "a call waits for a Home that starts to close %i microtasks after it has opened",
+  async (microtasks) => {
+    const folder = "closing";
+    const holder = await takeTurn({ folder }, {});
+    onTestFinished(holder.end);
+    let hasTurn = false;
+    call(folder, () => (hasTurn = true));
+    await aMoment();
+    holder.setInUse(true);
+    for (let passed = 0; passed < microtasks; passed += 1) await Promise.resolve();
+    holder.setInUse(false);
+    await new Promise((resolve) => setImmediate(resolve));
+    expect(hasTurn).toBe(false);
+    holder.end();
+    await expect.poll(() => hasTurn).toBe(true);
+  },
+);
