@@ -78,15 +78,21 @@ export class SymbolicScripts {
       );
     switch (node.instruction) {
       case "WriteToLedger": {
-        const { accept: _, only, within, delay: _delay, ...write } = node;
+        const { accept: _, only, toOnly, within, delay: _delay, ...write } = node;
         const wait = within === undefined ? {} : { within: amountIn(within) };
-        return { ...write, ...naming(only), ...wait, event: named(node.event), payload: notRun };
+        return {
+          ...write,
+          ...naming(only, toOnly),
+          ...wait,
+          event: named(node.event),
+          payload: notRun,
+        };
       }
       case "AwaitEvent":
       case "AwaitThreshold": {
-        const { accept: _, only, delay: _delay, ...more } = node;
+        const { accept: _, only, toOnly, delay: _delay, ...more } = node;
         const within = amountIn(node.within);
-        const wait = { ...more, ...naming(only), event: named(node.event), within };
+        const wait = { ...more, ...naming(only, toOnly), event: named(node.event), within };
         return wait.instruction === "AwaitEvent"
           ? wait
           : { ...wait, atLeast: amountIn(wait.atLeast) };
@@ -97,10 +103,11 @@ export class SymbolicScripts {
         return symbolicWait(node);
       case "CheckForEvent":
         return { ...node, event: named(node.event) };
-      case "Branch":
-        return "from" in node
-          ? { ...node, branches: each(node.branches) }
-          : { ...node, decide: notRun, branches: each(node.branches) };
+      case "Branch": {
+        const { only, ...choice } = node;
+        const parts = { ...naming(only), branches: each(node.branches) };
+        return "from" in choice ? { ...choice, ...parts } : { ...choice, ...parts, decide: notRun };
+      }
       case "Loop":
         return {
           ...node,
@@ -154,9 +161,9 @@ function notRun(): never {
   throw new TypeError("an action ran in a script that is only looked at");
 }
 
-/** Any member can be the one who writes. */
-function naming(only: SourceCode | undefined) {
-  return only === undefined ? {} : { only: notRun };
+/** Any member can be selected. */
+function naming(only: SourceCode | undefined, toOnly?: SourceCode) {
+  return { ...(only && { only: notRun }), ...(toOnly && { toOnly: notRun }) };
 }
 
 function named(code: SourceCode) {

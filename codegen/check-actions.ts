@@ -1,7 +1,7 @@
 /** The rule that only the source shows: what everyone computes is the same everywhere. */
 import type { SourceFile } from "ts-morph";
 import { allSteps, ownerOf } from "../dsl/global.ts";
-import type { GlobalStep } from "../dsl/global.ts";
+import type { GlobalStep, Steps } from "../dsl/global.ts";
 import { agreedBy, knowledgeIn } from "../dsl/knowledge.ts";
 import type { KnownFacts } from "../dsl/knowledge.ts";
 import { everyone } from "../dsl/role.ts";
@@ -25,8 +25,8 @@ const exemption =
 
 /** Spans and counts, and what their functions are given. */
 const amounts = new Set(["within", "epochs", "atLeast", "atMost"]);
-const ofAmounts: ReadonlySet<string> = new Set(["params", "turn"]);
-const todoOfAmount = "Compute it from params and turn only";
+const ofAmounts: ReadonlySet<string> = new Set(["params", "participants", "turn"]);
+const todoOfAmount = "Compute it from params, participants and turn only";
 
 /** What the functions of `choreography`, which `file` holds, make differ between devices. */
 export function checkActions(
@@ -40,13 +40,15 @@ export function checkActions(
       ...commonCode(step).map((code) => ({ code, given, todo })),
       ...amountsIn(step).map((code) => ({ code, given: ofAmounts, todo: todoOfAmount })),
     ];
-    return all.flatMap(({ code, given: known, todo: remedy }): readonly SourceProblem[] => {
+    return all.flatMap(({ code, given: known, todo: usual }): readonly SourceProblem[] => {
       const fault = faultOf(code, known, file, exportName);
       if (fault === undefined) return [];
       const place = placeOfNode(fault.node);
       const ofStep = places.get(step);
       const isElsewhere = ofStep !== undefined && ofStep.file !== place.file;
       const what = `everyone computes this, and ${fault.what}`;
+      const remedy =
+        (known === given ? failoverAdvice(fault.read, global.steps) : undefined) ?? usual;
       return [
         {
           ...({ code: "AURA1807", protocol: global.name, step: step.label, what } as const),
@@ -56,6 +58,14 @@ export function checkActions(
       ];
     });
   });
+}
+
+/** The advice for a shared computation that reads a leader's optional broadcast. */
+function failoverAdvice(read: string | undefined, steps: Steps<SourceCode>): string | undefined {
+  const step = allSteps(steps).find(({ label }) => label === read);
+  if (step?.verb !== "broadcast" || step.only === undefined) return undefined;
+  if (step.onTimeout === undefined || step.failover !== undefined) return undefined;
+  return `Give '${step.label}' the option failover: true, so that a majority of '${step.by}' decides whether it counts`;
 }
 
 /** The functions of a step that say how long, or how many: every device comes to the same, or blames the others. */
@@ -69,12 +79,13 @@ function amountsIn(step: GlobalStep<SourceCode>): readonly SourceCode[] {
 export function commonCode(step: GlobalStep<SourceCode>): readonly SourceCode[] {
   switch (step.verb) {
     case "broadcast":
-    case "send":
       return step.only === undefined ? [] : [step.only];
+    case "send":
+      return [step.only ?? [], step.toOnly ?? []].flat();
     case "local":
       return ownerOf(step) === everyone ? [step.action] : [];
     case "choice":
-      return ownerOf(step) === everyone ? [step.decide] : [];
+      return ownerOf(step) === everyone ? [step.decide] : [step.only ?? []].flat();
     case "call":
     case "acquire":
     case "release":
@@ -104,7 +115,9 @@ function faultOf(
   given: ReadonlySet<string>,
   file: SourceFile,
   exportName: string,
-): (Pick<Difference, "node" | "what"> & { readonly isExemptible?: true }) | undefined {
+):
+  | (Pick<Difference, "node" | "what"> & { readonly isExemptible?: true; readonly read?: string })
+  | undefined {
   const expression = expressionOf(code);
   if (expression === undefined) return undefined;
   const unknown = [...readsOf(code).names].find(([name]) => !given.has(name));
@@ -112,7 +125,7 @@ function faultOf(
     const [name, node] = unknown;
     const isOwn = own.includes(name);
     const why = isOwn ? "differs between devices" : "is not an Agreed value here";
-    return { node, what: `'${name}' ${why}` };
+    return { node, read: name, what: `'${name}' ${why}` };
   }
   const found = differenceIn(expression.compilerNode, graphOf(file));
   if (found === undefined) return undefined;

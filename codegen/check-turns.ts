@@ -80,7 +80,8 @@ function countingIn(node: ProjectedNode<SourceCode>): readonly Counting[] {
     const reads = readsOf(code, option === "accept" ? 1 : 0);
     return ["turn", "last"].flatMap((name) => {
       const found = reads.names.get(name);
-      const isCommon = option === "only" || ("given" in node && commonOptions.has(option));
+      const isCommon =
+        option === "only" || option === "toOnly" || ("given" in node && commonOptions.has(option));
       return found === undefined ? [] : [{ name, place: placeOfNode(found), isCommon }];
     });
   });

@@ -1,15 +1,20 @@
 /** Spans and counts: how long a wait is, how many make a quorum, how many turns there can be. */
+import type { Participants } from "./role.ts";
 
 /** What an amount can depend on: the same on every device, and known before the first event. */
-export interface AmountContext<Params> {
+export interface AmountContext<Params, Who = Participants> {
   /** The session's public parameters. */
   readonly params: Params;
+  /** The device ids that play each role. */
+  readonly participants: Who;
   /** The iteration of the innermost loop, from 0. It is 0 outside a loop. */
   readonly turn: number;
 }
 
 /** Computes a timeout in epochs or a count, as a whole number. */
-export type AmountFunction<Params> = (context: AmountContext<Params>) => number;
+export type AmountFunction<Params, Who = Participants> = (
+  context: AmountContext<Params, Who>,
+) => number;
 
 /** Names of the numeric parameters in `Params`. */
 export type NumberParam<Params> = {

@@ -37,12 +37,16 @@ export interface Broadcast<Code> extends Single<Code> {
   readonly verb: "broadcast";
   /** Label of the collect of which it names the events that count. */
   readonly pins?: string;
+  /** A majority of the family `by` decides, for everyone, whether the optional event counts. */
+  readonly failover?: true;
 }
 
 /** One role tells one other, or each member of a family something of its own. */
 export interface Send<Code> extends Single<Code> {
   readonly verb: "send";
   readonly to: string;
+  /** Selects the one member of the family `to` that receives. */
+  readonly toOnly?: Code;
   /** Whether only the receiver can read the payload. */
   readonly sealed?: true;
 }
@@ -111,6 +115,8 @@ export interface Choice<Code> {
   readonly label: string;
   /** A role's name, or `"everyone"`. */
   readonly by: string;
+  /** Selects the member that decides, where `by` is a family. */
+  readonly only?: Code;
   readonly decide: Code;
   readonly branches: readonly Branch<Code>[];
 }

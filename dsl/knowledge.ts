@@ -167,7 +167,11 @@ class KnowledgeWalk<Code> {
     const audience = receiversOf(step, this.#roles);
     switch (step.verb) {
       case "broadcast":
-        return { audience: this.#roles, collected: step.pins !== undefined };
+        return {
+          audience: this.#roles,
+          collected: step.pins !== undefined,
+          view: canBeMissing(step) && step.failover === undefined,
+        };
       case "collect": {
         const view = step.atLeast !== "all" || canBeMissing(step);
         return { audience, view, collected: true };

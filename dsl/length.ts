@@ -111,6 +111,11 @@ function waysOf(step: GlobalStep<unknown>, compared: boolean): Ways {
 /** The others may be heard of what they counted until `within` after it. */
 function waitsFor(step: EventStep<unknown>, compared: boolean): Ways {
   const within = amountOf(step.within, `within of '${step.label}'`);
+  if ("failover" in step) {
+    // The vote can take twice as long again, and its outcome is confirmed like any agreed event.
+    const voted = times(within, new Map([["", 3]]));
+    return { ...nowhere, on: voted, over: plus(voted, within) };
+  }
   const isShared = step.verb === "broadcast" || (step.verb === "collect" && step.atLeast === "all");
   const isOpen = compared && isShared && step.onTimeout === undefined;
   return { ...nowhere, on: within, over: isOpen ? plus(within, within) : within };

@@ -57,6 +57,7 @@ function structureOfStep(step: GlobalStep<SourceCode>, code: CodeForms): Tree {
           step.branches.map((part) => structureOfPart(part, code)),
         ],
         ...(step.by === everyone ? [code.action(step.decide)] : []),
+        ...(step.only ? ["only", code.option(step.only)] : []),
       ];
     case "rec":
       return [
@@ -129,6 +130,8 @@ function marksOf(step: EventStep<SourceCode>, code: CodeForms): readonly Tree[] 
     ...(step.onTimeout ? [step.onTimeout] : []),
     ...(only ? ["only", code.option(only)] : []),
     ...(pins === undefined ? [] : ["pins", pins]),
+    ...(step.verb === "send" && step.toOnly ? ["toOnly", code.option(step.toOnly)] : []),
+    ...("failover" in step ? ["failover"] : []),
   ];
 }
 

@@ -110,12 +110,8 @@ function readStep(call: CallExpression, reading: Reading): GlobalStep<SourceCode
       const of = options.text("of");
       return { verb, label: labelOf(call), at: readPlace(options, "at", reading), of };
     }
-    case "choice": {
-      const options = stepOptions(call);
-      const [label, by] = [labelOf(call), readPlace(options, "by", reading)];
-      const decide = readFunction(call, options, "decide", by, reading);
-      return { verb, label, by, decide, branches: readParts(options.value("branches"), reading) };
-    }
+    case "choice":
+      return readChoice(call, reading);
     case "rec": {
       const options = stepOptions(call);
       const [atMost, last] = [options.amount("atMost"), readLast(options)];
@@ -150,6 +146,14 @@ function readStep(call: CallExpression, reading: Reading): GlobalStep<SourceCode
   }
 }
 
+function readChoice(call: CallExpression, reading: Reading): GlobalStep<SourceCode> {
+  const options = stepOptions(call);
+  const [label, by] = [labelOf(call), readPlace(options, "by", reading)];
+  const decide = readFunction(call, options, "decide", by, reading);
+  const branches = readParts(options.value("branches"), reading);
+  return { verb: "choice", label, by, ...readOnly(options), decide, branches };
+}
+
 /** A step that puts an event on the ledger. */
 function readEventStep(
   verb: "broadcast" | "send" | "collect" | "distribute",
@@ -162,11 +166,13 @@ function readEventStep(
       const said = options.has("pins")
         ? readPin(options, reading)
         : readEvent(call, options, reading);
-      return { verb, label: labelOf(call), ...said, ...readOnly(options) };
+      const failover = present({ failover: readMark(options, "failover") });
+      return { verb, label: labelOf(call), ...said, ...readOnly(options), ...failover };
     }
     case "send": {
       const [to, sealed] = [options.text("to"), readMark(options, "sealed")];
-      const more = { ...present({ sealed }), ...readOnly(options) };
+      const toOnly = options.has("toOnly") ? options.code("toOnly") : undefined;
+      const more = { ...present({ sealed, toOnly }), ...readOnly(options) };
       return { verb, label: labelOf(call), ...readEvent(call, options, reading), to, ...more };
     }
     case "collect": {

@@ -22,9 +22,9 @@ export function stepsByLabel(steps: readonly GlobalStep<SourceCode>[]): StepsByL
 export function describeNode(node: ProjectedNode<SourceCode>, steps: StepsByLabel): string {
   switch (node.instruction) {
     case "WriteToLedger":
-      return `${node.label}: ${turn(node.only)}write to the ledger${pinned(node.pins)}, for ${receiver(node.label, node.toEach, steps)}.`;
+      return `${node.label}: ${turn(node.only)}write to the ledger${pinned(node.pins)}, for ${receiver(node, steps)}${voted(node)}.`;
     case "AwaitEvent":
-      return `${node.label}: wait for ${node.only ? "one of " : ""}${node.from}${pinned(node.pins, " to say")}${orGoOn(node.onTimeout)}.`;
+      return `${node.label}: ${node.toOnly ? "if this device is selected, " : ""}wait for ${node.only ? "one of " : ""}${node.from}${pinned(node.pins, " to say")}${orGoOn(node.onTimeout)}${voted(node)}.`;
     case "AwaitThreshold":
       return `${node.label}: wait for ${amountText(node.atLeast)} of ${node.from}${orGoOn(node.onTimeout)}.`;
     case "Compute":
@@ -34,6 +34,8 @@ export function describeNode(node: ProjectedNode<SourceCode>, steps: StepsByLabe
     case "CheckForEvent":
       return `${node.label}: look for ${node.of}, without waiting.`;
     case "Branch":
+      if (node.only !== undefined)
+        return `${node.label}: ${"from" in node ? `follow the selected ${node.from}` : "decide if this device is selected, or else follow the one that is"}.`;
       if ("decide" in node) return `${node.label}: decide${alike(node.label, steps)}.`;
       return `${node.label}: go on as ${node.from} tells.`;
     case "Loop":
@@ -61,7 +63,22 @@ function pinned(pins: string | undefined, says = ""): string {
   return pins === undefined ? "" : `${says} which events of ${pins} count`;
 }
 
-function receiver(label: string, toEach: string | undefined, steps: StepsByLabel): string {
+function voted({ failover }: { readonly failover?: true }): string {
+  return failover === undefined ? "" : "; a majority decides whether it counts";
+}
+
+function receiver(
+  {
+    label,
+    toEach,
+    toOnly,
+    addressed,
+  }: Extract<ProjectedNode<SourceCode>, { readonly instruction: "WriteToLedger" }>,
+  steps: StepsByLabel,
+): string {
+  if (toOnly !== undefined)
+    return `the selected ${toEach}${addressed ? ", which waits for it" : ""}`;
+  if (addressed) return `each other ${toEach}, which waits for it`;
   if (toEach !== undefined) return `each of ${toEach}`;
   const step = steps.get(label);
   return step?.verb === "send" ? step.to : everyone;

@@ -179,14 +179,14 @@ const ofPin = ["event", "payload"];
 const nested = ["choreography", "roles", "params"];
 
 const optionNames: Readonly<Record<Verb, readonly string[]>> = Object.freeze({
-  broadcast: [...single, "pins"],
-  send: [...single, "to", "sealed"],
+  broadcast: [...single, "pins", "failover"],
+  send: [...single, "to", "toOnly", "sealed"],
   collect: [...communication, "atLeast"],
   distribute: [...communication, "to", "atLeast", "sealed"],
   local: ["at", "action", "result", "combines", "unblinds", "once"],
   wait: ["at", "epochs", "vetoedBy", "atLeast"],
   check: ["at", "of"],
-  choice: ["by", "decide", "branches"],
+  choice: ["by", "only", "decide", "branches"],
   rec: ["atMost", "last"],
   again: [],
   parallel: [],

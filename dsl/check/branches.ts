@@ -1,5 +1,5 @@
 /** Whether every choice is told by its decider, and every label stands for one event. */
-import { sameEvent } from "../code.ts";
+import { amountText, sameEvent } from "../code.ts";
 import { allSteps, isEventStep, ownerOf } from "../global.ts";
 import type { Branch, Choice, GlobalStep, GlobalType, Steps } from "../global.ts";
 import type { ConflictReason } from "../projection/conflict.ts";
@@ -30,7 +30,8 @@ export const branchRules = Object.freeze({
     explanation:
       "The other roles learn the decision from the branch's first event, and would otherwise " +
       "keep waiting. Start each branch with a broadcast or send by the deciding role, or " +
-      "decide at everyone from Agreed values.",
+      "decide at everyone from Agreed values. If one member of a family decides, start each " +
+      "branch with a broadcast that has the same only as the choice.",
   },
   AURA1304: {
     rule: "C2",
@@ -94,6 +95,7 @@ export function checkBranches<Code>(steps: Steps<Code>): readonly Problem<Code>[
 /** The others learn of a decision by the decider's own event, so it comes first in each branch. */
 function decidedElsewhere<Code>(choice: Choice<Code>): readonly Problem<Code>[] {
   if (choice.by === everyone) return [];
+  if (choice.only !== undefined) return choice.branches.flatMap((each) => untold(choice, each));
   return choice.branches.flatMap((branch) => {
     const first = firstStep(branch.steps);
     if (first === undefined || tells(first, choice.by)) return [];
@@ -108,6 +110,28 @@ function decidedElsewhere<Code>(choice: Choice<Code>): readonly Problem<Code>[] 
     };
     return [problemAt(first, fault)];
   });
+}
+
+/** The rest of the family has to learn the decision too, so the member that made it broadcasts first. */
+function untold<Code>(
+  choice: Choice<Code>,
+  { label, steps: [first] }: Branch<Code>,
+): readonly Problem<Code>[] {
+  const { by, only } = choice;
+  if (first === undefined) return [];
+  const isTold = first.verb === "broadcast" && first.by === by && first.onTimeout === undefined;
+  // Live functions cannot be compared. The interpreter lets the decider write this step in any case.
+  if (isTold && amountText(first.only) === amountText(only)) return [];
+  const fault: Fault<Code> = {
+    code: "AURA1303",
+    what: isTold
+      ? `'${label}' selects its sender with another only than the choice, so a member that did not decide could send it`
+      : `one member of '${by}' decides, and the branch '${label}' does not begin by telling everyone`,
+    todo: `Begin the branch with a required broadcast by '${by}' that has the same only as the choice`,
+    role: by,
+    also: [choice],
+  };
+  return [problemAt(first, fault)];
 }
 
 /** A choice or recursion at the head begins as its own first step does. */

@@ -46,7 +46,7 @@ class OutsiderWalk<Code> {
   #after(step: GlobalStep<Code>, before: Outsiders): Outsiders {
     if (isEventStep(step)) {
       const after = this.#act(step, step.by, before);
-      if (step.onTimeout !== undefined) return after;
+      if (step.onTimeout !== undefined || "toOnly" in step) return after;
       return after.filter(({ role }) => !receiversOf(step, this.#roles).includes(role));
     }
     switch (step.verb) {

@@ -1,6 +1,6 @@
 /** Whether the roles are declared, and of the kind that their steps need. */
 import { roleKind } from "../global.ts";
-import type { Distribute, GlobalStep, RolesOf, Send } from "../global.ts";
+import type { Broadcast, Distribute, GlobalStep, RolesOf, Send } from "../global.ts";
 import { everyone } from "../role.ts";
 import { callFaults } from "./calls.ts";
 import type { Fault } from "./problem.ts";
@@ -33,14 +33,15 @@ export const roleRules = Object.freeze({
     title: "A step's role is of the required kind: one or many.",
     explanation:
       "broadcast, send, choice and abort need a single device, declared with one. collect and " +
-      "distribute need a family, declared with many.",
+      "distribute need a family, declared with many. In a family, only selects the member that " +
+      "sends or decides, and toOnly the member that receives.",
   },
   AURA1106: {
     rule: "roles",
     title: "A role does not send to itself.",
     explanation:
       "The sender already has the value, and would wait for its own event. Name another role, " +
-      "or use a local step.",
+      "or use a local step. One member of a family can send to the others.",
   },
 } as const);
 
@@ -64,7 +65,7 @@ export function headFaults<Code>({ roles }: RolesOf): readonly Fault<Code>[] {
 export function roleFaults<Code>(step: GlobalStep<Code>, global: RolesOf): readonly Fault<Code>[] {
   switch (step.verb) {
     case "broadcast":
-      return writerFault(step, global);
+      return [...writerFault<Code>(step, global), ...failoverFault(step)];
     case "send":
       return sendFaults(step, global);
     case "collect":
@@ -81,7 +82,8 @@ export function roleFaults<Code>(step: GlobalStep<Code>, global: RolesOf): reado
     case "check":
       return roleFault(step.at, "any", global);
     case "choice":
-      return step.by === everyone ? [] : roleFault(step.by, "one", global);
+      if (step.by !== everyone) return writerFault(step, global);
+      return step.only === undefined ? [] : [{ code: "AURA1105", ...onlyOfEveryone }];
     case "rec":
     case "again":
     case "parallel":
@@ -103,14 +105,39 @@ function writerFault<Code>(
   return roleFault(by, only === undefined ? "one" : "many", global);
 }
 
+const onlyOfEveryone = Object.freeze({
+  what: "only selects a member of a family, and everyone decides here",
+  todo: "Name a family in by, or leave only out",
+});
+
+function failoverFault<Code>({
+  failover,
+  only,
+  onTimeout,
+}: Broadcast<Code>): readonly Fault<Code>[] {
+  if (failover === undefined || (only !== undefined && onTimeout !== undefined)) return [];
+  const what = "failover is for an optional step of one member of a family";
+  return [{ code: "AURA1020", what, todo: "Give it only and onTimeout, or leave failover out" }];
+}
+
 function placeFault<Code>(at: string, global: RolesOf): readonly Fault<Code>[] {
   return at === everyone ? [] : roleFault(at, "any", global);
 }
 
 function sendFaults<Code>(step: Send<Code>, global: RolesOf): readonly Fault<Code>[] {
-  const { by, to } = step;
+  const { by, to, only, toOnly } = step;
+  const [sender, receiver] = [roleKind(by, global), roleKind(to, global)];
+  if (only !== undefined && toOnly === undefined && sender === "one" && receiver === "many") {
+    const what = `only selects the member that sends, and '${by}' is one device`;
+    const todo = `Write toOnly to select the member of '${to}' that receives`;
+    return [{ code: "AURA1105", what, todo, role: by }];
+  }
+  if (toOnly !== undefined && receiver === "one") {
+    const what = `toOnly selects a member of a family, and '${to}' is one device`;
+    return [{ code: "AURA1105", what, todo: "Leave it out", role: to }];
+  }
   const unfit = [...writerFault<Code>(step, global), ...roleFault<Code>(to, "any", global)];
-  if (unfit.length > 0 || by !== to) return unfit;
+  if (unfit.length > 0 || by !== to || only !== undefined) return unfit;
   const todo = "Name another role, or use a local step";
   return [{ code: "AURA1106", what: `'${by}' sends to itself`, todo, role: by }];
 }

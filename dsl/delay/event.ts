@@ -37,7 +37,9 @@ export function afterFailure<Leaf>(
 function arrivalOf<Leaf>(drift: Drift<Leaf>, timed: Timed<Leaf>): Arrival<Leaf> {
   const { step, author, receivers, within } = timed;
   const isHead = "isHeadWithin" in step;
-  const isComplete = !drift.isFamily(author) || ("atLeast" in step && step.atLeast === "all");
+  const isAwaitedByAll = !("toOnly" in step);
+  const isComplete =
+    isAwaitedByAll && (!drift.isFamily(author) || ("atLeast" in step && step.atLeast === "all"));
   const isAddressed = hasOwnEvents(drift, timed);
   /** How much later the last event can be written than `b` reached the step. */
   const latest = (b: string): Span<Leaf> => {
@@ -68,7 +70,7 @@ function afterOptional<Leaf>(drift: Drift<Leaf>, timed: Timed<Leaf>): Drift<Leaf
   return drift.map((a, b, span) => {
     if (a !== author && !receivers.includes(a)) return span;
     const alone = span.plus(patience(a));
-    const isWriting = isSingle(a) && receivers.includes(b);
+    const isWriting = isSingle(a) && receivers.includes(b) && !("toOnly" in timed.step);
     if (!isInStep(b) && !isWriting) return alone;
     return drift
       .beforeArrival(a, b, arrival)

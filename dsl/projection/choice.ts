@@ -17,7 +17,8 @@ export function projectChoice<Code>(
   if (env.staying.includes(choice)) {
     return { body: [{ instruction: "Again", label: loopLabel(choice) }] };
   }
-  return choice.by === env.role || choice.by === everyone
+  // One member's decision is broadcast first in each branch, so no role has anything to merge.
+  return choice.by === env.role || choice.by === everyone || choice.only !== undefined
     ? decide(choice, next, env)
     : follow(choice, next, env);
 }
@@ -40,10 +41,15 @@ function select<Code>(
 ): Projection<Code> {
   const bodies = branchesOf(choice, next, env);
   if (bodies.conflict !== undefined) return bodies;
-  const { label, decide: action } = choice;
+  const { label, by, only, decide: action } = choice;
   const branches = Object.fromEntries(
     choice.branches.map((branch, index) => [branch.label, bodies.bodies[index] ?? []]),
   );
+  if (only !== undefined) {
+    const part = by === env.role ? { decide: action } : { from: by };
+    const agreed = agreedAt(choice, env).given;
+    return { body: [{ instruction: "Branch", label, ...part, only, agreed, branches }] };
+  }
   const given = choice.by === everyone ? agreedAt(choice, env) : {};
   return { body: [{ instruction: "Branch", label, decide: action, ...given, branches }] };
 }

@@ -60,8 +60,11 @@ export interface LocalCall<Step, As extends string> {
   readonly as: As;
 }
 
-/** Internal choice; `Branches` are bodies by label. */
-export interface LocalSelect<L extends string, At extends "own" | "same", Branches> {
+/** Who decides: this role, everyone alike, one member of this family, or one member of the family `from`. */
+export type DecidedAt = "own" | "same" | "member" | { readonly from: string };
+
+/** A choice in which the role computes the decision, or who makes it; `Branches` are bodies by label. */
+export interface LocalSelect<L extends string, At extends DecidedAt, Branches> {
   readonly instruction: "Branch";
   readonly label: L;
   readonly at: At;

@@ -6,10 +6,15 @@ import type { AmountCode } from "../global.ts";
 /** A list of instructions; one that does not end in a jump or an end falls through. */
 export type ProjectedBody<Code> = readonly ProjectedNode<Code>[];
 
-/** What names the member of a family who writes, and the facts that it is given. */
+/** What selects the member of a family that writes or decides, and the facts that it is given. */
 interface Naming<Code> {
   readonly only?: Code;
   readonly agreed?: readonly string[];
+}
+
+interface Selecting<Code> extends Naming<Code> {
+  readonly toOnly?: Code;
+  readonly failover?: true;
 }
 
 interface Delayed<Code> {
@@ -17,7 +22,7 @@ interface Delayed<Code> {
   readonly delay?: Delay<AmountCode<Code>>;
 }
 
-interface Awaiting<Code> extends Naming<Code>, Delayed<Code> {
+interface Awaiting<Code> extends Selecting<Code>, Delayed<Code> {
   readonly label: string;
   readonly from: string;
   readonly event: Code;
@@ -32,7 +37,7 @@ interface Awaiting<Code> extends Naming<Code>, Delayed<Code> {
   readonly given?: readonly string[];
 }
 
-interface ProjectedWrite<Code> extends Naming<Code>, Delayed<Code> {
+interface ProjectedWrite<Code> extends Selecting<Code>, Delayed<Code> {
   readonly instruction: "WriteToLedger";
   readonly label: string;
   readonly event: Code;
@@ -48,6 +53,8 @@ interface ProjectedWrite<Code> extends Naming<Code>, Delayed<Code> {
   readonly within?: AmountCode<Code>;
   readonly onTimeout?: "absent";
   readonly accept?: Code;
+  readonly sealed?: true;
+  readonly addressed?: true;
 }
 
 interface ProjectedAwait<Code> extends Awaiting<Code> {
@@ -74,7 +81,7 @@ interface ProjectedCompute<Code> {
 }
 
 /** Internal choice: this role decides, or every role does alike. */
-interface ProjectedSelect<Code> {
+interface ProjectedSelect<Code> extends Naming<Code> {
   readonly instruction: "Branch";
   readonly label: string;
   readonly decide: Code;
@@ -84,7 +91,7 @@ interface ProjectedSelect<Code> {
 }
 
 /** External choice: the branch whose first event comes from role `from`. */
-export interface ProjectedOffer<Code> {
+export interface ProjectedOffer<Code> extends Naming<Code> {
   readonly instruction: "Branch";
   readonly label: string;
   readonly from: string;

@@ -115,9 +115,9 @@ type BeginsWaiting<Body> =
   Body extends Then<infer Node, unknown>
     ? Node extends LocalAwait<infer Step> | LocalGather<infer Step>
       ? Step extends { readonly given: infer Given }
-        ? "onTimeout" extends Given
-          ? false
-          : true
+        ? [Given & ("onTimeout" | "toOnly")] extends [never]
+          ? true
+          : false
         : false
       : Node extends LocalAwaitAbort<string> | LocalOffer<string, unknown>
         ? true
@@ -259,7 +259,7 @@ type LabelsOf<Branches> = keyof Branches extends infer K
   : never;
 
 /** The roles that cannot follow a choice by its branches alone; most choices have none. */
-type Lost<H extends HeadType, Branches, By extends string> = By extends Everyone
+type Lost<H extends HeadType, Branches, By extends string> = By extends Everyone | H["families"]
   ? never
   : LostOf<Branches, Exclude<H["roles"], By>>;
 

@@ -77,6 +77,7 @@ function mergeDecisions<Code>(
 ): Merged<Code> | undefined {
   if (left?.instruction !== "Branch" || "from" in left) return undefined;
   if (right?.instruction !== "Branch" || "from" in right) return undefined;
+  if (left.only !== undefined || right.only !== undefined) return undefined;
   if (left.label !== right.label || !same(left.decide, right.decide)) return undefined;
   const branches: [string, ProjectedBody<Code>][] = [];
   for (const [label, branch] of Object.entries(left.branches)) {
@@ -97,11 +98,11 @@ function beginsWaiting<Code>([first]: ProjectedBody<Code>): boolean {
   switch (first?.instruction) {
     case "AwaitEvent":
     case "AwaitThreshold":
-      return first.onTimeout === undefined;
+      return first.onTimeout === undefined && first.toOnly === undefined;
     case "AwaitAbort":
       return true;
     case "Branch":
-      return "from" in first;
+      return "from" in first && first.only === undefined;
     case "Loop":
       return beginsWaiting(first.steps);
     case "Fork":
@@ -121,12 +122,12 @@ function alternativesOf<Code>(body: ProjectedBody<Code>): Alternatives<Code> | u
   const [head, ...rest] = body;
   switch (head?.instruction) {
     case "AwaitEvent": {
-      // Who it is that writes has to be worked out first.
-      if (head.onTimeout !== undefined || head.only !== undefined) return undefined;
+      // Who it is that writes, or receives, has to be worked out first.
+      if ((head.onTimeout ?? head.only ?? head.toOnly) !== undefined) return undefined;
       return { from: head.from, bodies: new Map([[head.label, body]]) };
     }
     case "Branch": {
-      if (!("from" in head)) return undefined;
+      if (!("from" in head) || head.only !== undefined) return undefined;
       const bodies = Object.entries(head.branches).map(
         ([label, branch]) => [label, followedBy(branch, rest)] as const,
       );
@@ -274,7 +275,7 @@ function sameNode<Code>(a: ProjectedNode<Code>, b: ProjectedNode<Code>, same: Sa
  * Fields that hold instructions or names, and not code. What is `given` follows from the steps
  * before, which are the same where two instructions are compared.
  */
-const structural = new Set(["branches", "steps", "blocks", "roles", "given"]);
+const structural = new Set(["branches", "steps", "blocks", "roles", "given", "agreed"]);
 
 function sameFields(a: object, b: object, same: SameCode): boolean {
   return sameRecord(a, b, (x, y, field) => structural.has(field) || same(x, y));

@@ -24,6 +24,7 @@ import type { Everyone } from "../role.ts";
 import type {
   AnyConflictType,
   Append,
+  DecidedAt,
   Done,
   FallThrough,
   LocalAbort,
@@ -191,11 +192,13 @@ type CalleeRole<Players, Role extends string> = {
 
 type ProjectComposite<Step, Role extends string, Next, Env> =
   Step extends ChoiceStep<infer L, infer By, infer Branches>
-    ? Role extends By
-      ? Decide<L, "own", Branches, Role, Next, Env>
-      : By extends Everyone
-        ? Decide<L, "same", Branches, Role, Next, Env>
-        : Follow<L, Branches, Role, Next, Env>
+    ? Step extends { readonly only: true }
+      ? Decide<L, Role extends By ? "member" : { readonly from: By }, Branches, Role, Next, Env>
+      : Role extends By
+        ? Decide<L, "own", Branches, Role, Next, Env>
+        : By extends Everyone
+          ? Decide<L, "same", Branches, Role, Next, Env>
+          : Follow<L, Branches, Role, Next, Env>
     : Step extends RecStep<infer L, infer Most, infer Steps>
       ? TakesPart<Steps, Role, L> extends true
         ? ProjectRec<L, Most, Steps, Role, Next, Env>
@@ -211,7 +214,7 @@ type ProjectComposite<Step, Role extends string, Next, Env> =
             : never;
 
 /** The role decides; what follows the choice stands in its branches only where it must. */
-type Decide<L extends string, At extends "own" | "same", Branches, Role extends string, Next, Env> =
+type Decide<L extends string, At extends DecidedAt, Branches, Role extends string, Next, Env> =
   Bodies<Branches, Role, FallThrough, Truncated<Env, Next>> extends infer Apart
     ? Apart extends AnyConflictType
       ? Next extends FallThrough

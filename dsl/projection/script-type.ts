@@ -136,8 +136,14 @@ interface NodeCases<Node, C extends AnyContexts> {
         Pinning<EventAt<C, Of>> & { readonly collected?: true }
     : never;
   Branch: Node extends LocalSelect<infer L, infer At, infer Branches>
-    ? SelectNode<L, keyof Branches & string, C[At], BodiesOf<Branches, C>> &
-        (At extends "same" ? WithGiven : WithoutGiven)
+    ? At extends "own" | "same"
+      ? SelectNode<L, keyof Branches & string, C[At], BodiesOf<Branches, C>> &
+          (At extends "same" ? WithGiven : WithoutGiven)
+      : WithName<C["same"]> &
+          (At extends { readonly from: infer From extends string }
+            ? OfferNode<L, From, BodiesOf<Branches, C>>
+            : SelectNode<L, keyof Branches & string, C["own"], BodiesOf<Branches, C>> &
+                WithoutGiven)
     : Node extends LocalOffer<infer From, infer Branches>
       ? OfferNode<string, From, BodiesOf<Branches, C>>
       : never;
@@ -180,10 +186,15 @@ type Writing<Step, C extends AnyContexts> =
         ? WriteToOne<L, EventAt<C, L>, C["own"]> &
             Sealing<Given, To> &
             ("only" extends Given ? WithName<C["same"]> : WithoutName & Lateness<Given, C>)
-        : Step extends SendStep<infer L, string, infer To, true, infer Given>
+        : Step extends SendStep<infer L, infer By, infer To, true, infer Given>
           ? WriteToEach<L, EventAt<C, L>, C["own"] & Addressee, To> &
               Sealing<Given, To> &
-              ("only" extends Given ? WithName<C["same"]> : WithoutName & Lateness<Given, C>)
+              Selecting<Given, C["same"]> &
+              (By extends To
+                ? Options<Given, true, EventAt<C, L>, C["own"]> & WaitAtWrite<C["amount"]>
+                : "only" extends Given
+                  ? unknown
+                  : Lateness<Given, C>)
           : Step extends DistributeStep<infer L, string, infer To, infer Count, infer Given>
             ? WriteToEach<L, EventAt<C, L>, C["own"] & Addressee, To> &
                 Sealing<Given, To> &
@@ -220,12 +231,25 @@ type Pinning<E> =
 
 /** Of a family, one writes what the others wait for. */
 type OneWrites<Given, E extends AnyEvent, C extends AnyContexts> = "only" extends Given
-  ? WithName<C["same"]> &
-      ToAll<Given, E, C["all"]> & {
-        readonly within: C["amount"];
-        readonly delay?: Delay<C["amount"]>;
-      }
+  ? WithName<C["same"]> & ToAll<Given, E, C["all"]> & WaitAtWrite<C["amount"]> & Failover<Given>
   : WithoutName & Lateness<Given, C>;
+
+interface WaitAtWrite<Amount> {
+  readonly within: Amount;
+  readonly delay?: Delay<Amount>;
+}
+
+type Failover<Given> = "failover" extends Given ? { readonly failover: true } : unknown;
+
+/** The selections of a `send`. */
+type Selecting<Given, Context> = "toOnly" extends Given
+  ? WithReceiver<Context> & ("only" extends Given ? WithName<Context> : { readonly only?: never })
+  : Naming<Given, Context>;
+
+interface WithReceiver<Context> {
+  readonly toOnly: (context: Context) => string;
+  readonly agreed: readonly string[];
+}
 
 /** Until when a step that may be missing is still to be written. */
 type Lateness<Given, C extends AnyContexts> = "onTimeout" extends Given
@@ -254,12 +278,12 @@ type Awaiting<Step, C extends AnyContexts> =
       : Step extends BroadcastStep<infer L, infer By, infer Given>
         ? AwaitNode<By, L, Said<EventAt<C, L>>, C["amount"]> &
             ToAll<Given, EventAt<C, L>, C["all"]> &
-            Naming<Given, C["same"]> &
+            ("only" extends Given ? WithName<C["same"]> & Failover<Given> : WithoutName) &
             Pinning<EventAt<C, L>>
         : Step extends SendStep<infer L, infer By, string, infer Each, infer Given>
           ? AwaitNode<By, L, EventAt<C, L>, C["amount"]> &
               Options<Given, Each, EventAt<C, L>, C["own"]> &
-              Naming<Given, C["same"]>
+              Selecting<Given, C["same"]>
           : never;
 
 type Gathering<Step, C extends AnyContexts> =

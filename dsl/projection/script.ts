@@ -242,13 +242,20 @@ export type ScriptBranches = Readonly<Record<string, ScriptBody>>;
 
 type Shared = Partial<WithGiven>;
 
-/** Names the member of a family who writes. */
-interface Naming {
-  /** Label of the collect whose events the step pins. */
-  readonly pins?: string;
+/** Selects the member of a family that writes or decides. */
+interface Selection {
   readonly only?: (context: never) => string;
   /** Labels of the facts that it is given: what all agree on. */
   readonly agreed?: readonly string[];
+}
+
+interface Naming extends Selection {
+  /** Label of the collect whose events the step pins. */
+  readonly pins?: string;
+  /** Selects the member that receives. */
+  readonly toOnly?: (context: never) => string;
+  /** A majority of the writer's family decides whether the event counts. */
+  readonly failover?: true;
 }
 
 /** Any instruction of a script. */
@@ -257,6 +264,8 @@ export type ScriptNode =
       Naming & {
         readonly sealedTo?: string;
         readonly toEach?: string;
+        readonly sealed?: true;
+        readonly addressed?: true;
         readonly within?: AnyAmount;
         readonly delay?: Delay<AnyAmount>;
         readonly accept?: AnyAccept;
@@ -286,8 +295,10 @@ export type ScriptNode =
       readonly pins?: string;
       readonly collected?: true;
     })
-  | (SelectNode<string, string, never, ScriptBranches> & Shared & { readonly from?: never })
-  | (OfferNode<string, string, ScriptBranches> & { readonly decide?: never })
+  | (SelectNode<string, string, never, ScriptBranches> &
+      Shared &
+      Selection & { readonly from?: never })
+  | (OfferNode<string, string, ScriptBranches> & Selection & { readonly decide?: never })
   | LoopNode<string, AnyAmount, ScriptBody>
   | AgainNode<string>
   | ForkNode<string, ScriptBranches>

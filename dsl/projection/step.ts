@@ -85,7 +85,8 @@ function projectBroadcast<Code>(step: Broadcast<Code>, env: Env<Code>): Projecte
   const { label, by: from, event, within, payload, only } = step;
   const pins = present({ pins: step.pins });
   const named = naming(step, env);
-  const wait = { within, ...named, ...optional(step, commonAt(step, env)) };
+  const failover = present({ failover: step.failover });
+  const wait = { within, ...named, ...optional(step, commonAt(step, env)), ...failover };
   if (env.role !== from)
     return [{ instruction: "AwaitEvent", label, from, event, ...pins, ...wait }];
   const write = {
@@ -112,21 +113,29 @@ function lateness<Code>({ within, onTimeout }: Broadcast<Code> | Send<Code>) {
 function projectSend<Code>(step: Send<Code>, env: Env<Code>): ProjectedBody<Code> {
   const { label, by: from, to, sealed, event, within, payload } = step;
   const each = env.global.roles[to] === "many";
+  const mine = { ...(sealed && { sealed }), ...(each && ({ addressed: true } as const)) };
   if (env.role === from) {
     const write = { instruction: "WriteToLedger", label, event, payload, ...once(step) } as const;
     const more = { ...(sealed && { sealedTo: to }), ...(each && { toEach: to }) };
     const late = step.only === undefined ? lateness(step) : {};
-    return [{ ...write, ...naming(step, env), ...more, ...late }];
+    // Within one family, the receivers wait at the write.
+    const wait = from === to ? { within, ...mine, ...optional(step) } : late;
+    return [{ ...write, ...naming(step, env), ...more, ...wait }];
   }
   if (env.role !== to) return [];
   const wait = { instruction: "AwaitEvent", label, from, event, within } as const;
-  const mine = { ...(sealed && { sealed }), ...(each && ({ addressed: true } as const)) };
   return [{ ...wait, ...naming(step, env), ...mine, ...optional(step) }];
 }
 
-/** Who of a family writes, and from what everyone works it out. */
+/** Which members of a family write and receive, and from what everyone works it out. */
 function naming<Code>(step: Broadcast<Code> | Send<Code>, env: Env<Code>) {
-  return step.only === undefined ? {} : { only: step.only, agreed: agreedAt(step, env).given };
+  const [{ only }, toOnly] = [step, step.verb === "send" ? step.toOnly : undefined];
+  if (only === undefined && toOnly === undefined) return {};
+  return {
+    ...(only === undefined ? {} : { only }),
+    ...(toOnly === undefined ? {} : { toOnly }),
+    agreed: agreedAt(step, env).given,
+  };
 }
 
 interface Optional<Code> {

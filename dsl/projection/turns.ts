@@ -17,6 +17,8 @@ interface AnyNode {
   readonly label?: string;
   /** Of a choice that somebody else makes. */
   readonly from?: string;
+  /** Of a choice that one member of a family makes. Every role computes the selection. */
+  readonly only?: unknown;
 }
 
 /** The recursions of `global` in which a role that does `body` takes a step, the outer ones first. */
@@ -80,8 +82,8 @@ function lastIn<Code>(
 const control: ReadonlySet<string> = new Set(["Loop", "Again", "Abort", "AwaitAbort", "Return"]);
 
 /** Whether `node` performs a step, and does not only find the way or end it. */
-export function isStep({ instruction, from }: AnyNode): boolean {
-  const isOffer = instruction === "Branch" && from !== undefined;
+export function isStep({ instruction, from, only }: AnyNode): boolean {
+  const isOffer = instruction === "Branch" && from !== undefined && only === undefined;
   return !isOffer && !control.has(instruction);
 }
 

@@ -96,7 +96,7 @@ function isWhole(value: number, from: number, to = Number.MAX_SAFE_INTEGER): boo
 /** The number that `amount` stands for, if it is one; and what its function threw, if it did. */
 function resolved(
   amount: AnyAmount,
-  { params, epochMs = 1000 }: ScriptSession,
+  { params, participants, epochMs = 1000 }: ScriptSession,
   turn: number,
 ): { readonly value: number | undefined; readonly cause?: unknown } {
   const seconds = secondsOf(amount);
@@ -104,7 +104,7 @@ function resolved(
   if (typeof amount === "string") return { value: parameter(amount, params) };
   if (typeof amount === "number") return { value: amount };
   try {
-    return { value: numberIn(callAuthor(amount, Object.freeze({ params, turn }))) };
+    return { value: numberIn(callAuthor(amount, Object.freeze({ params, participants, turn }))) };
   } catch (cause) {
     return { value: undefined, cause };
   }

@@ -130,7 +130,7 @@ export type Instruction =
       readonly kind: "Compute";
       readonly label: string;
       readonly action: Action;
-      readonly purpose: "value" | "branch" | "payload" | "writer" | "params";
+      readonly purpose: "value" | "branch" | "payload" | "writer" | "receiver" | "params";
       /** Not called again after a restart. */
       readonly once?: true;
       /** Every device of the session must come to the same value. */
@@ -143,7 +143,7 @@ export type Instruction =
       };
       /** Everyone computes it alike, and so is given nothing that one device has for itself. */
       readonly isCommon?: true;
-      /** The value is one of these devices: the one who writes the event of this step. */
+      /** The value is one of these devices: the one that writes, decides or receives at this step. */
       readonly names?: readonly string[];
       /** The member of the family that the value is for. */
       readonly to?: string;
@@ -167,13 +167,21 @@ export type Instruction =
       readonly sealedTo?: string;
     }
   /** Wait for one event, `within` epochs from now. */
-  | (Absence & { readonly kind: "AwaitEvent"; readonly wanted: Wanted; readonly within: number })
+  | (Absence & {
+      readonly kind: "AwaitEvent";
+      readonly wanted: Wanted;
+      readonly within: number;
+      /** A majority of the writer's family decides whether the event counts. */
+      readonly failover?: true;
+    })
   | AwaitThreshold
   /** Wait for the first event of one of the branches, `within` epochs from now. */
   | (Delayed & {
       readonly kind: "AwaitBranch";
       readonly label: string;
       readonly from: string;
+      /** The member of that family that decides. */
+      readonly only?: string;
       readonly alternatives: readonly Alternative[];
       readonly within: number;
     })
@@ -263,6 +271,10 @@ export interface InterpreterState {
   readonly latest: { readonly step: string; readonly turns: readonly Turn[] } | undefined;
   /** How many members of a family the current node has written to. */
   readonly sent: number;
+  /** The members that the current node has selected so far. A choice's writer also writes its branch's first step. */
+  readonly selected?:
+    | { readonly writer?: string; readonly receivers?: readonly string[] }
+    | undefined;
   /** The instruction that was given out and not yet answered; `undefined` before the first. */
   readonly pending: Instruction | undefined;
 }

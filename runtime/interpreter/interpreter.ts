@@ -10,7 +10,6 @@ import { present } from "../../dsl/present.ts";
 import type { Script, ScriptNode } from "../../dsl/projection/script.ts";
 import { fromFormat0 } from "../compat/format0/script.ts";
 import { detached } from "../event/detached.ts";
-import { membersOf } from "../event/session.ts";
 import { iterationOf, performance } from "./counts.ts";
 import { advance, backTo, enter, frameOf, leave, nodeOf } from "./frames.ts";
 import type {
@@ -23,7 +22,7 @@ import type {
   ScriptSession,
   Step,
 } from "./instruction.ts";
-import { failed, instructionOf, misused, partFor, pinnableAt } from "./request.ts";
+import { failed, instructionOf, misused, pinnableAt, writesAt } from "./request.ts";
 import { arrival, arrivalAt, latestAfterAgain, overrun, turnIn } from "./turns.ts";
 import { delaysOf } from "./amount.ts";
 
@@ -61,7 +60,7 @@ export function proceed(state: InterpreterState, result: InstructionResult): Ste
   const node = nodeOf(state.frames);
   if (node === undefined) throw misused(state, "the script has no node here");
   if (pending.kind === "Compute" && pending.names !== undefined && result.kind === "Computed") {
-    return named(state, node, pending.names, result.value);
+    return named(state, node, pending.purpose === "receiver", pending.names, result.value);
   }
   if (pending.kind === "Compute" && node.instruction !== "Compute" && result.kind === "Computed") {
     return continueWith(state, node, pending.to, detached(result.value));
@@ -141,7 +140,7 @@ function comeTo(
   const at = { ...state, ...arrival(state, node) };
   const tooMany = overrun(at, state.session);
   if (tooMany !== undefined) return pend(at, failed(at, tooMany, tooMany.loop));
-  return pend(at, node.instruction === "Fork" ? fork(at, node) : instructionOf(node, at));
+  return node.instruction === "Fork" ? pend(at, fork(at, node)) : ask(at, node);
 }
 
 function fork(
@@ -158,13 +157,14 @@ function fork(
 /** Into the branch that was decided on. */
 function take(
   state: InterpreterState,
-  { label, decide, branches }: Extract<ScriptNode, { readonly instruction: "Branch" }>,
+  { label, decide, only, branches }: Extract<ScriptNode, { readonly instruction: "Branch" }>,
   branch: unknown,
 ): Step {
   const isOne = typeof branch === "string" && Object.hasOwn(branches, branch);
   const body = isOne ? branches[branch] : undefined;
   if (isOne && body !== undefined) {
-    const decided = decide === undefined ? state : { ...state, ...arrivalAt(state, branch) };
+    const decided =
+      (decide ?? only) === undefined ? state : { ...state, ...arrivalAt(state, branch) };
     return arrive({ ...decided, frames: enter(state.frames, body) });
   }
   const what = `the decision of '${label}' is none of its branches: ${Object.keys(branches).join(", ")}`;
@@ -172,23 +172,38 @@ function take(
   return pend(state, failed(state, { code: "ActionFailed", what, todo }));
 }
 
-/** One of a family writes, and this device knows who. */
+/** Continues the node with the member that `only` or `toOnly` has selected. */
 function named(
   state: InterpreterState,
   node: ScriptNode,
+  isReceiver: boolean,
   names: readonly string[],
   value: unknown,
 ): Step {
-  if (node.instruction !== "WriteToLedger" && node.instruction !== "AwaitEvent") {
+  if (
+    node.instruction !== "WriteToLedger" &&
+    node.instruction !== "AwaitEvent" &&
+    node.instruction !== "Branch"
+  ) {
     throw misused(state, `'${node.instruction}' does not take 'only'`);
   }
   const member = names.find((name) => name === value);
   if (member === undefined) {
-    const what = `'only' names ${typeof value === "string" ? `'${value}'` : "nobody"}, and the step is for one of ${names.join(", ")}`;
+    const what = `'${isReceiver ? "toOnly" : "only"}' names ${typeof value === "string" ? `'${value}'` : "nobody"}, and the step is for one of ${names.join(", ")}`;
     const todo = "Return the device id of a member, as in participants";
     return pend(state, failed(state, { code: "ActionFailed", what, todo }));
   }
-  const next = partFor(node, state, member);
+  const isToOwnFamily = node.instruction === "WriteToLedger" && node.addressed;
+  const others = isToOwnFamily && { receivers: names.filter((name) => name !== member) };
+  const selected = isReceiver
+    ? { receivers: [member] }
+    : { ...others, ...state.selected, writer: member };
+  return ask({ ...state, selected }, node);
+}
+
+/** Gives out the node's next instruction, or goes past a node that has none for this device. */
+function ask(state: InterpreterState, node: Parameters<typeof instructionOf>[0]): Step {
+  const next = instructionOf(node, state);
   return next === undefined
     ? arrive(learn(state, node, { kind: "Acknowledged" }))
     : pend(state, next);
@@ -240,10 +255,12 @@ function learn(
   result: InstructionResult,
 ): InterpreterState {
   const isLeft = result.kind === "Overtaken";
-  if (node.instruction === "WriteToLedger" && node.toEach !== undefined && !isLeft) {
-    const sent = state.sent + 1;
-    const members = membersOf(state.session.participants, node.toEach);
-    if (sent < members.length) return { ...state, sent, pending: undefined };
+  if (node.instruction === "WriteToLedger" && (isLeft || result.kind === "Written")) {
+    const writes = writesAt(node, state);
+    const sent = isLeft ? writes : state.sent + 1;
+    // A writer waits like the others for the majority's decision, and for an event that it sent to itself.
+    if (sent < writes || node.failover || node.addressed)
+      return { ...state, sent, pending: undefined };
   }
   const joined = result.kind === "Joined" ? join(state, result.blocks) : state;
   const facts = Object.freeze({ ...joined.facts, ...detached(factOf(node, result)) });
@@ -251,7 +268,7 @@ function learn(
     ...joined.performed,
     ...performance(joined.performed, node, state.pending),
   });
-  const done = { frames: advance(state.frames), sent: 0, pending: undefined };
+  const done = { frames: advance(state.frames), sent: 0, selected: undefined, pending: undefined };
   return { ...state, ...done, facts, performed };
 }
 
@@ -308,9 +325,10 @@ function factOf(node: ScriptNode, result: InstructionResult): Facts {
   }
 }
 
-/** What each member was told is many values, and no fact of this role; nor is what one of it sent to others. */
+/** What each member was told is many values, and no fact of this role; nor is what one of it sent to others, or what a majority has yet to count. */
 function isOwn(node: ScriptNode): boolean {
   if (node.instruction !== "WriteToLedger") return false;
+  if (node.failover) return true;
   return node.toEach !== undefined || (node.only !== undefined && node.within === undefined);
 }
 

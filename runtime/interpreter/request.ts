@@ -3,7 +3,7 @@ import { ProtocolError } from "../../dsl/errors.ts";
 import type { ProtocolErrorInit } from "../../dsl/errors.ts";
 import { present } from "../../dsl/present.ts";
 import { allNodes, isEventWrite } from "../../dsl/projection/script.ts";
-import type { ScriptBody, ScriptNode } from "../../dsl/projection/script.ts";
+import type { EventWrite, ScriptBody, ScriptNode } from "../../dsl/projection/script.ts";
 import { addressedStep } from "../event/addressed.ts";
 import { membersOf } from "../event/session.ts";
 import { amountsOf } from "./amount.ts";
@@ -28,19 +28,17 @@ type Asking = Exclude<ScriptNode, { readonly instruction: "Loop" | "Again" | "Fo
 type Waiting = Extract<ScriptNode, { readonly instruction: "AwaitEvent" | "AwaitThreshold" }>;
 type Check = Extract<ScriptNode, { readonly instruction: "CheckForEvent" }>;
 type Branch = Extract<ScriptNode, { readonly instruction: "Branch" }>;
-type Offer = Extract<Branch, { readonly from: string }>;
 type Computing = Extract<ScriptNode, { readonly instruction: "Compute" }>;
 
-export function instructionOf(node: Asking, state: InterpreterState): Instruction {
+/** `undefined` if the node selects other members, and leaves this one nothing to do. */
+export function instructionOf(node: Asking, state: InterpreterState): Instruction | undefined {
   const amounts = amountsOf(node, state.session, turnIn(state));
   if ("what" in amounts) return failed(state, amounts);
   const { within, epochs, atLeast: count } = amounts;
   switch (node.instruction) {
     case "WriteToLedger":
-      return node.only === undefined ? payloadFor(node, state) : nameOf(node, node.only, state);
     case "AwaitEvent":
-      if (node.only !== undefined) return nameOf(node, node.only, state);
-      return { kind: "AwaitEvent", ...waitAt(node, state, within) };
+      return partFor(node, state, within);
     case "AwaitThreshold":
       return { kind: "AwaitThreshold", ...waitAt(node, state, within), count };
     case "Compute":
@@ -56,11 +54,7 @@ export function instructionOf(node: Asking, state: InterpreterState): Instructio
     case "CheckForEvent":
       return lookOf(node, state);
     case "Branch":
-      if (node.decide === undefined) return offerOf(node, state);
-      return {
-        ...compute("branch", node.label, node.decide, state, node),
-        firsts: firstsOf(node, state),
-      };
+      return choiceOf(node, state);
     case "RunSubProtocol":
       return compute("params", node.label, node.params, state, node);
     case "Abort": {
@@ -83,37 +77,52 @@ export function instructionOf(node: Asking, state: InterpreterState): Instructio
 
 type Named = Extract<ScriptNode, { readonly instruction: "WriteToLedger" | "AwaitEvent" }>;
 
-/** Who of a family writes: every device computes it from what all agree on. */
-function nameOf(node: Named, only: Action, state: InterpreterState): Instruction {
-  const names = membersOf(state.session.participants, familyOf(node, state));
-  return { ...compute("writer", node.label, only, state, { given: node.agreed ?? [] }), names };
-}
-
-function familyOf(node: Named, { script }: InterpreterState): string {
-  return node.instruction === "AwaitEvent" ? node.from : script.role;
-}
-
-/** What there is to do where `member` is the one who writes; nothing, where that is another and nobody waits. */
-export function partFor(
-  node: Named,
+/** Asks for a member of `family`, which every device computes from agreed values. */
+function selection(
+  purpose: "writer" | "receiver",
+  select: Action,
+  family: string,
+  { label, agreed = [] }: Named | Branch,
   state: InterpreterState,
-  member: string,
-): Instruction | undefined {
-  const isWriter = node.instruction === "WriteToLedger" && member === state.session.self;
-  if (isWriter) return payloadFor(node, state);
-  if (node.within === undefined) return undefined;
-  const wait = waitFor(member, node, state);
-  return "what" in wait ? failed(state, wait) : { kind: "AwaitEvent", ...wait };
+): Instruction {
+  const names = membersOf(state.session.participants, family);
+  return { ...compute(purpose, label, select, state, { given: agreed }), names };
 }
 
-/** The others' wait for what `member` writes at `node`. */
-function waitFor(member: string, node: Named, state: InterpreterState) {
-  const amounts = amountsOf(node, state.session, turnIn(state));
-  if ("what" in amounts) return amounts;
-  const { within } = amounts;
-  const from = familyOf(node, state);
-  const wait = waitAt({ ...node, instruction: "AwaitEvent", from, within }, state, within);
-  return { ...wait, wanted: { ...wait.wanted, only: member } };
+/** This device's part in an event of one author: to select members, to write, to wait, or none. */
+function partFor(node: Named, state: InterpreterState, within: number): Instruction | undefined {
+  const { script, session, sent, selected: { writer, receivers } = {} } = state;
+  const isWrite = node.instruction === "WriteToLedger";
+  const [from, to = script.role] = isWrite ? [script.role, node.toEach] : [node.from];
+  if (node.toOnly && !receivers) return selection("receiver", node.toOnly, to, node, state);
+  const isReceiver = receivers?.some((each) => each === session.self) !== false;
+  if (!isWrite && !isReceiver) return undefined;
+  if (node.only && writer === undefined) return selection("writer", node.only, from, node, state);
+  const isWriter = isWrite && (writer === undefined || writer === session.self);
+  if (isWriter && (sent < writesAt(node, state) || writer === undefined))
+    return payloadFor(node, state);
+  if (node.within === undefined || !isReceiver) return undefined;
+  const wait = waitAt(waitingAt(node, from), state, within);
+  return { kind: "AwaitEvent", ...wait, ...present({ failover: node.failover }) };
+}
+
+/** The wait of a node. The members of the writer's family wait at its write. */
+function waitingAt(node: Named, from: string): Waiting {
+  if (node.instruction === "AwaitEvent") return node;
+  return { within: 0, ...node, instruction: "AwaitEvent", from };
+}
+
+/** The members of `family` that the current node writes to. */
+export function addresseesAt(
+  family: string,
+  { selected, session }: InterpreterState,
+): readonly string[] {
+  return selected?.receivers ?? membersOf(session.participants, family);
+}
+
+/** How many events the writer of `node` writes. */
+export function writesAt({ toEach }: EventWrite, state: InterpreterState): number {
+  return toEach === undefined ? 1 : addresseesAt(toEach, state).length;
 }
 
 function delayedAt(nodes: readonly ({ readonly delay?: unknown } | undefined)[]): {
@@ -229,7 +238,7 @@ function payloadFor(
   if (toEach === undefined) {
     return { ...asked, ...present({ open: openStepAt(state) }) };
   }
-  const to = membersOf(state.session.participants, toEach)[state.sent];
+  const to = addresseesAt(toEach, state)[state.sent];
   if (to !== undefined) {
     const open = openStepAt(state, addressedStep(label, to));
     return { ...asked, to, ...present({ open }) };
@@ -303,7 +312,7 @@ function collectAfter(state: InterpreterState): OpenStep["wait"] {
   const [write, next] = [nodeOf(frames), nodeOf(advance(frames))];
   if (next?.instruction !== "AwaitThreshold" || next.label !== write?.label) return undefined;
   const wait = instructionOf(next, state);
-  if (wait.kind !== "AwaitThreshold" || next.addressed === true) return undefined;
+  if (wait?.kind !== "AwaitThreshold" || next.addressed === true) return undefined;
   const isOfAll = wait.count === membersOf(session.participants, next.from).length;
   return isOfAll && wait.onTimeout === undefined ? undefined : wait;
 }
@@ -319,7 +328,13 @@ function wantedBy(node: Waiting, state: InterpreterState): Wanted {
     turns,
     facts: factsFor(given, state),
     iteration: iterationOf(performed, "wait", label),
-    ...present({ accept, sealed, addressed, pins: pinnableAt(node.pins, state) }),
+    ...present({
+      accept,
+      sealed,
+      addressed,
+      pins: pinnableAt(node.pins, state),
+      only: node.only && state.selected?.writer,
+    }),
   };
 }
 
@@ -344,14 +359,29 @@ function lookOf(
   return { kind: "CheckForEvent", label, wanted, isPerformed, ...present({ collected }) };
 }
 
+function choiceOf(node: Branch, state: InterpreterState): Instruction {
+  const { label, decide, only, from = state.script.role } = node;
+  const writer = state.selected?.writer;
+  if (only && writer === undefined) return selection("writer", only, from, node, state);
+  if (decide === undefined || (only && writer !== state.session.self))
+    return offerOf(node, from, state);
+  return { ...compute("branch", label, decide, state, node), firsts: firstsOf(node, state) };
+}
+
 /**
  * A wait for the first event of any branch, by which the branch is named. A loop that can begin with several events
  * stands under each of them.
  */
-function offerOf({ label, from, branches }: Offer, state: InterpreterState): Instruction {
+function offerOf(
+  { label, only, branches }: Branch,
+  from: string,
+  state: InterpreterState,
+): Instruction {
   const ways = Object.entries(branches).map(([branch, body]) => {
     const first = leading(body).find((head) => head.label === branch);
-    return { branch, body, first: first?.instruction === "AwaitEvent" ? first : undefined };
+    const isWait =
+      first?.instruction === "AwaitEvent" || (only && first?.instruction === "WriteToLedger");
+    return { branch, body, first: isWait ? waitingAt(first, from) : undefined };
   });
   const other = ways.find(({ first }) => first === undefined);
   if (ways.length === 0 || other !== undefined) {
@@ -385,6 +415,7 @@ function offerOf({ label, from, branches }: Offer, state: InterpreterState): Ins
     kind: "AwaitBranch",
     label,
     from,
+    ...present({ only: state.selected?.writer }),
     alternatives,
     within,
     ...delayedAt(ways.map(({ first }) => first)),
@@ -401,10 +432,12 @@ function firstsOf({ branches }: Branch, state: InterpreterState): readonly First
   const firstIn = (branch: string, body: ScriptBody): readonly FirstEvent[] =>
     leading(body).flatMap((node) => {
       if (node.instruction !== "WriteToLedger") return [];
-      const { label, toEach } = node;
-      const [to = ""] = toEach === undefined ? [] : membersOf(state.session.participants, toEach);
+      const { label, toEach, toOnly } = node;
       const iteration = iterationOf(state.performed, "write", label);
-      return [{ branch, step: to === "" ? label : addressedStep(label, to), iteration }];
+      if (toEach === undefined) return [{ branch, step: label, iteration }];
+      // Without a selection, the first member is written to first.
+      const members = membersOf(state.session.participants, toEach).slice(0, toOnly ? Infinity : 1);
+      return members.map((to) => ({ branch, step: addressedStep(label, to), iteration }));
     });
   return Object.entries(branches).flatMap(([branch, body]) => firstIn(branch, body));
 }

@@ -76,6 +76,11 @@ export function waitStatus(quorum: Quorum, tally: Tally): "met" | "short" | "ope
   return "open";
 }
 
+/** How many members of a family of this size decide a step with `failover`. */
+export function majorityOf({ length }: readonly string[]): number {
+  return Math.floor(length / 2) + 1;
+}
+
 /** Whether honest devices can end the wait with different events. */
 export function dependsOnTiming({ authors, need, isOptional }: Quorum): boolean {
   return isOptional || need < authors.length;

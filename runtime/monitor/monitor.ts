@@ -29,6 +29,7 @@ import { sealedEvent } from "../event/sealed.ts";
 import { membersOf } from "../event/session.ts";
 import type { Session } from "../event/session.ts";
 import { isUnknownVersionRecord } from "../event/unknown-version.ts";
+import { VOTE, votedLabel } from "../event/vote.ts";
 import { usesParams } from "../interpreter/amount.ts";
 import { start } from "../interpreter/interpreter.ts";
 import { isRefused } from "../value/parse.ts";
@@ -207,6 +208,8 @@ export class SessionMonitor {
   ): ProgressByRole | Breach {
     if (event.step === openedStep) return openingFault(event) ?? before;
     if (isComputedStep(event.step)) return this.#computedFault(event) ?? before;
+    const voted = votedLabel(event.step);
+    if (voted !== undefined) return this.#voteFault(event, voted) ?? before;
     const record = this.#recordOf(event);
     if (record !== undefined) {
       return "code" in record ? record : this.#end(event, record.role, before, seen);
@@ -253,6 +256,17 @@ export class SessionMonitor {
       return { code: "NotItsStep", what: `${author} plays no role in the session` };
     if (type === SessionComputed.name && isComputedPayload(payload)) return undefined;
     return { code: "MalformedPayload", what: "it is no commitment to computed values" };
+  }
+
+  /** A member of the writer's family may vote at any point. Those who count its votes check them. */
+  #voteFault({ author, type, payload }: SignedEvent, label: string): Breach | undefined {
+    const isVoter = this.#types
+      .of(author)
+      .some(({ writes }) => writes.get(label)?.some((node) => node.failover));
+    if (!isVoter && this.#types.isWhole(author))
+      return { code: "NotItsStep", what: `${author} has no vote on this step` };
+    if (type === VOTE && typeof payload === "boolean") return undefined;
+    return { code: "MalformedPayload", what: "it is not a vote" };
   }
 
   #step(event: SignedEvent, progress: Progress, seen: Seen): Progress | Breach {

@@ -2,8 +2,9 @@
 import { addressedStep } from "../event/addressed.ts";
 import { abortedStep } from "../event/record.ts";
 import type { Session } from "../event/session.ts";
+import { voteStep } from "../event/vote.ts";
 import type { Wanted } from "../interpreter/instruction.ts";
-import { authorsOf, quorumOf, waitStatus } from "../interpreter/wait-rule.ts";
+import { authorsOf, majorityOf, quorumOf, waitStatus } from "../interpreter/wait-rule.ts";
 import type { World } from "./local-state.ts";
 import type { LocalTypes } from "./local-types.ts";
 import { inSlot, slotKey, unseen } from "./seen.ts";
@@ -53,6 +54,12 @@ export function worldOf({ session: { participants }, seen, author, types }: Seen
       // counted, then that every device that is no longer silent declined.
       const quorum = quorumOf(wait, participants);
       const counted = countOf(wait.wanted);
+      if ("failover" in wait) {
+        // Either outcome rests on a majority of first votes.
+        const { only: _, ...all } = wait.wanted;
+        const voted = countOf({ ...all, label: voteStep(all.label, 0) });
+        return voted < majorityOf(authorsOf(all, participants)) ? "missing" : "met";
+      }
       if (waitStatus(quorum, { counted, declined: 0, absent: 0 }) === "met") return "met";
       if (!quorum.isOptional) return "missing";
       const declined = quorum.authors.length - silentOf(wait.wanted);

@@ -134,7 +134,8 @@ function severalIn(node: ScriptNode, own: string): readonly string[] {
     case "WaitEpochs":
       return node.vetoedBy === undefined ? [] : [node.vetoedBy];
     case "AwaitEvent":
-      return node.only === undefined ? [] : [node.from];
+    case "Branch":
+      return node.only === undefined ? [] : [node.from ?? own];
     case "CheckForEvent":
       return node.collected === true ? [node.from] : [];
     case "WriteToLedger":
@@ -156,7 +157,7 @@ function singleIn(node: ScriptNode): readonly string[] {
     case "CheckForEvent":
       return node.collected === true ? [] : [node.from];
     case "Branch":
-      return node.from === undefined ? [] : [node.from];
+      return node.from === undefined || node.only !== undefined ? [] : [node.from];
     default:
       return [];
   }

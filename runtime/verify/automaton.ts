@@ -1,6 +1,6 @@
 /** A device as a finite automaton: its states, and its moves, each with what must be so for it. */
-import { membersOf } from "../event/session.ts";
 import { start } from "../interpreter/interpreter.ts";
+import { addresseesAt } from "../interpreter/request.ts";
 import { Planner, subsets } from "./moves.ts";
 import type { Condition } from "./condition.ts";
 import type { PlannedMove } from "./moves.ts";
@@ -162,7 +162,7 @@ export class Automaton {
       const frame = frames.at(-1);
       const node = frame?.body[frame.index];
       if (pending?.kind !== "WriteToLedger" || node?.instruction !== "WriteToLedger") return [];
-      const members = membersOf(state.session.participants, node.toEach ?? "");
+      const members = addresseesAt(node.toEach ?? "", state);
       const slots = members.map((to) => eventSlot(session, { ...pending, to }));
       return subsets(slots).filter(({ length }) => length > 0 && length < slots.length);
     });

@@ -4,12 +4,12 @@ import { ProtocolError } from "../../dsl/errors.ts";
 import { addressedStep } from "../event/addressed.ts";
 import { membersOf } from "../event/session.ts";
 import type { InstructionResult, Wanted } from "../interpreter/instruction.ts";
-import { authorsOf, quorumOf } from "../interpreter/wait-rule.ts";
+import { authorsOf, majorityOf, quorumOf } from "../interpreter/wait-rule.ts";
 import type { Condition } from "./condition.ts";
 import { activePlaces, allPlaces } from "./place.ts";
 import type { Pending, Place, PlacePath, Standing } from "./place.ts";
 import { shortConditions } from "./short-wait.ts";
-import { abortSlot, eventSlot, heldSlot, playersOf, toldBy } from "./stride.ts";
+import { abortSlot, eventSlot, heldSlot, playersOf, toldBy, voteSlot } from "./stride.ts";
 import type { Act, Stride } from "./stride.ts";
 import { badWorld } from "./world.ts";
 import type { StepMeaning, WorldSetting } from "./world.ts";
@@ -57,6 +57,7 @@ export class Planner {
         return this.#computing(standing, pending);
       case "AwaitEvent":
       case "AwaitThreshold":
+        if ("failover" in pending) return this.#voting(standing, pending);
         return [...this.#waiting(standing, pending, written), ...this.#givingUp(standing, pending)];
       case "AwaitBranch":
         return [...this.#offered(standing, pending), ...this.#givingUp(standing)];
@@ -224,6 +225,44 @@ export class Planner {
       const late = this.#late([{ when: isExact ? [here, silent] : [here], act, go }]);
       return [...short, ...late];
     });
+  }
+
+  /** Ways to go on from a step with `failover`. The vote is one decision, which needs a majority at the step. */
+  #voting(standing: Standing, pending: Waiting): readonly PlannedMove[] {
+    const [{ path, place }, { wanted }] = [standing, pending];
+    const { participants } = place.state.session;
+    const { slot, members } = this.#wantedBy(wanted, place);
+    const family = membersOf(participants, wanted.from);
+    const voters = { slots: [voteSlot(place.session, wanted)], among: family };
+    const need = majorityOf(family);
+    const among = this.#setting.players.map(({ name }) => name);
+    const decided = (counts: boolean) => JSON.stringify(["voted", slot, counts]);
+    const label = place.session + wanted.label;
+    const outcome = (counts: boolean, ...when: readonly Condition[]): PlannedMove => ({
+      when: [
+        ...when,
+        { ...voters, least: need },
+        { slots: [decided(!counts)], among, least: 0, most: 0 },
+      ],
+      act: counts
+        ? { kind: "reads", label, text: `receives ${label}`, heard: { slot, among: members } }
+        : { kind: "does", label, text: `learns that a majority timed out at ${label}` },
+      go: (stride, all) => {
+        stride.written.add(decided(counts));
+        const event = counts ? eventOf(slot, members[0] ?? "") : undefined;
+        return stride.answer(all, path, { kind: "Event", event });
+      },
+    });
+    const step = { slot, left: abortSlot(place.session), isChecked: wanted.accept !== undefined };
+    const tooFew =
+      this.#setting.timeouts === "late" ? [{ ...voters, least: 0, most: need - 1 }] : [];
+    return [
+      outcome(true, { slots: [slot], among: members, least: 1 }),
+      outcome(false, { slots: [decided(false)], among, least: 1, most: among.length }),
+      ...shortConditions(quorumOf(pending, participants), step).map((each) => outcome(false, each)),
+      ...this.#late([outcome(false), this.#fails(standing, tooFew, "Timeout", "times out")]),
+      ...this.#ended(standing, pending),
+    ];
   }
 
   /** Of the first events of two branches, which a decider some turns ahead has written, the first counts. */
@@ -395,13 +434,13 @@ function given(code: "Timeout" | "Aborted", what: string): ProtocolError {
 
 /** The slot that says which way all go who decide from the same. */
 function decisionSlot(
-  { label, turns, facts }: Pending<"Compute">,
+  { label, purpose, turns, facts }: Pending<"Compute">,
   from: readonly string[],
   session: string,
   value: string,
 ): string {
   const known = from.map((each) => facts[each] ?? null);
-  return JSON.stringify(["decided", session, label, turns, known, value]);
+  return JSON.stringify(["decided", session, label, purpose, turns, known, value]);
 }
 
 function branchesAt({ state }: Place, label: string): readonly string[] {

@@ -42,12 +42,11 @@ export class PlaceKeys {
   readonly #bodies = new Map<ScriptBody, number>();
 
   of({ state, session, inner }: Place): unknown {
-    const { frames, facts, performed, latest, sent, pending } = state;
+    const { frames, facts, performed, latest, sent, selected, pending } = state;
     const at = [latest, ...frames.map(({ body, index }) => [this.#bodyOf(body), index])];
     const within = inner.map((each) => this.of(each));
     const named = pending?.kind === "Compute" ? pending.names : undefined;
-    const only = pending?.kind === "AwaitEvent" ? pending.wanted.only : undefined;
-    return [session, pending?.kind, named, only, at, facts, performed, sent, within];
+    return [session, pending?.kind, named, selected, at, facts, performed, sent, within];
   }
 
   #bodyOf(body: ScriptBody): number {

@@ -8,6 +8,7 @@ import type {
   InterpreterState,
   Step,
   Turn,
+  Wanted,
 } from "../interpreter/instruction.ts";
 import { proceed, start } from "../interpreter/interpreter.ts";
 import { shortPin } from "../interpreter/short-pin.ts";
@@ -50,7 +51,8 @@ export class Stride {
     for (let step = first; ;) {
       const answer = this.#alone(step, session);
       if (answer === undefined) {
-        const { state } = step;
+        const { state, instruction } = step;
+        if ("failover" in instruction) this.written.add(voteSlot(session, instruction.wanted));
         return this.#rise({ state, session, inner: this.#enter(step, session) });
       }
       step = proceed(step.state, answer);
@@ -93,7 +95,12 @@ export class Stride {
         const next = proceed(step.state, { kind: "Written", payload });
         const isNext = next.state.sent > 0 && next.instruction.kind === "Compute";
         if (!isNext) {
-          const whom = to === undefined ? "" : " to each";
+          const whom =
+            to === undefined
+              ? ""
+              : state.selected?.receivers?.length === 1
+                ? ` to ${to}`
+                : " to each";
           this.acts.push({
             kind: "writes",
             label: session + label,
@@ -256,6 +263,11 @@ export function eventSlot(
 ): string {
   const step = to === undefined ? label : addressedStep(label, to);
   return `${session}${step}${iteration === 0 ? "" : `#${iteration}`}`;
+}
+
+/** A member that has reached a step with `failover` votes on it. */
+export function voteSlot(session: string, { label, iteration }: Wanted): string {
+  return eventSlot(session, { label, iteration, to: "vote" });
 }
 
 export function abortSlot(session: string): string {

@@ -92,12 +92,18 @@ export class Symmetry {
   }
 
   #place(place: Place, names: Names): Place {
-    const { facts, pending } = place.state;
+    const { facts, pending, selected } = place.state;
     const inner = place.inner.map((each) => this.#place(each, names));
     const state = {
       ...place.state,
       facts: this.#facts(facts, names),
-      pending: this.#pending(pending, names),
+      pending: this.#pending(pending, names, selected?.receivers !== undefined),
+      selected: selected && {
+        ...(selected.receivers && {
+          receivers: selected.receivers.map((each) => this.#text(each, names)),
+        }),
+        ...(selected.writer !== undefined && { writer: this.#text(selected.writer, names) }),
+      },
     };
     return { ...place, state, inner };
   }
@@ -108,14 +114,39 @@ export class Symmetry {
     );
   }
 
-  /** What a device computes from, and whom of a family it waits for. */
-  #pending(pending: Place["state"]["pending"], names: Names): Place["state"]["pending"] {
-    if (pending?.kind === "Compute") {
-      return { ...pending, facts: this.#facts(pending.facts, names) };
+  /**
+   * What a device computes from, and whom of a family it waits for or writes to.
+   *
+   * @param isSelected whether the receivers were selected; a whole family is written to in one order under any names
+   */
+  #pending(
+    pending: Place["state"]["pending"],
+    names: Names,
+    isSelected: boolean,
+  ): Place["state"]["pending"] {
+    const to = isSelected && pending !== undefined && "to" in pending ? pending.to : undefined;
+    const receiver = to === undefined ? {} : { to: this.#text(to, names) };
+    switch (pending?.kind) {
+      case "Compute":
+        return { ...pending, ...receiver, facts: this.#facts(pending.facts, names) };
+      case "WriteToLedger":
+        return { ...pending, ...receiver };
+      case "AwaitEvent":
+        return { ...pending, wanted: this.#selection(pending.wanted, names) };
+      case "AwaitBranch": {
+        const alternatives = pending.alternatives.map((each) => ({
+          ...each,
+          wanted: this.#selection(each.wanted, names),
+        }));
+        return { ...this.#selection(pending, names), alternatives };
+      }
+      default:
+        return pending;
     }
-    if (pending?.kind !== "AwaitEvent" || pending.wanted.only === undefined) return pending;
-    const only = this.#text(pending.wanted.only, names);
-    return { ...pending, wanted: { ...pending.wanted, only } };
+  }
+
+  #selection<Wait extends { readonly only?: string }>(wait: Wait, names: Names): Wait {
+    return wait.only === undefined ? wait : { ...wait, only: this.#text(wait.only, names) };
   }
 
   /** `text` with its names changed; one that holds values is read, for sets in it have an order. */

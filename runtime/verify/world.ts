@@ -214,7 +214,7 @@ function trackedIn(
   for (const { steps } of scripts) results(steps).forEach((label) => tracked.add(label));
   for (const { node, protocol } of nodes) {
     // Who of a family writes is worked out alike, as a choice by everyone is.
-    if ("only" in node) node.agreed?.forEach((label) => tracked.add(label));
+    if ("agreed" in node) node.agreed?.forEach((label) => tracked.add(label));
     // Whether a pin has its quorum depends on what an optional collect gathered.
     const isOptional = node.instruction === "AwaitThreshold" && node.onTimeout !== undefined;
     if (isOptional && node.atLeast !== "all" && pinned.has(node.label)) tracked.add(node.label);

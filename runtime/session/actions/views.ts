@@ -23,8 +23,9 @@ export class Views {
 
   /** Call after each instruction. */
   record(step: Step): void {
-    const label = nodeOf(step.state.frames)?.label;
-    if (label !== undefined && givesView(step)) this.#labels.add(label);
+    const node = nodeOf(step.state.frames);
+    if (node?.label !== undefined && !("failover" in node) && givesView(step))
+      this.#labels.add(node.label);
   }
 
   /** Wraps a role's local action, so that its result counts as a View if it reads one. */

@@ -54,6 +54,8 @@ export class BranchCollector {
   /** An event that follows another branch belongs to a later iteration, and is judged with the values of that one. */
   #isDue(branch: Branch, { author, hash }: SignedEvent): boolean {
     const { branches, past } = this.#options;
+    // Another member may decide a later iteration.
+    if ((branch.wanted.only ?? author) !== author) return false;
     const isFirst = (event: SignedEvent) =>
       event.author === author && past.isBefore(event.hash, hash);
     return !branches.some(

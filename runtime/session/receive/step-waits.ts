@@ -46,7 +46,7 @@ export class StepWaits {
   *events(instruction: EventsWait): Task<Contributions> {
     const { collectors, notices, onAgreed } = this.#hooks;
     const { wanted, within } = instruction;
-    const wait = this.#quorumWait(instruction);
+    const wait = this.quorumWait(instruction);
     const events = yield* this.#awaitQuorum(wanted.label, wait);
     notices.tell(wanted.label, { kind: "received", from: events.map(({ author }) => author) });
     if (!dependsOnTiming(wait) && wanted.addressed === undefined) {
@@ -63,7 +63,7 @@ export class StepWaits {
     const collector = collectors.ofBranches(alternatives);
     yield* this.#awaitQuorum(label, {
       ...waitAt(label, from),
-      authors: authorsOf({ from }, this.#env.session.participants),
+      authors: authorsOf(instruction, this.#env.session.participants),
       need: 1,
       isOptional: false,
       collector,
@@ -154,12 +154,12 @@ export class StepWaits {
       this.#deadlines.set(slot, deadline);
       return { ...aborted, deadline, atDeadline: () => "late" };
     }
-    const quorum = this.#quorumWait(wait);
+    const quorum = this.quorumWait(wait);
     this.#deadlines.set(slotKey(wait.wanted), quorum.deadline);
     return quorumWatch(quorum);
   }
 
-  #quorumWait(instruction: EventsWait): QuorumWait {
+  quorumWait(instruction: EventsWait): QuorumWait {
     const { collectors, waitAt } = this.#hooks;
     const { wanted } = instruction;
     const quorum = quorumOf(instruction, this.#env.session.participants);

@@ -26,7 +26,7 @@ function durationOf(body: ScriptBody, session: ScriptSession, iteration = 0): nu
   for (const node of body) {
     const timed = "atLeast" in node ? withoutQuorum(node) : node;
     const amounts = { within: 0, epochs: 0, atMost: 1, ...amountsOf(timed, session, iteration) };
-    total += amounts.within + amounts.epochs;
+    total += amounts.within * ("failover" in node ? 3 : 1) + amounts.epochs;
     if (node.instruction === "RunSubProtocol") {
       total += durationOf(node.script.steps, { ...session, params: undefined });
     } else if (node.instruction === "Loop") {

@@ -45,6 +45,6 @@ function expectGroupEvents({ collectors, options }: Stages, state: InterpreterSt
   const next = nodeOf(advance(state.frames));
   if (next?.instruction !== "AwaitThreshold" || next.label !== write.label) return;
   const wait = instructionOf(next, state);
-  if (wait.kind === "AwaitThreshold") collectors.of(wait.wanted);
+  if (wait?.kind === "AwaitThreshold") collectors.of(wait.wanted);
   options.drafts?.wake();
 }

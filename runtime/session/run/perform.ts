@@ -6,6 +6,7 @@ import type {
   InstructionResult,
   InterpreterState,
 } from "../../interpreter/instruction.ts";
+import { settled } from "../../task.ts";
 import type { Task } from "../../task.ts";
 import { complete, finalAbort } from "../finish/complete.ts";
 import { send } from "../send/send.ts";
@@ -75,6 +76,11 @@ function* dispatch(
       return { kind: "Written", payload };
     }
     case "AwaitEvent":
+      if (instruction.failover) {
+        // Loaded on demand, so that other protocols do not carry it.
+        const { awaitMajority } = yield* settled(import("./failover.ts"));
+        return { kind: "Event", event: yield* awaitMajority(stages, instruction) };
+      }
       return { kind: "Event", event: (yield* receiver.receive(instruction))[0] };
     case "AwaitThreshold":
       return { kind: "CollectedEvents", events: yield* receiver.receive(instruction) };

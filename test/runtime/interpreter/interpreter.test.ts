@@ -316,9 +316,20 @@ describe("how long a sleep is", () => {
     expect(nap(span)).toMatchObject({ kind: "Abort", error });
   });
 
-  it("that a function makes of the parameters and of the turn, and of nothing else", () => {
-    const pause = ({ params, turn, ...more }: { params: { quorum: number }; turn: number }) =>
-      Object.keys(more).length === 0 ? params.quorum + 10 * turn : -1;
+  it("that a function makes of the parameters, the participants and the turn, and of nothing else", () => {
+    const pause = ({
+      params,
+      participants,
+      turn,
+      ...more
+    }: {
+      params: { quorum: number };
+      participants: unknown;
+      turn: number;
+    }) =>
+      participants === session.participants && Object.keys(more).length === 0
+        ? params.quorum + 10 * turn
+        : -1;
     const steps: readonly ScriptNode[] = [
       { instruction: "WaitEpochs", label: "Nap", epochs: pause },
       { instruction: "Again", label: "Retry" },

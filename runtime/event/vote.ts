@@ -1,0 +1,13 @@
+/** The record in which a family member votes on whether a broadcast with `failover` counts. Its payload is a boolean. */
+
+export const VOTE = "SessionVoted";
+
+/** The step of the votes on `label` in one round. They have the broadcast's iteration. */
+export function voteStep(label: string, round: number): string {
+  return `voted.${label}.${round}`;
+}
+
+/** The label that a vote's step is about; `undefined` for any other step. */
+export function votedLabel(step: string): string | undefined {
+  return /^voted\.(.+)\.\d+$/.exec(step)?.[1];
+}

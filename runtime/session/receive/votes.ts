@@ -1,0 +1,53 @@
+/**
+ * Binary consensus among a family with a crashed minority: does the leader's event count? It is Ben-Or's protocol
+ * ("Another advantage of free choice", PODC 1983) with a fixed coin, which lets both of its phases follow one rule.
+ *
+ * Each round favours one value: even rounds `true`, odd rounds `false`. A majority for the favoured value decides it.
+ * Otherwise a member that has heard a majority votes for the favoured value in the next round, unless a majority voted
+ * against it. Once a value is decided, no majority against it exists in that round, so all later votes are for it.
+ */
+
+export type Standing =
+  /** Every device that learns an outcome learns this one. */
+  | { readonly outcome: boolean }
+  /** No majority has voted yet. */
+  | { readonly round: 0 }
+  | {
+      /** The round after the latest one in which a majority has voted. */
+      readonly round: number;
+      readonly vote: boolean;
+      /** Whether the votes that are still missing could change this one, or decide. */
+      readonly isSplit: boolean;
+    };
+
+export interface Electorate {
+  readonly size: number;
+  readonly majority: number;
+}
+
+/**
+ * A vote counts only if the votes of the round before can justify it (Bracha, "Asynchronous Byzantine agreement
+ * protocols", 1987), so a member that lies without equivocating does no more harm than one that is silent.
+ *
+ * @param votesIn the votes of a round that this device holds, at most one for each member
+ * @param hasEvent whether this device has accepted the leader's event, which justifies a first vote for it
+ */
+export function standingOf(
+  votesIn: (round: number) => readonly boolean[],
+  hasEvent: boolean,
+  { size, majority }: Electorate,
+): Standing {
+  let standing: Standing = { round: 0 };
+  let justified = hasEvent ? [true, false] : [false];
+  for (let round = 0; ; round += 1) {
+    const votes = votesIn(round).filter((vote) => justified.includes(vote));
+    if (votes.length < majority) return standing;
+    const favoured = round % 2 === 0;
+    const inFavour = votes.filter((vote) => vote === favoured).length;
+    if (inFavour >= majority) return { outcome: favoured };
+    const isOverruled = votes.length - inFavour >= majority;
+    justified = [...(inFavour > 0 ? [favoured] : []), ...(isOverruled ? [!favoured] : [])];
+    const vote = isOverruled ? !favoured : favoured;
+    standing = { round: round + 1, vote, isSplit: !isOverruled && votes.length < size };
+  }
+}

@@ -1,0 +1,178 @@
+/** Performs a wait with `failover`: the members of the writer's family vote, and every role follows the outcome. */
+import type { Contribution } from "../../../dsl/action.ts";
+import { ProtocolError } from "../../../dsl/errors.ts";
+import type { AnyEvent } from "../../../dsl/event.ts";
+import type { SignedEvent } from "../../event/envelope.ts";
+import { membersOf } from "../../event/session.ts";
+import { VOTE, voteStep } from "../../event/vote.ts";
+import type { Instruction } from "../../interpreter/instruction.ts";
+import { majorityOf } from "../../interpreter/wait-rule.ts";
+import type { Task } from "../../task.ts";
+import { nowOf } from "../../time/time-source.ts";
+import { abortedError } from "../../wait/aborts.ts";
+import { isDue, waitFor } from "../../wait/watch.ts";
+import { quorumWatch } from "../receive/quorum.ts";
+import type { QuorumWait } from "../receive/quorum.ts";
+import { standingOf } from "../receive/votes.ts";
+import type { Standing } from "../receive/votes.ts";
+import type { Stages } from "./stages.ts";
+
+type Wait = Extract<Instruction, { readonly kind: "AwaitEvent" }>;
+
+/** What a device does next: it ends the wait, votes, or looks again at a later time. */
+type Next =
+  | { readonly outcome: boolean }
+  | { readonly round: number; readonly vote: boolean }
+  | { readonly until: number }
+  | ProtocolError;
+
+/**
+ * The leader's event, if a majority counts it. The votes on the ledger fix the outcome, so it needs no journal entry.
+ *
+ * @throws ProtocolError `Timeout` without an outcome twice `within` after the event was due
+ */
+export function* awaitMajority(
+  stages: Stages,
+  wait: Wait,
+): Task<Contribution<unknown> | undefined> {
+  const { env, collectors, confirmation, notices } = stages;
+  const { wanted, within } = wait;
+  const counts = yield* new Ballot(stages, wait).outcome();
+  const events = counts ? collectors.of(wanted).accepted() : [];
+  notices.tellBlame(wanted.label);
+  notices.tell(wanted.label, { kind: "received", from: events.map(({ author }) => author) });
+  if (counts) collectors.agree(wanted);
+  confirmation.noteAgreed(events, env.time.epoch() + within);
+  return events[0];
+}
+
+class Ballot {
+  readonly #stages: Stages;
+  readonly #wait: Wait;
+  /** The ordinary optional wait for the leader, whose end gives this device's first vote. */
+  readonly #leader: QuorumWait;
+  readonly #family: readonly string[];
+  readonly #deadline: number;
+  /** By round: until when this device waits for the rest of a split vote. */
+  readonly #pauses = new Map<number, number>();
+
+  constructor(stages: Stages, wait: Wait) {
+    const { session, minDeadline = 0 } = stages.env;
+    this.#stages = stages;
+    this.#wait = wait;
+    this.#leader = stages.waits.quorumWait(wait);
+    this.#family = membersOf(session.participants, wait.wanted.from);
+    this.#deadline = Math.max(this.#leader.deadline + 2 * wait.within, minDeadline);
+  }
+
+  *outcome(): Task<boolean> {
+    const { label, iteration, event } = this.#wait.wanted;
+    const type: AnyEvent = { ...event, name: VOTE, authorization: "device" };
+    for (let until = this.#deadline; ;) {
+      const next = yield* this.#change(until);
+      if (next instanceof ProtocolError) throw next;
+      if ("outcome" in next) return next.outcome;
+      if ("until" in next) until = next.until;
+      else {
+        const step = voteStep(label, next.round);
+        this.#stages.writer.writeStep({ label, step, iteration, event: type, wire: next.vote });
+      }
+    }
+  }
+
+  /** Waits until there is something else to do than to wait for `until`. */
+  #change(until: number): Task<Next> {
+    return waitFor({
+      ...quorumWatch(this.#leader),
+      check: () => {
+        const next = this.#next();
+        return "until" in next && next.until === until ? undefined : next;
+      },
+      deadline: until,
+      atDeadline: () => this.#next(),
+      missing: () => this.#missing(),
+    });
+  }
+
+  #next(): Next {
+    const standing = this.#standing();
+    if ("outcome" in standing) return standing;
+    const leader = quorumWatch(this.#leader).check();
+    if (leader instanceof ProtocolError) return leader;
+    const { env } = this.#stages;
+    const { round } = standing;
+    const isVoter = env.script.role === this.#wait.wanted.from;
+    if (isVoter && !this.#votersIn(round).includes(env.device.id)) {
+      const isFirst = !("vote" in standing);
+      const until = isFirst ? this.#leader.deadline : this.#pauseBefore(round);
+      const isReady = isFirst ? leader !== undefined : !standing.isSplit;
+      if (isReady || isDue({ ...this.#leader, deadline: until }))
+        return { round, vote: isFirst ? this.#leader.collector.count > 0 : standing.vote };
+      if (until < this.#deadline) return { until };
+    }
+    return this.#failure() ?? { until: this.#deadline };
+  }
+
+  /** The pause grows with the rounds, until all members that are online hear the same votes and so vote alike. */
+  #pauseBefore(round: number): number {
+    const until = this.#pauses.get(round) ?? nowOf(this.#stages.env.time) + round;
+    this.#pauses.set(round, until);
+    return until;
+  }
+
+  #failure(): ProtocolError | undefined {
+    const { place, collector } = this.#leader;
+    const aborts = this.#leader.aborts(true);
+    const staying = this.#family.filter((member) => !aborts.left.includes(member));
+    if (staying.length < majorityOf(this.#family))
+      return abortedError(aborts, place, collector.blamed());
+    if (!isDue({ ...this.#leader, deadline: this.#deadline })) return undefined;
+    const missing = this.#missing();
+    const { label, from } = this.#wait.wanted;
+    return new ProtocolError({
+      code: "Timeout",
+      what: `no majority of ${from} decided by epoch ${Math.floor(this.#deadline)} whether '${label}' counts${missing.length === 0 ? "" : `; not heard from: ${missing.join(", ")}`}`,
+      todo: `Start a new session when more than half of ${from} are reachable`,
+      where: place,
+      blamed: collector.blamed(),
+      missing,
+    });
+  }
+
+  #standing(): Standing {
+    return standingOf(
+      (round) => this.#votesIn(round).map(({ payload }) => payload === true),
+      this.#leader.collector.count > 0,
+      { size: this.#family.length, majority: majorityOf(this.#family) },
+    );
+  }
+
+  /** The members that have not voted in the current round. */
+  #missing(): readonly string[] {
+    const standing = this.#standing();
+    const voters = "round" in standing ? this.#votersIn(standing.round) : this.#family;
+    return this.#family.filter((member) => !voters.includes(member));
+  }
+
+  #votersIn(round: number): readonly string[] {
+    return this.#written(round).map(({ author }) => author);
+  }
+
+  /** The votes whose past has arrived, and whose authors wrote no other. */
+  #votesIn(round: number): readonly SignedEvent[] {
+    const { monitor } = this.#stages.env;
+    const written = this.#written(round);
+    return written.filter(
+      (vote) =>
+        monitor.judge(vote).status === "conforms" &&
+        written.every((other) => other === vote || other.author !== vote.author),
+    );
+  }
+
+  #written(round: number): readonly SignedEvent[] {
+    const { ledger, session } = this.#stages.env;
+    const { label, iteration } = this.#wait.wanted;
+    const step = voteStep(label, round);
+    return ledger.events({ session: session.id, step, iteration, authors: this.#family });
+  }
+}
