@@ -8,6 +8,7 @@ import { checkActions } from "./check-actions.ts";
 import { checkFormat0Loops } from "./check-format0.ts";
 import { checkHeard } from "./check-heard.ts";
 import { checkOperations } from "./check-operations.ts";
+import { checkSecrets } from "./check-secrets.ts";
 import { checkTurns } from "./check-turns.ts";
 import { checkChoreography, unreadable } from "./problem.ts";
 import type { SourceProblem } from "./problem.ts";
@@ -73,6 +74,7 @@ export function compile(file: SourceFile, taken: Set<string> = new Set()): Compi
       ...checkHeard(each, locals),
       ...checkFormat0Loops(each),
       ...checkOperations(each),
+      ...checkSecrets(each),
     ];
     return { problems: broken.length > 0 ? broken : read(), locals };
   });

@@ -2,6 +2,7 @@
 
 import { ProtocolError } from "./errors.ts";
 import type { Blame } from "./errors.ts";
+import type { EventMark } from "./secret.ts";
 import type { SenderType } from "./sendable.ts";
 
 /**
@@ -111,7 +112,7 @@ export function event<
   name: Name,
   schema: PayloadSchema<Payload, Input>,
   authorization: By,
-): EventType<Name, Payload, Input> & Marks[By];
+): EventType<Name, Payload, Input> & Marks[By] & EventMark<Payload>;
 export function event(
   name: string,
   schema: PayloadSchema<unknown>,

@@ -1,13 +1,16 @@
 /** Type level: the value that a sender gives to a schema, and whether it has a wire encoding. */
+import type { HasSecret, WithPlainSecrets } from "./secret.ts";
 
 /**
  * The sender's type for a schema with these input and output types. Either form may go on the wire; if neither can, this
  * is the compiler's message.
  */
 export type SenderType<Input, Output> = unknown extends Input
-  ? true extends CanSend<Output>
-    ? Output
-    : Refusal<Output>
+  ? true extends HasSecret<Output>
+    ? WithPlainSecrets<Output>
+    : true extends CanSend<Output>
+      ? Output
+      : Refusal<Output>
   : true extends CanSend<Input> | CanSend<Output>
     ? Accepted<Input, Output>
     : Refusal<Input>;

@@ -14,6 +14,7 @@ export type * from "./event.ts";
 export type * from "./global.ts";
 export type * from "./global-type.ts";
 export type * from "./role.ts";
+export type * from "./secret.ts";
 export type * from "./chain/chain.ts";
 export type * from "./chain/facts.ts";
 export type * from "./chain/halted.ts";

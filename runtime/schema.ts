@@ -7,6 +7,10 @@ import * as v from "valibot";
 import { ProtocolError } from "../dsl/errors.ts";
 import type { AbortPayload, NoPayload, PayloadSchema, StandardSchema } from "../dsl/event.ts";
 import type { Blame } from "../dsl/errors.ts";
+import type { Secret, WithPlainSecrets } from "../dsl/secret.ts";
+import { secretSchema } from "./value/secret-schema.ts";
+
+export type { Secret };
 
 /**
  * A schema that can stand in another: one that is made here, or any synchronous one of Valibot's. An
@@ -138,6 +142,51 @@ export function bytes(length: number | Range = {}): Schema<Uint8Array> {
 /** Whatever an event can carry. */
 export function anything(): Schema<unknown> {
   return v.unknown();
+}
+
+/** What Zod 4 requires of a nested schema. */
+type ZodField =
+  | "version"
+  | "def"
+  | "deferred"
+  | "run"
+  | "parse"
+  | "traits"
+  | "values"
+  | "propValues"
+  | "pattern"
+  | "constr"
+  | "bag"
+  | "isst";
+
+/** The schema that {@link secret} returns. It can be a field of these helpers, of Valibot and of Zod 4. */
+export interface SecretSchema<out Value, out Input> extends Schema<Secret<Value>> {
+  readonly "~standard": StandardSchema<Secret<Value>, "valibot", Input>;
+  readonly _zod: Record<ZodField, never> & { output: Secret<Value>; input: Input };
+}
+
+/**
+ * A value that only sealed steps can carry. The sender gives the plain value or a box. Every reader gets a box, which
+ * prints as `[secret]` and is read with `reveal()`.
+ *
+ * @param schema any Standard Schema, for the plain value
+ *
+ * @example
+ * ```ts run
+ * import { event } from "aura-choreography/dsl";
+ * import { bytes, record, secret } from "aura-choreography/runtime/schema";
+ *
+ * const Key = event("Key", record({ key: secret(bytes(32)) }), "device");
+ * ```
+ */
+export function secret<Value, Input = unknown>(
+  schema: PayloadSchema<Value, Input>,
+): SecretSchema<
+  Value,
+  unknown extends Input ? WithPlainSecrets<Secret<Value>> : Input | Secret<Input>
+>;
+export function secret(schema: PayloadSchema<unknown>): PayloadSchema<unknown> {
+  return secretSchema(schema);
 }
 
 /** What an event says by its name alone; a payload with anything in it is of another type. */

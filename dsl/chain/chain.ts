@@ -147,7 +147,17 @@ export interface Chain<
       ? Rest["sent"] | (L & null)
       : Lacking<"send">,
     options: WithOptions<Given> &
-      EventOptions<H, Rest, Facts, By, To, E, S, To extends H["families"] ? Addressee : unknown> &
+      EventOptions<
+        H,
+        Rest,
+        Facts,
+        By,
+        To,
+        E,
+        S,
+        To extends H["families"] ? Addressee : unknown,
+        Given
+      > &
       SendOptions<H["roles"] & Rest["to"], By, To> &
       H["span"],
   ): L extends Rest["sent"]
@@ -223,7 +233,7 @@ export interface Chain<
       ? Rest["dealt"] | (L & null)
       : Lacking<"distribute">,
     options: WithOptions<Given> &
-      EventOptions<H, Rest, Facts, By, To, E, S, Addressee> &
+      EventOptions<H, Rest, Facts, By, To, E, S, Addressee, Given> &
       DistributeOptions<To, Count> &
       H["span"],
   ): L extends Rest["dealt"]

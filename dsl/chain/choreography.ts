@@ -7,6 +7,7 @@ import type { Duration } from "../duration.ts";
 import type { AbortEvent, AbortPayload, ByGroup, EventType, PayloadSchema } from "../event.ts";
 import type { Head, Nil, TypeWitness } from "../global-type.ts";
 import type { Everyone, Many, One, RoleName, Roles } from "../role.ts";
+import type { InParams, Secrecy } from "../secret.ts";
 import type { ParseSession, SessionFault } from "../session/expect-type.ts";
 import { buildChain } from "./build.ts";
 import type { Chain } from "./chain.ts";
@@ -113,7 +114,8 @@ interface ChoreographyOptions<
    * The session's public parameters: a schema, with which every device validates them, or `type<T>()`, which is not
    * checked at run time.
    */
-  readonly params?: TypeWitness<Params> | PayloadSchema<Params, Input>;
+  readonly params?: (TypeWitness<Params> | PayloadSchema<Params, Input>) &
+    InParams[Secrecy<NoInfer<Params>>];
   /** The deadline of each step that has no `within`, counted from when the step's author can act. */
   readonly within?:
     | number

@@ -3,6 +3,7 @@ import type { Agreed, Collected, View } from "../action.ts";
 import type { AnyEvent, EventType, NoPayload, PayloadOf, PayloadSchema } from "../event.ts";
 import type { AnyFacts, DeclaredAround, HeadType, OfPin } from "../global-type.ts";
 import type { Everyone } from "../role.ts";
+import type { ResultLabel } from "../secret.ts";
 import type { Ended, SessionRest } from "../session/expect-type.ts";
 import type { OwnContext } from "./options.ts";
 
@@ -146,7 +147,7 @@ export type LabelOfResult<
       : [L] extends [keyof Shared]
         ? Partial<Pick<Shared, L>> extends Pick<Shared, L>
           ? `'${L}' is learned in a branch: return a step from before or after the choice`
-          : L
+          : ResultLabel<L, Shared[L]>
         : `'${L}' is not known to everyone: return the label of a step that everyone knows`
   : `the session still expects the step '${Rest["label"]}'`;
 

@@ -3,6 +3,7 @@ import type { Accept, Awaitable, Collected, View, ViewMark } from "../action.ts"
 import type { AnyEvent, InputOf, PayloadOf } from "../event.ts";
 import type { AnyFacts, HeadType, OfPin, TypeWitness } from "../global-type.ts";
 import type { Everyone } from "../role.ts";
+import type { Carried, ClearEvent, SchemaSecrecy, Unsealed } from "../secret.ts";
 import type { SessionRest } from "../session/expect-type.ts";
 
 /**
@@ -35,15 +36,16 @@ export interface EventOptions<
   E extends AnyEvent,
   S,
   Beside,
+  Given extends string,
 > {
   /** The role or family that sends the event. */
   readonly by: By;
   /** If `by` is a family: returns the device id of the one member that sends, computed from agreed values. */
   readonly only?: (context: NamingContext<H, Facts>) => string;
   /** The message type, declared with `event`. */
-  readonly event?: E;
+  readonly event?: E & Carried[Given];
   /** Validates the payload of an event that is named after the step. Without `schema` or `event`, the message is empty. */
-  readonly schema?: S;
+  readonly schema?: S & Unsealed[SchemaSecrecy<S, Given>];
   /** Computes the payload on the sender, from the values that its role knows. Omit it to pass it in `actions`. */
   readonly payload?: (context: PayloadContext<H, Facts, By, Beside>) => AnswerOf<E>;
   /** After a restart, the journalled answer is used and the function is not called again. */
@@ -74,9 +76,9 @@ export interface BroadcastOptions<
   /** If `by` is a family: returns the device id of the one member that sends, computed from agreed values. */
   readonly only?: (context: NamingContext<H, Facts>) => string;
   /** The message type, declared with `event`. Omit it with `pins`. */
-  readonly event?: E;
+  readonly event?: E & ClearEvent;
   /** Validates the payload of an event that is named after the step. Without `schema` or `event`, the message is empty. */
-  readonly schema?: S;
+  readonly schema?: S & Unsealed[SchemaSecrecy<S>];
   /** Computes the payload on the sender, from the values that its role knows. Omit it with `pins`, or to pass it in `actions`. */
   readonly payload?: (context: OwnContext<H, Facts, By>) => AnswerOf<E>;
   /** After a restart, the journalled answer is used and the function is not called again. */
@@ -145,9 +147,9 @@ export interface CollectOptions<
   /** The family whose members each send an event. */
   readonly by: By;
   /** The message type, declared with `event`. */
-  readonly event?: E;
+  readonly event?: E & ClearEvent;
   /** Validates the payload of an event that is named after the step. Without `schema` or `event`, the message is empty. */
-  readonly schema?: S;
+  readonly schema?: S & Unsealed[SchemaSecrecy<S>];
   /** Computes the payload on each member, from the values that the family knows. Omit it to pass it in `actions`. */
   readonly payload?: (context: OwnContext<H, Facts, By>) => AnswerOf<E>;
   /** After a restart, the journalled answer is used and the function is not called again. */

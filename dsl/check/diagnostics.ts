@@ -88,6 +88,14 @@ const sourceRules = Object.freeze({
       "build, and the two would share no session. Install dependencies and build workspace " +
       "packages before aura generate.",
   },
+  AURA1830: {
+    rule: "source",
+    title: "A secret travels only in sealed steps.",
+    explanation:
+      "Every member can read params and unsealed payloads, and results are stored. A schema " +
+      "with secret(…) therefore needs send or distribute with sealed: true, and cannot be " +
+      "that of the params or of the result.",
+  },
 } as const);
 
 /** All rules, by code. */

@@ -3,6 +3,7 @@
  * does with its own, nobody else sees it.
  */
 import { copyBytes } from "../value/plain.ts";
+import { conceal, isSecret } from "../value/secret.ts";
 
 /** Copies that are frozen all the way down: everybody may have the same. */
 const frozen = new WeakSet<object>();
@@ -62,6 +63,7 @@ class Copying {
   #other(value: object): object {
     this.#changeable += 1;
     if (value instanceof Uint8Array) return copyBytes(value);
+    if (isSecret(value)) return conceal(this.of(value.reveal()));
     if (value instanceof Date) return new Date(value);
     if (value instanceof Set) return new Set([...value].map((part) => this.of(part)));
     if (!(value instanceof Map)) return value;

@@ -7,9 +7,11 @@ import { EVENT_LIMITS } from "../event/envelope.ts";
 import { readOrigin } from "../event/session.ts";
 import type { Session } from "../event/session.ts";
 import type { CborValue } from "../value/cbor.ts";
+import { exposed } from "../value/outgoing.ts";
 import { parse } from "../value/parse.ts";
-import type { Unparsed } from "../value/parse.ts";
+import type { Parsed, Unparsed } from "../value/parse.ts";
 import { mutableCopy } from "../value/plain.ts";
+import { secretsIn } from "../value/secret.ts";
 
 /** The fields of a script that decide how a session's params are read. */
 export type ScriptHead = Pick<Script, "protocol" | "digest" | "legacyDigest" | "format" | "params">;
@@ -37,9 +39,16 @@ export function paramsToWire(script: ScriptHead, params: unknown, isShared = fal
  */
 export function parsedParams(script: ScriptHead, decoded: unknown): unknown {
   const schema = rulesFor(script).parsesParams ? script.params : undefined;
-  const parsed = parse(schema, mutableCopy(decoded));
+  const parsed = parseParams(schema, decoded);
   if ("issue" in parsed) throw invalidParams(script, parsed);
   return detached(parsed.value);
+}
+
+/** Params are public, so they hold no secret, whichever format encodes them. */
+export function parseParams(schema: Script["params"], params: unknown): Parsed {
+  const parsed = parse(schema, mutableCopy(params));
+  const [path] = "value" in parsed ? secretsIn(parsed.value).values() : [];
+  return path === undefined ? parsed : exposed(path);
 }
 
 /** The session with its params parsed from its origin. Params that the schema refuses stay, so that it can be declined. */

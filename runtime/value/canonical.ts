@@ -1,6 +1,7 @@
 /** Structural equality of arbitrary values, through a text that is the same on every device. */
 import { toHex } from "../crypto/hash.ts";
 import { isPlainObject } from "./plain.ts";
+import { isSecret } from "./secret.ts";
 
 /** An instance may be a handle that reaches most of the heap, so only this many of the objects in it are visited. */
 const MAX_VISITS = 10_000;
@@ -14,6 +15,7 @@ export function sameValue(a: unknown, b: unknown): boolean {
  * Ignores the order of keys and of Map and Set entries, `undefined` fields, and the sign of zero. All functions are equal.
  * A class instance is represented by its `toJSON`, else by its own `toString`, else by its fields; class names do not
  * count, since bundlers change them. Commitments on the ledger hash this text: changing it needs a new format.
+ * It includes the content of secrets.
  */
 export function canonicalText(value: unknown): string {
   return textOf(value, [], undefined);
@@ -26,8 +28,8 @@ export function hasHiddenState(value: unknown): boolean {
     if (typeof part === "function") return true;
     if (typeof part !== "object" || part === null) continue;
     if (part instanceof Uint8Array || part instanceof Date || part instanceof URL) continue;
-    if (Array.isArray(part) || part instanceof Map || part instanceof Set) {
-      for (const item of part) parts.add(item);
+    if (Array.isArray(part) || part instanceof Map || part instanceof Set || isSecret(part)) {
+      for (const item of isSecret(part) ? [part.reveal()] : part) parts.add(item);
       continue;
     }
     const fields = Object.values(Object.getOwnPropertyDescriptors(part));
@@ -61,6 +63,7 @@ function containerText(value: object, ancestors: object[], budget: Budget | unde
   if (Array.isArray(value)) return `[${Array.from(value, inner).join(", ")}]`;
   if (value instanceof Map) return `Map(${Array.from(value, inner).sort().join(", ")})`;
   if (value instanceof Set) return `Set(${Array.from(value, inner).sort().join(", ")})`;
+  if (isSecret(value)) return `Secret(${inner(value.reveal())})`;
   if (!isPlainObject(value))
     return `Object(${textOf(contentOf(value), ancestors, budget ?? { left: MAX_VISITS })})`;
   const fields = Object.keys(value)

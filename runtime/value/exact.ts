@@ -7,6 +7,7 @@
  */
 import { toHex } from "../crypto/hash.ts";
 import { isPlainObject } from "./plain.ts";
+import { isSecret } from "./secret.ts";
 
 export interface Description {
   readonly text: string;
@@ -84,6 +85,7 @@ export class Describer {
     if (this.#ancestors.length > 16) this.#left -= 1;
     if (Array.isArray(value)) return `[${list(value)}]`;
     if (isPlainObject(value)) return this.#fields(value, Reflect.ownKeys(value), notes);
+    if (isSecret(value)) return `Secret(${list([value.reveal()])})`;
     notes.isPlain = false;
     if (value instanceof Map) return `Map(${list(value)})`;
     if (value instanceof Set) return `Set(${list(value)})`;

@@ -11,9 +11,11 @@ import type { Task } from "../task.ts";
 import { hasHiddenState, sameValue } from "./canonical.ts";
 import { addDefaults } from "./defaults.ts";
 import { fixDefaults } from "./fix-defaults.ts";
-import { NOT_SYNCHRONOUS, parseTask } from "./parse.ts";
+import { NOT_SYNCHRONOUS, awaited, parse, parseTask } from "./parse.ts";
 import type { Unparsed } from "./parse.ts";
 import { Unencodable, fieldName, isCopyOf, mutableCopy } from "./plain.ts";
+import type { Path } from "./plain.ts";
+import { boxCount, secretsIn } from "./secret.ts";
 import { removeStripped } from "./stripped.ts";
 import { fromWire, toWire } from "./wire.ts";
 import type { WireOptions } from "./wire.ts";
@@ -24,6 +26,8 @@ export interface Sending extends CborLimits, Pick<WireOptions, "format1"> {
   readonly schema: PayloadSchema<unknown> | undefined;
   /** Every device computes the value and must reach the same bytes, also a device of an earlier release. */
   readonly isShared?: boolean;
+  /** Only its receiver can read the value, so it may hold secrets. */
+  readonly isSealed?: boolean;
 }
 
 const unstable: Unparsed = {
@@ -38,11 +42,43 @@ export function outgoing(value: unknown, sending: Sending): Outgoing {
 }
 
 /** The schema's output if parsing that again gives the same value, otherwise its input. */
-export function* outgoingTask(value: unknown, sending: Sending): Task<Outgoing> {
-  const { schema } = sending;
-  const parsed = yield* parseTask(schema, mutableCopy(value));
+export function* outgoingTask(given: unknown, sending: Sending): Task<Outgoing> {
+  const { schema, isSealed } = sending;
+  const before = boxCount;
+  const started = parse(schema, mutableCopy(given));
+  // A transform may have consumed the box, and the wire form is then the input.
+  const hasBoxed = boxCount > before;
+  const parsed = yield* settled(awaited(started));
   if ("issue" in parsed) return parsed;
-  const asOutput = yield* candidate(parsed.value, parsed.value, sending);
+  const secrets = secretsIn(parsed.value);
+  for (const [box, path] of secrets) {
+    if (isSealed !== true) return exposed(path);
+    // `secret` makes a new box, so this one has passed through a schema that takes anything.
+    if (secretsIn(given).has(box))
+      return { issue: `${fieldName(path)} is a secret`, todo: "Wrap its schema in secret(…)" };
+  }
+  if (hasBoxed && isSealed !== true) return exposed([]);
+  const revealed = (part: unknown): unknown =>
+    hasBoxed || secrets.size > 0 ? mutableCopy(part, undefined, true) : part;
+  return yield* wireFor(revealed(given), revealed(parsed.value), parsed.value, sending);
+}
+
+export function exposed(path: Path): Unparsed {
+  return {
+    issue: `${fieldName(path)} holds a secret`,
+    todo: "Send it in a step with sealed: true",
+  };
+}
+
+/** @param plain the schema's output `parsed`, with its secrets revealed */
+function* wireFor(
+  value: unknown,
+  plain: unknown,
+  parsed: unknown,
+  sending: Sending,
+): Task<Outgoing> {
+  const { schema } = sending;
+  const asOutput = yield* candidate(plain, parsed, sending);
   if (schema === undefined) return asOutput;
   const canSend = (part: unknown): boolean => "wire" in encoded(part, sending);
   const fix = function* (part: unknown): Task<unknown> {
@@ -52,14 +88,17 @@ export function* outgoingTask(value: unknown, sending: Sending): Task<Outgoing> 
     return input === (yield* fix(input));
   };
   // A clock default gives the same value twice within a millisecond, so parsing again has not ruled one out.
-  if ("wire" in asOutput && (isCopyOf(parsed.value, value) || (yield* isFixed(parsed.value))))
-    return asOutput;
+  if ("wire" in asOutput && (isCopyOf(plain, value) || (yield* isFixed(plain)))) return asOutput;
   // A transform may depend on the order of keys.
   const full = mutableCopy(yield* fix(value), byWireOrder);
   const ordered = yield* parseTask(schema, mutableCopy(full));
   if ("issue" in ordered) return ordered;
   const output = ordered.value;
-  yield* addDefaults(schema, { input: full, output }, canSend);
+  yield* addDefaults(
+    schema,
+    { input: full, output: mutableCopy(output, undefined, true) },
+    canSend,
+  );
   const stripped = function* (mayOmit: (input: unknown) => Task<boolean>): Task<Outgoing> {
     const input = mutableCopy(full);
     const undecided = yield* removeStripped(schema, input, output, mayOmit);

@@ -81,7 +81,7 @@ interface MaybeZod extends PayloadSchema<unknown> {
  * Zod's `validate` first tries a synchronous run, and drops the promise of an async check. If that promise rejects, the
  * process ends. So this makes only Zod's second run, which is still synchronous unless a check returns a promise.
  */
-function validate(schema: MaybeZod, value: unknown): Awaitable<SchemaResult<unknown>> {
+export function validate(schema: MaybeZod, value: unknown): Awaitable<SchemaResult<unknown>> {
   const { _zod: zod, "~standard": standard } = schema;
   if (zod?.version?.major !== 4) return standard.validate(value);
   return andThen(zod.run({ value, issues: [] }, { async: true }), (result) =>
@@ -108,7 +108,7 @@ function thrown(cause: unknown): Parsed {
 }
 
 /** What the schema expects, if the validator reports that apart from the value. */
-function expectedBy(
+export function expectedBy(
   issue: (SchemaIssue & Partial<Record<"expected" | "errors" | "code", unknown>>) | undefined,
 ): string {
   // ArkType's description of several errors at once quotes the value.

@@ -1,4 +1,5 @@
 /** Helpers for walking plain data. */
+import { isSecret } from "./secret.ts";
 
 /** The keys and indices that lead to a part of a value. */
 export type Path = readonly PropertyKey[];
@@ -26,6 +27,7 @@ export function kindOf(value: unknown): string {
   if (value instanceof Date) return Number.isNaN(value.getTime()) ? "an invalid Date" : "a Date";
   if (value === undefined || value === null) return String(value);
   if (typeof value !== "object") return `a ${typeof value}`;
+  if (isSecret(value)) return "a secret";
   const maker: unknown = value.constructor;
   return `an instance of ${(typeof maker === "function" && maker.name) || "a class"}`;
 }
@@ -48,6 +50,7 @@ export function partOf(value: unknown, key: string): unknown {
 /** Whether `value` is `source`, apart from fields that it omits. */
 export function isCopyOf(value: unknown, source: unknown): boolean {
   if (Object.is(value, source)) return true;
+  if (isSecret(value)) return isCopyOf(value.reveal(), source);
   if (value instanceof Date) return source instanceof Date && +value === +source;
   if (value instanceof Uint8Array)
     return (
@@ -93,10 +96,16 @@ const ordinary: PropertyDescriptor = { enumerable: true, writable: true, configu
  * Copies arrays and plain objects, without freezing them: some validators write to their input.
  *
  * @param order sorts the keys
+ * @param reveals whether each secret is replaced with its content
  */
-export function mutableCopy(value: unknown, order?: (a: string, b: string) => number): unknown {
+export function mutableCopy(
+  value: unknown,
+  order?: (a: string, b: string) => number,
+  reveals = false,
+): unknown {
   const ancestors = new Set<unknown>();
   const copyOf = (part: unknown): unknown => {
+    if (reveals && isSecret(part)) return copyOf(part.reveal());
     if (ancestors.has(part) || !(Array.isArray(part) || isPlainObject(part))) return part;
     ancestors.add(part);
     const copy = Array.isArray(part) ? Array.from(part, copyOf) : fieldsOf(part);

@@ -5,6 +5,7 @@
 import { fromHex, toHex } from "../crypto/hash.ts";
 import { Unencodable, isPlainObject, kindOf, nodeBuffer } from "./plain.ts";
 import type { Path } from "./plain.ts";
+import { conceal, isSecret } from "./secret.ts";
 
 /** JSON in which every array starts with a tag. */
 type Tree = null | boolean | string | readonly [string, ...Tree[]];
@@ -24,6 +25,7 @@ export function snapshotOf(value: unknown, withCollections = true): string | Une
     if (Array.isArray(part)) return ["array", ...Array.from(part, at)];
     if (isPlainObject(part))
       return ["object", ...Object.keys(part).flatMap((key) => [key, at(part[key], key)])];
+    if (isSecret(part)) return ["secret", treeOf(part.reveal())];
     if (withCollections && part instanceof Set) return ["set", ...Array.from(part, at)];
     if (withCollections && part instanceof Map) return ["map", ...[...part].flat().map(at)];
     return scalarOf(part, path);
@@ -63,6 +65,8 @@ function valueOf(tree: unknown): unknown {
       return new Map(pairsOf(parts));
     case "set":
       return new Set(parts);
+    case "secret":
+      return conceal(parts[0]);
     case "number":
       return Number(text);
     case "bigint":

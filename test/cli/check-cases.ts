@@ -115,6 +115,14 @@ export const fileCases: readonly FileCase[] = [
     says: "poll.ts:12:49: step Count: everyone computes this, and it uses Math.random. Let one role compute it, and broadcast it. (AURA1807)",
   },
   {
+    code: "AURA1830",
+    name: "a secret in a broadcast",
+    path: "poll.ts",
+    text: `${edited(["event: Ask", "schema: secret(Ask)"])}import { secret } from "aura-choreography/runtime/schema";\n`,
+    exit: 1,
+    says: "poll.ts:10:14: step Ask: its payload holds a secret, and the step is not sealed. Use send or distribute with sealed: true. (AURA1830)",
+  },
+  {
     code: "AURA1808",
     name: "turns that are counted by whoever hears of the last",
     path: "poll.ts",

@@ -23,9 +23,11 @@ import type { Task } from "../../task.ts";
 import { canonicalText, sameValue } from "../../value/canonical.ts";
 import type { Description } from "../../value/exact.ts";
 import { isPlainObject } from "../../value/plain.ts";
+import { secretsIn } from "../../value/secret.ts";
 import { fromWire } from "../../value/wire.ts";
 import { computeAlike } from "../../wait/aborts.ts";
 import type { Notices } from "../observe/notices.ts";
+import { placeOf } from "../role/role-env.ts";
 import type { RoleEnv } from "../role/role-env.ts";
 import { committedHashes, writeComputed } from "../send/computed-record.ts";
 import type { EventWriter } from "../send/write.ts";
@@ -118,9 +120,21 @@ export class ResultCheck {
     return { text: join("text"), detail: join("detail") };
   }
 
-  /** Starts the comparison. `undefined` if nothing was computed, so that the signed events already settle the result. */
+  /**
+   * Starts the comparison. `undefined` if nothing was computed, so that the signed events already settle the result.
+   *
+   * @throws ProtocolError `InvalidInput` for a result that holds a secret
+   */
   *commit(result: unknown, label: string | undefined): Task<Commitment | undefined> {
     const { rules, script, session, device: self } = this.#env;
+    if (secretsIn(result).size > 0) {
+      throw new ProtocolError({
+        code: "InvalidInput",
+        what: "the result holds a secret, and results are stored",
+        todo: "Use it in a local step, and return another",
+        where: placeOf(this.#env, label ?? ""),
+      });
+    }
     if (!rules.comparesResults) return undefined;
     if (this.#computed.length === 0 && this.#isOnLedger(result, label)) return undefined;
     // Sorted, because parallel blocks finish in any order.

@@ -5,9 +5,7 @@ import type { Script } from "../../../dsl/projection/script.ts";
 import type { Participants } from "../../../dsl/role.ts";
 import { rulesFor } from "../../compat/rules.ts";
 import { MOST_PACE } from "../../event/session.ts";
-import { invalidParams } from "../../origin/params.ts";
-import { parse } from "../../value/parse.ts";
-import { mutableCopy } from "../../value/plain.ts";
+import { invalidParams, parseParams } from "../../origin/params.ts";
 
 /**
  * A choreography and its generated protocol usually have the same name, so they are easily confused.
@@ -58,13 +56,13 @@ export function requireRoles(
 
 /** Why the protocol's schema refuses the params, if it has one and does. */
 export function paramsFault({ params: schema }: WithParams, params: unknown): string | undefined {
-  const valid = parse(schema, mutableCopy(params));
+  const valid = parseParams(schema, params);
   return "issue" in valid ? `invalid parameters: ${valid.issue}` : undefined;
 }
 
 /** @throws ProtocolError `InvalidInput` for parameters that the protocol's schema refuses */
 export function requireParams(protocol: WithParams & { readonly name: string }, params: unknown) {
-  const valid = parse(protocol.params, mutableCopy(params));
+  const valid = parseParams(protocol.params, params);
   if ("issue" in valid) throw invalidParams({ protocol: protocol.name }, valid);
 }
 

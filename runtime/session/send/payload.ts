@@ -54,7 +54,7 @@ export function encodeRecord(event: AnyEvent, payload: unknown, place: ErrorPlac
 }
 
 function sendingOf({ schema, authorization }: AnyEvent, isSealed: boolean): Sending {
-  if (isSealed) return { schema, ...SEALED_LIMITS };
+  if (isSealed) return { schema, isSealed, ...SEALED_LIMITS };
   // The envelope takes one level, and the group's signature another.
   const maxDepth = EVENT_LIMITS.maxDepth - (authorization === "device" ? 1 : 2);
   return { schema, ...EVENT_LIMITS, maxDepth };

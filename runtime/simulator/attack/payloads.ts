@@ -9,6 +9,7 @@ import { offeredBy } from "../../session/sealing/offers.ts";
 import { EncodedPayload, encodeRecord } from "../../session/send/payload.ts";
 import { andThen } from "../../task.ts";
 import { awaited, parse } from "../../value/parse.ts";
+import { mutableCopy } from "../../value/plain.ts";
 import { aside, pause, replaced, saying, unchecked } from "../edit.ts";
 import { secondHalf } from "./liar.ts";
 import type { Liar } from "./liar.ts";
@@ -121,7 +122,7 @@ const misseal = each((node, script) => {
     const [{ key } = { key: new Uint8Array() }] = offeredBy(ledger, device.id);
     const payload = async (context: never) =>
       sealPayload(
-        toWire(await node.payload(context), SEALED_LIMITS),
+        toWire(mutableCopy(await node.payload(context), undefined, true), SEALED_LIMITS),
         place,
         () => device.random,
         key,
@@ -156,7 +157,9 @@ function unvalidated(node: EventWrite): EventWrite {
   const validate = (value: unknown): Awaitable<{ readonly value: unknown }> =>
     andThen(awaited(parse(event.schema, value)), (read) => ("value" in read ? read : { value }));
   const encoded = (value: unknown): EncodedPayload =>
-    new EncodedPayload(encodeRecord(unchecked(event), value, { step: node.label }));
+    new EncodedPayload(
+      encodeRecord(unchecked(event), mutableCopy(value, undefined, true), { step: node.label }),
+    );
   return {
     ...node,
     event: { ...event, schema: { "~standard": { version: 1, vendor: "liar", validate } } },

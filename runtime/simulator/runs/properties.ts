@@ -5,6 +5,7 @@ import type { EventWait } from "../../../dsl/projection/script.ts";
 import { toHex } from "../../crypto/hash.ts";
 import type { SignedEvent } from "../../event/envelope.ts";
 import { canonicalText } from "../../value/canonical.ts";
+import { secretsIn } from "../../value/secret.ts";
 import { isPartial } from "../../interpreter/wait-rule.ts";
 import type { SimulatedDevice } from "../world/device.ts";
 import type { Waiter } from "../world/role.ts";
@@ -148,13 +149,15 @@ export function differing(what: string, all: readonly Held[]): readonly string[]
   const other = others.find(({ value }) => canonicalText(value) !== text);
   if (other === undefined) return [];
   return [
-    `${first.device} and ${other.device} differ in their ${what}: ${brief(text)}, and ${brief(canonicalText(other.value))}`,
+    `${first.device} and ${other.device} differ in their ${what}: ${brief(first.value)}, and ${brief(other.value)}`,
   ];
 }
 
 const MOST_SHOWN = 80;
 
-function brief(text: string): string {
+export function brief(value: unknown): string {
+  if (secretsIn(value).size > 0) return "a value with a secret";
+  const text = canonicalText(value);
   return text.length > MOST_SHOWN ? `${text.slice(0, MOST_SHOWN)}…` : text;
 }
 

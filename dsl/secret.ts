@@ -1,0 +1,93 @@
+/** Type level: secrets, and the test that keeps them out of places that others can read. */
+
+declare const secrecy: unique symbol;
+
+interface SecretMark {
+  readonly [secrecy]: true;
+}
+
+/** A value that only sealed steps can carry. It prints as `[secret]`. */
+export interface Secret<out T> extends SecretMark {
+  /** The plain value, which nothing protects any longer. */
+  reveal(): T;
+}
+
+type Leaf =
+  | string
+  | number
+  | bigint
+  | boolean
+  | null
+  | undefined
+  | Uint8Array
+  | Date
+  | ((...given: never) => unknown);
+
+/** `true` if a value of the type can hold a secret, otherwise `never`. Deeper levels are left to the runtime. */
+export type HasSecret<T, Depth extends string = ""> = T extends Leaf
+  ? never
+  : unknown extends T
+    ? never
+    : T extends SecretMark
+      ? true
+      : Depth extends "........"
+        ? never
+        : HasSecret<PartOf<T>, `${Depth}.`>;
+
+/** The items of an array, Map or Set, or the fields of an object. */
+type PartOf<T> = T extends { forEach(visit: (item: infer Item) => void): void } ? Item : T[keyof T];
+
+/** What a sender may give for `T`: each secret as a box or as its plain value. */
+export type WithPlainSecrets<T> =
+  true extends HasSecret<T>
+    ? T extends Secret<infer Content>
+      ? Secret<Content> | WithPlainSecrets<Content>
+      : { [K in keyof T]: WithPlainSecrets<T[K]> }
+    : T;
+
+/**
+ * A key of the tables below; the compiler caches it for each `T`. For a type parameter it falls back to the union of both
+ * keys, which is `string`, so generic code compiles and the generator checks its uses.
+ */
+export type Secrecy<T> = true extends HasSecret<T> ? "secret" : string;
+
+/** Indexed by {@link Secrecy}: no requirement, or the compiler's message. */
+export interface Unsealed {
+  readonly [clear: string]: unknown;
+  readonly secret: "this payload holds a secret: use send or distribute with sealed: true";
+}
+
+/** Indexed by a step's options: the events that it can carry. */
+export type Carried = Record<string, ClearEvent> & { readonly sealed: unknown };
+
+export interface InParams {
+  readonly [clear: string]: unknown;
+  readonly secret: "params are public: send a secret in a step with sealed: true";
+}
+
+/** {@link Secrecy} of a step's `schema`, given the step's options. */
+export type SchemaSecrecy<S, Given = never> = "sealed" extends Given
+  ? string
+  : S extends {
+        readonly "~standard": { readonly types?: { readonly output: infer T } | undefined };
+      }
+    ? Secrecy<T>
+    : string;
+
+/** Marks an event whose payload holds a secret. `event` tests that once, so that steps need not. */
+export interface SecretEvent {
+  readonly "~secret"?: Unsealed["secret"];
+}
+
+export type EventMark<Payload> = true extends HasSecret<Payload> ? SecretEvent : unknown;
+
+/** An event without that mark. */
+export interface ClearEvent {
+  readonly kind?: unknown;
+  readonly "~secret"?: never;
+}
+
+/** The label `L`, unless its value holds a secret. */
+export type ResultLabel<L extends string, Value> = (Record<string, L> & {
+  readonly secret: `'${L}' holds a secret, and results are stored: use it in a local step, and return another`;
+})[Secrecy<Value>];

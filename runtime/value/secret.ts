@@ -1,0 +1,59 @@
+/** The box that holds a secret, and the search for boxes in other values. */
+import type { Secret } from "../../dsl/secret.ts";
+
+/** Registered, so that another copy of this package recognises the box. Decoded data has no symbol keys. */
+const MARK = Symbol.for("aura-choreography.secret");
+
+const REDACTED = "[secret]";
+
+/** Not a private field, which browsers' consoles show. */
+const contents = new WeakMap<object, unknown>();
+
+const prototype = {
+  [MARK]: true,
+  [Symbol.for("nodejs.util.inspect.custom")]: () => REDACTED,
+  toJSON: () => REDACTED,
+  toString: () => REDACTED,
+  reveal(): unknown {
+    return contents.get(this);
+  },
+};
+
+/** How many boxes have been made. */
+export let boxCount = 0;
+
+export function conceal<T>(value: T): Secret<T> {
+  boxCount += 1;
+  const box: Secret<T> = Object.create(prototype);
+  contents.set(box, value);
+  return Object.freeze(box);
+}
+
+export function isSecret(value: unknown): value is Secret<unknown> {
+  return typeof value === "object" && value !== null && MARK in value;
+}
+
+/** Objects to search in one value: an instance may be a handle that reaches most of the heap. */
+const MAX_VISITS = 100_000;
+
+/** Each box in the value, with its path. Getters are not run. */
+export function secretsIn(value: unknown): ReadonlyMap<unknown, readonly string[]> {
+  const found = new Map<unknown, readonly string[]>();
+  const parts = new Map<unknown, readonly string[]>([[value, []]]);
+  for (const [part, path] of parts) {
+    if (isSecret(part)) found.set(part, path);
+    for (const [key, field] of fieldsOf(part)) {
+      if (typeof field !== "object" || parts.has(field) || parts.size > MAX_VISITS) continue;
+      parts.set(field, [...path, String(key)]);
+    }
+  }
+  return found;
+}
+
+function fieldsOf(part: unknown): readonly (readonly [unknown, unknown])[] {
+  if (typeof part !== "object" || part === null || ArrayBuffer.isView(part)) return [];
+  if (part instanceof Map || part instanceof Set || Array.isArray(part))
+    return [...[...part].entries()];
+  const fields = Object.entries(Object.getOwnPropertyDescriptors(part));
+  return fields.map(([key, field]) => [key, field.value]);
+}
