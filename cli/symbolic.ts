@@ -191,6 +191,7 @@ function meaningsIn(global: GlobalType<SourceCode>): ReadonlyMap<string, StepMea
     agreedBy(Object.keys(global.roles), before.get(step) ?? new Map());
   const meanings = allSteps(global.steps).flatMap(
     (step): readonly (readonly [string, StepMeaning])[] => {
+      if ("only" in step) return [[step.label, { selector: `${step.by} ${step.only.text}` }]];
       switch (step.verb) {
         case "local":
         case "choice":

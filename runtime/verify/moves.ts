@@ -1,6 +1,7 @@
 /** What a device can do at one place, and what must be so on the ledger for it. */
 import type { Contribution } from "../../dsl/action.ts";
 import { ProtocolError } from "../../dsl/errors.ts";
+import { present } from "../../dsl/present.ts";
 import { addressedStep } from "../event/addressed.ts";
 import { membersOf } from "../event/session.ts";
 import type { InstructionResult, Wanted } from "../interpreter/instruction.ts";
@@ -123,10 +124,11 @@ export class Planner {
   }
 
   /** Who of a family writes is worked out alike, from all that is given. */
-  #meaningOf({ names, label, facts }: Pending<"Compute">, protocol: string): StepMeaning {
-    return names === undefined
-      ? this.#setting.meaning(protocol, label)
-      : { from: Object.keys(facts) };
+  #meaningOf({ names, purpose, label, facts }: Pending<"Compute">, protocol: string): StepMeaning {
+    const meaning = this.#setting.meaning(protocol, label);
+    if (names === undefined) return meaning;
+    const selector = purpose === "writer" ? meaning.selector : undefined;
+    return { from: Object.keys(facts), ...present({ selector }) };
   }
 
   #computing(standing: Standing, pending: Pending<"Compute">): readonly PlannedMove[] {
@@ -136,8 +138,15 @@ export class Planner {
     const { label, firsts } = pending;
     const decided = (branch: string) => (stride: Stride, all: Place) =>
       stride.answer(all, path, { kind: "Computed", value: branch });
-    const { from, picks } = this.#meaningOf(pending, protocol);
-    const others = this.#setting.players.map(({ name }) => name).filter((n) => n !== this.#self);
+    const {
+      from,
+      picks,
+      selector = `${pending.purpose} ${label}`,
+    } = this.#meaningOf(pending, protocol);
+    // A device can come to one selection twice.
+    const bound = this.#setting.players
+      .map(({ name }) => name)
+      .filter((name) => name !== this.#self || pending.names !== undefined);
     const plans = (values: readonly string[], branchOf: (value: string) => string) =>
       values.map((value): PlannedMove => {
         const branch = branchOf(value);
@@ -148,13 +157,13 @@ export class Planner {
         } as const;
         const way = { act, branch: `${protocol}: ${label}: ${branch}` };
         if (from === undefined) return { ...way, when: [], go: decided(branch) };
-        const slotFor = (each: string) => decisionSlot(pending, from, session, each);
+        const slotFor = (each: string) => decisionSlot(selector, pending, from, session, each);
         const slots = values.filter((each) => each !== value).map(slotFor);
         const go = (stride: Stride, all: Place) => {
           stride.written.add(slotFor(value));
           return decided(branch)(stride, all);
         };
-        return { ...way, when: [{ slots, among: others, least: 0, most: 0 }], go };
+        return { ...way, when: [{ slots, among: bound, least: 0, most: 0 }], go };
       });
     if (pending.names !== undefined) return plans(pending.names, (member) => member);
     if (firsts === undefined) {
@@ -203,7 +212,10 @@ export class Planner {
     if (!this.#setting.isTracked(wanted.label)) {
       const go = answer(undefined);
       const act = { ...reads, heard: { slot, among: members } };
-      const enough = { when: [{ slots: [slot], among: members, least: need }], act, go };
+      // A pin needs to know that the quorum was reached, but not by whom.
+      const isCounted = isOptional && this.#setting.isPinned(wanted.label);
+      const met = isCounted ? answer(Array.from({ length: need }, () => "")) : go;
+      const enough = { when: [{ slots: [slot], among: members, least: need }], act, go: met };
       if (!isOptional) return [enough];
       const short = shortConditions(quorum, slots).map((each) => ({ when: [each], act, go }));
       return [enough, ...short, ...this.#late([{ when: [], act, go }])];
@@ -434,13 +446,14 @@ function given(code: "Timeout" | "Aborted", what: string): ProtocolError {
 
 /** The slot that says which way all go who decide from the same. */
 function decisionSlot(
-  { label, purpose, turns, facts }: Pending<"Compute">,
+  decision: string,
+  { turns, facts }: Pending<"Compute">,
   from: readonly string[],
   session: string,
   value: string,
 ): string {
   const known = from.map((each) => facts[each] ?? null);
-  return JSON.stringify(["decided", session, label, purpose, turns, known, value]);
+  return JSON.stringify(["decided", session, decision, turns, known, value]);
 }
 
 function branchesAt({ state }: Place, label: string): readonly string[] {

@@ -12,6 +12,8 @@ export type Timeouts = "none" | "any" | "late";
 export interface StepMeaning {
   /** Every device computes or decides this alike, from these facts; where absent, each for itself. */
   readonly from?: readonly string[];
+  /** Names the function of `only`. Steps with the same one select the same member from the same values. */
+  readonly selector?: string;
   /** The branch of the one who is picked out of the collect that is `from`; the others take another. */
   readonly picks?: string;
   /** Whoever does this step holds the lock from then on; a call waits until nobody else does. */
@@ -45,6 +47,7 @@ export class WorldSetting {
   readonly timeouts: Timeouts;
   /** Facts that the result, or what all decide alike, is made from. Of others no value is kept. */
   readonly #tracked: ReadonlySet<string>;
+  readonly #pinned: ReadonlySet<string | undefined>;
   readonly #options: SmallWorld;
   readonly #cut = new Map<Script, Script>();
 
@@ -65,6 +68,8 @@ export class WorldSetting {
     );
     this.families = Object.keys(devices).map((role) => membersOf(this.participants, role));
     this.#tracked = trackedIn(Object.values(scripts), (...step) => this.meaning(...step));
+    const nodes = withCalled(Object.values(scripts)).flatMap(({ steps }) => allNodes(steps));
+    this.#pinned = new Set(nodes.flatMap((node) => ("pins" in node ? [node.pins] : [])));
   }
 
   meaning(protocol: string, label: string): StepMeaning {
@@ -80,6 +85,11 @@ export class WorldSetting {
 
   isTracked(label: string): boolean {
     return this.#tracked.has(label);
+  }
+
+  /** Whether a pin names this collect, and so depends on whether it reached its quorum. */
+  isPinned(label: string): boolean {
+    return this.#pinned.has(label);
   }
 
   /** The script with its loops cut down, and without what only a session can say. */
@@ -206,7 +216,6 @@ function trackedIn(
   const nodes = withCalled(scripts).flatMap((script) =>
     allNodes(script.steps).map((node) => ({ node, protocol: script.protocol })),
   );
-  const pinned = new Set(nodes.flatMap(({ node }) => ("pins" in node ? [node.pins] : [])));
   const results = (steps: ScriptBody) =>
     allNodes(steps).flatMap((node) =>
       node.instruction === "Return" && node.label !== undefined ? [node.label] : [],
@@ -215,9 +224,6 @@ function trackedIn(
   for (const { node, protocol } of nodes) {
     // Who of a family writes is worked out alike, as a choice by everyone is.
     if ("agreed" in node) node.agreed?.forEach((label) => tracked.add(label));
-    // Whether a pin has its quorum depends on what an optional collect gathered.
-    const isOptional = node.instruction === "AwaitThreshold" && node.onTimeout !== undefined;
-    if (isOptional && node.atLeast !== "all" && pinned.has(node.label)) tracked.add(node.label);
     if (node.instruction !== "Branch") continue;
     for (const label of meaning(protocol, node.label).from ?? []) tracked.add(label);
   }
