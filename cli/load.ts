@@ -5,8 +5,9 @@ import { basename, dirname, join, relative, resolve } from "node:path";
 import { pathToFileURL } from "node:url";
 import * as v from "valibot";
 import { isTypeScript } from "../codegen/generated.ts";
+import { instanceNames } from "../codegen/instance-search.ts";
 import { isRoleModule } from "../codegen/script-names.ts";
-import { isFileError, lookUp } from "../codegen/text-file.ts";
+import { isFileError, lookUp, readSource } from "../codegen/text-file.ts";
 import { fileError } from "../dsl/file-error.ts";
 import { ProtocolError } from "../dsl/index.ts";
 import { byName } from "../runtime/event/by-name.ts";
@@ -119,9 +120,10 @@ export async function loadProtocol(
     throw unusable(`${path} does not exist`, "Name a file with a choreography");
   const isFolder = kind === "folder";
   const exported = isFolder ? [] : Object.values(await importFile(place, cwd));
-  const declared = new Set(
-    exported.flatMap((each) => (v.is(choreographyShape, each) ? [each.name] : [])),
-  );
+  const declared = new Set([
+    ...exported.flatMap((each) => (v.is(choreographyShape, each) ? [each.name] : [])),
+    ...(isFolder ? [] : instanceNames(place, readSource(place))),
+  ]);
   const protocols = exported.filter(isProtocol);
   const generated = join(isFolder ? place : dirname(place), "generated");
   const files = existsSync(generated)

@@ -1,6 +1,5 @@
 /** Finds waits that look like milliseconds, though a number counts epochs. A long wait is legal, so these are warnings. */
 import { SyntaxKind, ts } from "ts-morph";
-import type { Project } from "ts-morph";
 import type { SourceLocation } from "../dsl/errors.ts";
 import { allSteps, isEventStep } from "../dsl/global.ts";
 import { graphOf } from "./reach/graph.ts";
@@ -10,7 +9,7 @@ import { topLevelOf, unwrapped } from "./reach/syntax.ts";
 import { targetsOf, valueOf } from "./reach/targets.ts";
 import { Options } from "./read/calls.ts";
 import type { SourceChoreography } from "./read/choreography.ts";
-import { expressionOf, placeOfNode } from "./read/source.ts";
+import { expressionOf, nodeAt, placeOfNode } from "./read/source.ts";
 
 const INTENDED = /\/\*[^]*?@epochs\b/;
 
@@ -26,7 +25,7 @@ export function durationWarnings(
     return { name: step.verb === "wait" ? "epochs" : "within", place: places.get(step) };
   });
   return [{ name: "within", place: sessionPlace }, ...spans].flatMap(({ name, place }) => {
-    const value = optionAt(source.getProject(), place, name);
+    const value = optionAt(place, name);
     if (value === undefined || INTENDED.test(value.parent.getFullText())) return [];
     const literals: number[] = [];
     const epochs = numberIn(value, graphOf(source), [], literals);
@@ -62,19 +61,8 @@ function inWords(seconds: number): string {
 }
 
 /** The value of an option of the step, or the head, in whose arguments `place` is. */
-function optionAt(
-  project: Project,
-  place: SourceLocation | undefined,
-  name: string,
-): ts.Node | undefined {
-  if (place === undefined) return undefined;
-  const file = project.getSourceFile(place.file);
-  const position = file?.compilerNode.getPositionOfLineAndCharacter(
-    place.line - 1,
-    place.column - 1,
-  );
-  const options = file
-    ?.getDescendantAtPos(position ?? 0)
+function optionAt(place: SourceLocation | undefined, name: string): ts.Node | undefined {
+  const options = (place && nodeAt(place))
     ?.getFirstAncestorByKind(SyntaxKind.CallExpression)
     ?.getArguments()
     .at(-1)

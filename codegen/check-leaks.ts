@@ -8,7 +8,7 @@ import type { ModuleGraph } from "./reach/graph.ts";
 import { Resolver } from "./reach/resolve.ts";
 import { nodesIn, specifierOf } from "./reach/syntax.ts";
 import { targetsOf } from "./reach/targets.ts";
-import { expressionOf } from "./read/source.ts";
+import { expressionOf, placeOfNode } from "./read/source.ts";
 import { actionsOnlyOf, rolesWithin, sourceFileOf } from "./write/role-code.ts";
 import type { Role } from "./write/role-code.ts";
 import { roleProtocolPath, withRoleModules } from "./role-modules.ts";
@@ -127,7 +127,7 @@ function reachOf(roots: readonly ts.Node[], graph: ModuleGraph): ReadonlySet<ts.
 }
 
 function fileOf(node: ts.Node): string {
-  return resolve(node.getSourceFile().fileName);
+  return resolve(placeOfNode(node).file);
 }
 
 /** The imports of generated modules and of the user's, as they are at run time. */

@@ -31,6 +31,7 @@ import { printEvents } from "./write/events.ts";
 import { printProtocol } from "./write/protocol.ts";
 import { scriptFile } from "./script-names.ts";
 import { printScript } from "./write/script.ts";
+import { printValues } from "./write/values.ts";
 
 export interface GenerateOptions {
   /** Files with choreographies; without any, those that {@link searchChoreographies} finds. */
@@ -335,7 +336,10 @@ export function filesOf(
     ...[...choreographies].flatMap((one) => {
       const events = printEvents(one);
       const beside = events === undefined ? [] : [[named(one, "events"), events] as const];
-      return [[named(one, "protocol"), printProtocol(one)] as const, ...beside];
+      const values = [...printValues(one)].map(
+        ([file, text]) => [join(folder, `${file}.ts`), text] as const,
+      );
+      return [[named(one, "protocol"), printProtocol(one)] as const, ...beside, ...values];
     }),
   ];
 }

@@ -2,6 +2,7 @@
 import { existsSync, readdirSync, realpathSync } from "node:fs";
 import type { Dirent } from "node:fs";
 import { basename, join } from "node:path";
+import { instanceNames } from "./instance-search.ts";
 import { generatedFolder } from "./read/source.ts";
 import { readSource } from "./text-file.ts";
 import { generatedMark } from "./write/script.ts";
@@ -39,7 +40,8 @@ export function sourcesIn(folder: string): readonly string[] {
       (path) =>
         sources.includes(path) ||
         (/(?<!\.d)\.[cm]?tsx?$/.test(path) &&
-          /=\s*(?:\w+\.)?choreography\(/.test(readSource(path))),
+          (/=\s*(?:\w+\.)?choreography\(/.test(readSource(path)) ||
+            instanceNames(path, readSource(path)).length > 0)),
     );
 }
 
@@ -53,7 +55,11 @@ export function protocolsOfOthers(folder: string, sources: readonly string[]): r
     const declared = [
       ...readSource(source).matchAll(/=\s*(?:\w+\.)?choreography\(\s*["'`]([^"'`]+)/g),
     ];
-    return declared.flatMap(([, name]) => (name === basename(path, ".protocol.ts") ? name : []));
+    const name = basename(path, ".protocol.ts");
+    const isDeclared =
+      declared.some(([, each]) => each === name) ||
+      (!name.includes(".") && instanceNames(source, readSource(source)).includes(name));
+    return isDeclared ? name : [];
   });
 }
 

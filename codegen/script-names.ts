@@ -29,6 +29,11 @@ export function outlinesFile(protocol: string): string {
   return `${protocol}.role-outlines`;
 }
 
+/** The file, without its extension, of an instance's values: those that roles share, or from 1 on, one other. */
+export function valuesFile(protocol: string, number: number): string {
+  return `${protocol}.${number === 0 ? "shared-values" : `value-${number}`}`;
+}
+
 /** Whether a generated file is a role's protocol or holds outlines. Version 0.2 wrote neither. */
 export function isRoleModule(fileName: string): boolean {
   return /^[^.]+\.(?:[^.]+\.protocol|role-outlines)\.[cm]?[jt]s$/.test(fileName);

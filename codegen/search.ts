@@ -3,6 +3,7 @@ import { existsSync } from "node:fs";
 import { dirname, join, resolve, sep } from "node:path";
 import { ts } from "ts-morph";
 import { entriesOf } from "./generated.ts";
+import { instanceNames } from "./instance-search.ts";
 import { projectFiles } from "./project-files.ts";
 import { readConfig } from "./reach/resolve.ts";
 import { generatedFolder } from "./read/source.ts";
@@ -27,7 +28,10 @@ export function importedChoreographies(folder: string): readonly string[] {
     ),
   );
   const isImported = (path: string, text: string): boolean =>
-    [...text.matchAll(/\(\s*["']([^"'\n]+)["']\s*,\s*\{/g)].some(([, declared]) =>
+    [
+      ...[...text.matchAll(/\(\s*["']([^"'\n]+)["']\s*,\s*\{/g)].map(([, declared]) => declared),
+      ...instanceNames(path, text),
+    ].some((declared) =>
       imports.some(({ name, from = dirname(path) }) => name === declared && from === dirname(path)),
     );
   return texts
@@ -43,6 +47,10 @@ function textOf(path: string): string {
 }
 
 export function declaresChoreography(path: string, text: string): boolean {
+  return declaresChain(path, text) || instanceNames(path, text).length > 0;
+}
+
+function declaresChain(path: string, text: string): boolean {
   if (!/\.[cm]?[jt]sx?$/.test(path) || !/\bchoreography\b/.test(text)) return false;
   const alias = /\bchoreography\s+as\s+(\w+)/.exec(text)?.[1] ?? "choreography";
   const opening = String.raw`const\s+[\w$]+[^=;]*=\s*(?:[\w$]+\s*\.\s*)?${alias}\s*\(`;

@@ -1,6 +1,7 @@
 /** The file that holds the choreography of a protocol. */
 import { dirname } from "node:path";
 import { findChoreographies, searchChoreographies } from "../../codegen/generate.ts";
+import { instanceNames } from "../../codegen/instance-search.ts";
 import { lookUp, readSource } from "../../codegen/text-file.ts";
 
 /**
@@ -11,7 +12,8 @@ export function choreographyFile(place: string): string | undefined {
   const found = lookUp(place, ".");
   if (found === undefined) return undefined;
   if (found === "folder") return searchChoreographies([place])[0];
-  const isOne = /\bchoreography\(/.test(readSource(place));
+  const text = readSource(place);
+  const isOne = /\bchoreography\(/.test(text) || instanceNames(place, text).length > 0;
   return isOne
     ? place
     : findChoreographies(dirname(place)).find((path) => dirname(path) === dirname(place));

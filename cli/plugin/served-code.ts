@@ -6,7 +6,7 @@ import { openProject } from "../../codegen/compile.ts";
 import { graphOf } from "../../codegen/reach/graph.ts";
 import { nodesIn } from "../../codegen/reach/syntax.ts";
 import type { SourceChoreography } from "../../codegen/read/choreography.ts";
-import { generatedFolder } from "../../codegen/read/source.ts";
+import { generatedFolder, placeOfNode } from "../../codegen/read/source.ts";
 import { actionsOnlyOf, sourceFileOf } from "../../codegen/write/role-code.ts";
 import type { Role } from "../../codegen/write/role-code.ts";
 import { roleProtocolFile, scriptFile } from "../../codegen/script-names.ts";
@@ -128,7 +128,7 @@ function modulesOf({ choreography: { file, global }, role }: Role): readonly str
 }
 
 function fileOf(node: ts.Node): string {
-  return resolve(node.getSourceFile().fileName);
+  return resolve(placeOfNode(node).file);
 }
 
 /** @param modules the absolute paths of a browser bundle's modules */

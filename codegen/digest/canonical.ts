@@ -3,6 +3,7 @@
  * digest depends on this form, so it must not change between releases.
  */
 import { ts } from "ts-morph";
+import { originOf } from "../fragments/origin.ts";
 import type { ModuleGraph } from "../reach/graph.ts";
 import { mutationsIn } from "../reach/mutations.ts";
 import { childrenOf, keyOf, unwrapped } from "../reach/syntax.ts";
@@ -93,7 +94,7 @@ export class CanonicalCode {
 
   /** The paths of the files that hold those declarations. */
   files(): readonly string[] {
-    return [...this.#reached.keys()].map((node) => node.getSourceFile().fileName);
+    return [...this.#reached.keys()].map((node) => originOf(node).file);
   }
 
   /** The imports that those trees use, and whose code they lack. */

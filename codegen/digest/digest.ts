@@ -3,6 +3,7 @@ import { graphOf } from "../reach/graph.ts";
 import { isBuiltIn } from "../reach/resolve.ts";
 import { readChoreographies } from "../read/choreography.ts";
 import type { SourceChoreography } from "../read/choreography.ts";
+import type { Instance } from "../read/instances.ts";
 import { expressionOf } from "../read/source.ts";
 import type { SourceCode } from "../read/source.ts";
 import { builtInDigestOf } from "./built-in.ts";
@@ -33,7 +34,7 @@ export function digestOf(choreography: SourceChoreography): Digested {
 }
 
 function computeDigest(
-  { global, params, file }: SourceChoreography,
+  { global, params, file, instance }: SourceChoreography,
   callers: readonly string[],
 ): Digested {
   if (isBuiltIn(file)) return { digest: builtInDigestOf(global), files: [], unread: [] };
@@ -60,15 +61,23 @@ function computeDigest(
     option: (value) => (typeof value === "object" ? treeOf(value) : [typeof value, String(value)]),
     callee: calleeOf,
   });
+  const given = instance && argumentsOf(instance);
   const digest = hashOf([
     "aura/digest/v2",
     structure,
     params && treeOf(params),
     canonical.definitions(),
+    ...(given ? [given.trees, given.code.definitions()] : []),
   ]);
   return {
     digest,
-    files: [...files, ...canonical.files()],
-    unread: [...unread, ...canonical.unread()],
+    files: [...files, ...canonical.files(), ...(given?.code.files() ?? [])],
+    unread: [...unread, ...canonical.unread(), ...(given?.code.unread() ?? [])],
   };
+}
+
+/** All arguments count, also one that only a role's code uses: they are what tells instances apart. */
+function argumentsOf({ owner, arguments: given }: Instance) {
+  const code = new CanonicalCode(graphOf(owner));
+  return { code, trees: given.map((each) => code.treeOf(each)) };
 }

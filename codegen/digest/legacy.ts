@@ -2,7 +2,7 @@
 import { posix } from "node:path";
 import { Node, ts } from "ts-morph";
 import type { ArrowFunction, FunctionDeclaration, FunctionExpression } from "ts-morph";
-import { allSteps } from "../../dsl/global.ts";
+import { allSteps, calleesIn } from "../../dsl/global.ts";
 import { impliedEvents } from "../read/contract.ts";
 import type { GlobalType } from "../../dsl/global.ts";
 import { isBuiltIn } from "../reach/resolve.ts";
@@ -35,7 +35,7 @@ const carried = new WeakMap<SourceChoreography, Carried>();
  * so it returns if the complete build has the earlier digest.
  */
 export function carriedLegacyDigest(choreography: SourceChoreography): Carried {
-  if (isBuiltIn(choreography.file) || isAfterFormat1(choreography.global))
+  if (isBuiltIn(choreography.file) || choreography.instance || isAfterFormat1(choreography.global))
     return { legacy: undefined };
   const next = carried.get(choreography) ?? nextCarried(choreography);
   carried.set(choreography, next);
@@ -46,6 +46,7 @@ export function carriedLegacyDigest(choreography: SourceChoreography): Carried {
 function isAfterFormat1(global: GlobalType<SourceCode>): boolean {
   return (
     impliedEvents(global).length > 0 ||
+    calleesIn(global.steps).some((callee) => "declaredName" in callee) ||
     allSteps(global.steps).some((step) => "isHeadWithin" in step)
   );
 }

@@ -114,6 +114,12 @@ export class ModuleGraph {
       .sort();
   }
 
+  /** The code of an installed package's module, if that package depends on this one. */
+  dependentPackage(specifier: string, from: ts.SourceFile): ts.SourceFile | undefined {
+    const path = this.#cache.resolver.dependentPackage(specifier, from.fileName);
+    return path === undefined ? undefined : this.#parse(path);
+  }
+
   /** The user's modules that load with the choreography. */
   modules(): readonly ts.SourceFile[] {
     return this.#closure(this.#root, (file) =>
@@ -165,7 +171,7 @@ export class ModuleGraph {
   }
 }
 
-function importedName(declaration: ts.Node): string {
+export function importedName(declaration: ts.Node): string {
   if (ts.isImportSpecifier(declaration)) return (declaration.propertyName ?? declaration.name).text;
   return ts.isNamespaceImport(declaration) ? "*" : "default";
 }

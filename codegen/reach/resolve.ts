@@ -47,6 +47,16 @@ export class Resolver {
     return this.resolve(specifier, from).kind === "missing" && !isInstalled(specifier, from);
   }
 
+  /** The file that runs for a module of an installed package, if that package's manifest names this one. */
+  dependentPackage(specifier: string, from: string): string | undefined {
+    if (specifier === packageName) return undefined;
+    const [path = ""] = this.#optionsFor(from).flatMap(
+      (options) => fileOf(specifier, from, { ...options, noDtsResolution: true }) ?? [],
+    );
+    const manifest = installRootOf(path) && ts.sys.readFile(`${installRootOf(path)}/package.json`);
+    return manifest?.includes(`"${packageName}":`) === true ? path : undefined;
+  }
+
   #resolve(specifier: string, from: string): Resolution {
     if (specifier.split("/")[0] === packageName) return { kind: "library", name: packageName };
     if (isBuiltin(specifier)) {

@@ -1,13 +1,17 @@
 /** A nested choreography: what its caller must know of it, read from its own source. */
 import { posix } from "node:path";
 import { Node, SyntaxKind } from "ts-morph";
-import type { CallExpression, Expression, Identifier } from "ts-morph";
+import type { CallExpression, Expression } from "ts-morph";
 import type { Callee } from "../../dsl/global.ts";
+import { present } from "../../dsl/present.ts";
 import { Options, argument, callsAfter } from "./calls.ts";
 import { moduleExtension } from "./extension.ts";
 import { isEnd, nameOf, readEnd, readRoles } from "./head.ts";
+import { calledInstance, exportedInstance, instanceAround, ownerFileOf } from "./instances.ts";
+import type { Instance } from "./instances.ts";
 import {
   exportedDeclaration,
+  languageAt,
   languageOf,
   moduleFile,
   opener,
@@ -19,7 +23,7 @@ import { declarationOf, exportNameOf, generatedFolder, refuse } from "./source.t
 import type { CalleeScripts } from "./source.ts";
 
 export interface SourceCallee {
-  readonly callee: Callee;
+  readonly callee: Callee & { readonly declaredName?: string };
   readonly scripts: CalleeScripts;
 }
 
@@ -40,16 +44,14 @@ type ReadChain = (opening: CallExpression, language: Language) => Callee["steps"
 
 /** Reads the choreography that `expression` names. */
 export function readCallee(expression: Expression, readChain: ReadChain): SourceCallee {
-  if (!Node.isIdentifier(expression)) {
-    throw refuse(expression, "the choreography is not given by its name", asName);
-  }
   const found = findChain(expression);
   if (typeof found === "string") throw refuse(expression, found, asName);
   const { opening, language, ...rest } = found;
   const last = callsAfter(opening).at(-1);
-  const name = nameOf(opening);
+  const [name, instance] = [nameOf(opening), instanceAround(opening)];
   const callee = {
     name,
+    ...present({ declaredName: instance?.declaredName }),
     roles: readRoles(new Options(argument(opening, 1)), language),
     ...(last === undefined ? {} : readEnd(last).result),
     steps: readChain(opening, language),
@@ -61,15 +63,20 @@ export function readCallee(expression: Expression, readChain: ReadChain): Source
     scripts: {
       name,
       roles: Object.keys(callee.roles),
-      file: opening.getSourceFile().getFilePath(),
+      file: ownerFileOf(opening).getFilePath(),
       folder: posix.join(folder, generatedFolder),
       ...rest,
+      ...present({ instance }),
     },
   };
 }
 
 /** The chain that `name` stands for, or why there is none. */
-function findChain(name: Identifier): FoundChain | string {
+function findChain(name: Expression): FoundChain | string {
+  const instance = calledInstance(name);
+  if (instance !== undefined)
+    return chainOfInstance(instance, moduleExtension(name.getSourceFile().getFilePath()));
+  if (!Node.isIdentifier(name)) return "the choreography is not given by its name";
   const declaration = declarationOf(name);
   const module = declaration?.getFirstAncestorByKind(SyntaxKind.ImportDeclaration);
   if (declaration === undefined || module === undefined) {
@@ -92,12 +99,18 @@ function findChain(name: Identifier): FoundChain | string {
 /** The chain that is the value of the exported constant `declaration`. */
 function chainOf(declaration: Node | undefined, extension: string): FoundChain | undefined {
   if (!Node.isVariableDeclaration(declaration)) return undefined;
+  const instance = exportedInstance(declaration);
+  if (instance !== undefined) return chainOfInstance(instance, extension);
   const language = languageOf(declaration.getSourceFile());
   if (language === undefined || exportNameOf(declaration) === undefined) return undefined;
   const opening = openingOf(declaration.getInitializer(), language);
   const last = opening === undefined ? undefined : callsAfter(opening).at(-1);
   if (opening === undefined || last === undefined || !isEnd(last)) return undefined;
   return { opening, language, extension };
+}
+
+function chainOfInstance({ opening }: Instance, extension: string): FoundChain {
+  return { opening, language: languageAt(opening), extension };
 }
 
 function openingOf(chain: Node | undefined, language: Language): CallExpression | undefined {

@@ -1,14 +1,20 @@
 /**
  * Reads choreographies from source text, without running it: each exported `const` whose value is
- * a chain that starts with `choreography(…)`.
+ * a chain that starts with `choreography(…)`, or a call of a fragment.
  */
 import { Node, SyntaxKind, VariableDeclarationKind } from "ts-morph";
 import type { CallExpression, SourceFile } from "ts-morph";
 import type { SourceLocation } from "../../dsl/errors.ts";
+import { allSteps } from "../../dsl/global.ts";
 import type { ProtocolError } from "../../dsl/index.ts";
+import { present } from "../../dsl/present.ts";
+import { isInFragment } from "../fragments/fragment.ts";
+import { graphOf } from "../reach/graph.ts";
 import { callsAfter } from "./calls.ts";
 import { isEnd, readEnd, readHead } from "./head.ts";
-import { languageOf, opener } from "./modules.ts";
+import { exportedInstance, instanceAround, ownerFileOf } from "./instances.ts";
+import type { Instance } from "./instances.ts";
+import { languageAt, languageOf, opener } from "./modules.ts";
 import type { Language } from "./modules.ts";
 import { exportNameOf, placeOfNode, refuse } from "./source.ts";
 import type { PlacedChoreography, SourceCode } from "./source.ts";
@@ -23,6 +29,8 @@ export interface SourceChoreography extends PlacedChoreography {
   readonly languageModule: string;
   /** The schema of its parameters, if it has one. */
   readonly params?: SourceCode;
+  /** Set if it is an instance of a fragment. */
+  readonly instance?: Instance;
 }
 
 /** All choreographies of `file` that can be read; what cannot is added to `refused`. */
@@ -31,11 +39,26 @@ export function readChoreographies(
   refused: ProtocolError[],
 ): readonly SourceChoreography[] {
   const language = languageOf(file);
-  if (language === undefined) return [];
-  return file
-    .getDescendantsOfKind(SyntaxKind.CallExpression)
-    .filter((call) => language.nameOf(call.getExpression()) === opener)
-    .flatMap((call) => attempt(refused, () => readChoreography(call, language, refused)) ?? []);
+  const written = (language ? file.getDescendantsOfKind(SyntaxKind.CallExpression) : [])
+    .filter((call) => language?.nameOf(call.getExpression()) === opener)
+    .filter((call) => !isInFragment(call.compilerNode, graphOf(file)));
+  const instances = file
+    .getVariableDeclarations()
+    .flatMap((each) => attempt(refused, () => exportedInstance(each))?.opening ?? []);
+  // The set grows while it is walked.
+  const openings = new Set([...written, ...instances]);
+  return Array.from(openings, (opening) => {
+    const read = attempt(refused, () => readChoreography(opening, languageAt(opening), refused));
+    for (const { opening: next } of read ? unexportedCallees(read) : []) openings.add(next);
+    return read ?? [];
+  }).flat();
+}
+
+/** The instances that only this choreography names. Their scripts are written with its own. */
+function unexportedCallees({ global }: SourceChoreography): readonly Instance[] {
+  return allSteps(global.steps)
+    .flatMap((step) => ("choreography" in step ? (step.choreography.scripts?.instance ?? []) : []))
+    .filter(({ type }) => type !== undefined);
 }
 
 function readChoreography(
@@ -59,7 +82,8 @@ function readChoreography(
   if (head === undefined || end === undefined || refused.length > before) return undefined;
   return {
     exportName,
-    file: opening.getSourceFile().getFilePath(),
+    file: ownerFileOf(opening).getFilePath(),
+    ...present({ instance: instanceAround(opening) }),
     languageModule: language.module,
     global: { ...head.global, steps, ...end.result },
     places,

@@ -43,6 +43,13 @@ export function languageOf(file: SourceFile): Language | undefined {
   };
 }
 
+/** The language of the file that holds `opening`, a call of `choreography`. */
+export function languageAt(opening: Node): Language {
+  const language = languageOf(opening.getSourceFile());
+  if (language === undefined) throw new TypeError("a chain's file does not import the language");
+  return language;
+}
+
 function importsOpener(statement: ImportDeclaration): boolean {
   const namespace = statement.getNamespaceImport()?.getText();
   if (namespace === undefined) {

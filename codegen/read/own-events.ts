@@ -6,6 +6,7 @@ import { Node } from "ts-morph";
 import type { SourceFile, VariableDeclaration } from "ts-morph";
 import { ProtocolError } from "../../dsl/index.ts";
 import type { GlobalType } from "../../dsl/global.ts";
+import { instanceAround } from "./instances.ts";
 import { languageOf } from "./modules.ts";
 import { exportNameOf, expressionOf, readCode } from "./source.ts";
 import type { SourceCode } from "./source.ts";
@@ -18,7 +19,7 @@ const found = new WeakMap<SourceFile, OwnEvents>();
 /** The declarations of those events of the choreography's own file that can stand elsewhere, by name. */
 export function ownEvents({ abort }: Pick<GlobalType<SourceCode>, "abort">): OwnEvents {
   const file = expressionOf(abort)?.getSourceFile();
-  if (file === undefined) return none;
+  if (file === undefined || instanceAround(file) !== undefined) return none;
   const known = found.get(file);
   if (known !== undefined) return known;
   const events = new Map(file.getVariableDeclarations().flatMap(eventIn));

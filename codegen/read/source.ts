@@ -9,6 +9,10 @@ import type { SourceLocation } from "../../dsl/errors.ts";
 import type { GlobalType } from "../../dsl/global.ts";
 import { ProtocolError } from "../../dsl/index.ts";
 import type { ProjectedBody } from "../../dsl/projection/local.ts";
+import { originOf } from "../fragments/origin.ts";
+import { moduleExtension } from "./extension.ts";
+import { instanceAround } from "./instances.ts";
+import type { Instance } from "./instances.ts";
 
 /** A name that a piece of source takes from another module. */
 export interface ImportedName {
@@ -54,6 +58,8 @@ export interface CalleeScripts {
   readonly extension: string;
   /** Of a choreography of this package: the name under which the package exports its protocol, which has them. */
   readonly protocol?: string;
+  /** Of an instance of a fragment. */
+  readonly instance?: Instance;
 }
 
 /** A choreography read from a file, whatever it is written in. */
@@ -76,9 +82,16 @@ export interface ProjectedRole<Choreography = PlacedChoreography> {
 
 /** Where `node` starts; lines and columns count from 1. */
 export function placeOfNode(node: Node | ts.Node): SourceLocation {
-  const file = (node instanceof Node ? node.compilerNode : node).getSourceFile();
-  const { line, character } = file.getLineAndCharacterOfPosition(node.getStart());
-  return { file: file.fileName, line: line + 1, column: character + 1 };
+  const place = originOf(node instanceof Node ? node.compilerNode : node);
+  if (node instanceof Node) placed.set(place, node);
+  return place;
+}
+
+const placed = new WeakMap<SourceLocation, Node>();
+
+/** The node that `place` was taken from. In an instance, that is a copy of the code at the place. */
+export function nodeAt(place: SourceLocation): Node | undefined {
+  return placed.get(place);
 }
 
 /** What the generator cannot read, or what breaks a rule that is seen while reading. */
@@ -161,7 +174,14 @@ export function importedName(
   }
   const typeOnly = isTypePosition(identifier);
   const imported = nameOfOwn(declaration, identifier);
-  return { local, typeOnly, imported, module: "", attributes: "" };
+  const instance = instanceAround(within);
+  const module = instance ? valuesModule(instance, instance.files.get(local)) : "";
+  return { local, typeOnly, imported, module, attributes: "" };
+}
+
+/** One of an instance's generated files, as the file that declares the instance names it. */
+export function valuesModule({ owner }: Instance, file: string | undefined): string {
+  return `./${generatedFolder}/${file}${moduleExtension(owner.getFilePath())}`;
 }
 
 /** Where the name `identifier` is declared; a member of something else is no name of its own. */

@@ -2,12 +2,11 @@
  * Copies of the schemas, functions and constants that are declared beside a choreography. A module that imported them
  * would get the whole file, with every role's actions.
  */
-import { Node, VariableDeclarationKind, ts } from "ts-morph";
+import { Node, VariableDeclarationKind } from "ts-morph";
 import type { SourceFile } from "ts-morph";
 import { graphOf } from "../reach/graph.ts";
 import { bindingsOf } from "../reach/scope.ts";
-import { childrenOf, isReference, unwrapped } from "../reach/syntax.ts";
-import { calleeName, targetsOf, valueOf } from "../reach/targets.ts";
+import { isStateless } from "../reach/stateless.ts";
 import type { SourceChoreography } from "../read/choreography.ts";
 import { ownEvents } from "../read/own-events.ts";
 import { exportNameOf, identifiersIn, importedName, isOwnPlace } from "../read/source.ts";
@@ -87,50 +86,7 @@ function copyOf(declaration: Node): string | undefined {
   const isConstant =
     declaration.getVariableStatement()?.getDeclarationKind() === VariableDeclarationKind.Const;
   const value = declaration.getInitializer()?.compilerNode;
-  const isCopiable = isConstant && value && isStateless(value, declaration.getSourceFile(), false);
+  const isCopiable =
+    isConstant && value && isStateless(value, graphOf(declaration.getSourceFile()), false);
   return isCopiable === true ? `const ${text};` : undefined;
-}
-
-/** @param isFixed nothing changes an object or an array at this place */
-function isStateless(node: ts.Node, file: SourceFile, isFixed: boolean): boolean {
-  const inner = (fixed: boolean) =>
-    childrenOf(node).every((each) => isStateless(each, file, fixed));
-  if (ts.isFunctionLike(node)) return true;
-  if (ts.isAsExpression(node) && ts.isConstTypeReference(node.type)) return inner(true);
-  if (ts.isCallExpression(node))
-    return (calleeName(node) === "Object.freeze" || isSchema(node, file, [])) && inner(true);
-  if (ts.isObjectLiteralExpression(node) && !isFixed) {
-    // The fields of a schema, or a table of functions.
-    const isCode = (value: ts.Node) => ts.isFunctionLike(value) || isSchema(value, file, []);
-    const { properties } = node;
-    return (
-      properties.length > 0 &&
-      properties.every((each) => isCode(valueOf(each) ?? each)) &&
-      inner(true)
-    );
-  }
-  if (ts.isArrayLiteralExpression(node)) return isFixed && inner(true);
-  const makesState =
-    ts.isNewExpression(node) ||
-    ts.isAwaitExpression(node) ||
-    ts.isClassExpression(node) ||
-    ts.isTaggedTemplateExpression(node);
-  return !makesState && inner(isFixed);
-}
-
-const schemaLibraries = /^(?:aura-choreography|zod|valibot|arktype|@valibot)(?:\/|$)/;
-
-/** Whether `node` is a chain of calls that begins in a library of schemas. */
-function isSchema(node: ts.Node, file: SourceFile, open: readonly ts.Node[]): boolean {
-  const value = unwrapped(node);
-  if (open.includes(value)) return false;
-  if (ts.isCallExpression(value) || ts.isPropertyAccessExpression(value))
-    return isSchema(value.expression, file, open);
-  if (ts.isArrowFunction(value)) return isSchema(value.body, file, open);
-  if (!isReference(value)) return false;
-  return targetsOf(value, graphOf(file)).some((target) => {
-    if (target.kind === "library") return schemaLibraries.test(target.module);
-    const declared = valueOf(target.part);
-    return declared !== undefined && isSchema(declared, file, [...open, value]);
-  });
 }

@@ -7,12 +7,12 @@ import type { SourceChoreography } from "../read/choreography.ts";
 import { moduleExtension } from "../read/extension.ts";
 import { protocolsModule } from "../read/modules.ts";
 import { ownEvents } from "../read/own-events.ts";
-import { generatedFolder } from "../read/source.ts";
+import { generatedFolder, valuesModule } from "../read/source.ts";
 import type { CalleeScripts, ImportedName, ProjectedRole } from "../read/source.ts";
 import { namesOf } from "./instructions.ts";
 import type { NameOfScript } from "./instructions.ts";
 import { fitsLine } from "./layout.ts";
-import { commonJsNames, scriptFile } from "../script-names.ts";
+import { commonJsNames, scriptFile, valuesFile } from "../script-names.ts";
 
 /** The names that every generated script imports from the language. */
 export const scriptTypes = ["ActionsOf", "ChangeIn", "ScriptOf", "Unchanged"] as const;
@@ -31,7 +31,7 @@ export function printImports(
   const { exportName, languageModule } = choreography;
   const types = new Map([
     [JSON.stringify(relocate(languageModule)), new Set<string>(scriptTypes)],
-    [JSON.stringify(ownModule(choreography.file)), new Set([exportName])],
+    [JSON.stringify(sourceModule(choreography)), new Set([exportName])],
   ]);
   return printPlaced(names, choreography, types);
 }
@@ -39,10 +39,11 @@ export function printImports(
 /** Import statements for `names`, whose modules are as the choreography's file names them. */
 export function printPlaced(
   names: readonly ImportedName[],
-  { file, global }: SourceChoreography,
+  choreography: SourceChoreography,
   types?: Map<string, Set<string>>,
 ): string {
-  const own = ownModule(file);
+  const { file, global } = choreography;
+  const own = sourceModule(choreography);
   const events = ownEvents(global);
   const beside = `./${global.name}.events${moduleExtension(file)}`;
   const placed = names.map((name) => {
@@ -76,6 +77,12 @@ export function printNames(
   return [...[...namespaces].sort(), ...printGroup(values, false), ...printGroup(types, true)].join(
     "\n",
   );
+}
+
+/** The module that exports the choreography, or only its type if it is an instance that no file exports. */
+export function sourceModule({ file, instance }: SourceChoreography): string {
+  if (instance?.type === undefined) return ownModule(file);
+  return relocate(valuesModule(instance, valuesFile(instance.name, 0)));
 }
 
 /** The choreography's own file, as its project lets the folder of generated scripts name it. */

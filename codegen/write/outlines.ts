@@ -17,7 +17,7 @@ import type { NameOfScript } from "./instructions.ts";
 import { indented, printValue } from "./layout.ts";
 import type { Written } from "./layout.ts";
 import { writeRecursions } from "./recursions.ts";
-import { firstLine, versionLines } from "./script.ts";
+import { firstLine, printName, versionLines } from "./script.ts";
 
 /** A device calls these functions of its own script only. Of other scripts it reads events, deadlines and counts. */
 const functionFields: ReadonlySet<string> = new Set([...actionFields, "only", "params"]);
@@ -33,7 +33,7 @@ export function printOutlines(choreography: SourceChoreography, roles: readonly 
   const fields = outlined.map(
     (role) => [role.role, writeOutline(role, head, callees.nameOf)] as const,
   );
-  const type = `Outlines<${quoted(global.name)}, ${roles.map(({ role }) => quoted(role)).join(" | ")}>`;
+  const type = `Outlines<${quoted(choreography.instance?.declaredName ?? global.name)}, ${roles.map(({ role }) => quoted(role)).join(" | ")}>`;
   const value = printValue({ fields }, "", 0);
   const hasFunction = /=>|\bfunction\b/.test(value);
   const imports = [
@@ -51,7 +51,7 @@ export function printOutlines(choreography: SourceChoreography, roles: readonly 
     "",
     ...copies.lines,
     `const ${head} = {`,
-    `  protocol: "${global.name}",`,
+    `  protocol: ${printName(choreography)},`,
     ...versionLines(choreography),
     ...(params === undefined ? [] : [`  params: ${indented(params.text, "  ")},`]),
     `  abort: ${indented(global.abort.text, "  ")},`,

@@ -3,7 +3,14 @@ import { posix } from "node:path";
 import type { SourceChoreography } from "../read/choreography.ts";
 import { moduleExtension } from "../read/extension.ts";
 import type { SourceCode } from "../read/source.ts";
-import { capitalized, ownModule, printImport, printNames, relocate } from "./imports.ts";
+import {
+  capitalized,
+  ownModule,
+  printImport,
+  printNames,
+  relocate,
+  sourceModule,
+} from "./imports.ts";
 import { fitsLine, indented } from "./layout.ts";
 import { scriptBinding, scriptFile } from "../script-names.ts";
 import { generatedMark } from "./script.ts";
@@ -31,11 +38,11 @@ export function printProtocol(choreography: SourceChoreography): string {
       .map((role) => printImport([renamed(role, " as ")], JSON.stringify(scriptOf(role)), false)),
     ...(params === undefined ? [] : [printSchemaNames(params, file)]),
     printImport(["ProtocolOf"], JSON.stringify(relocate(languageModule)), true),
-    printImport([`${exportName} as ${type}`], JSON.stringify(ownModule(file)), true),
+    printImport([`${exportName} as ${type}`], JSON.stringify(sourceModule(choreography)), true),
     "",
     ...(isContract(global) ? printNamedType(type) : []),
     `/** What an application starts, and is invited to: ${global.name}. */`,
-    `export const ${exportName}: ProtocolOf<${[source, ...uncountedLoops(global)].join(", ")}> = {`,
+    `export const ${exportName}: ProtocolOf<${[source, ...uncountedLoops(choreography)].join(", ")}> = {`,
     `  name: "${global.name}",`,
     `  digest: ${bound(names[0] ?? "")}.digest,`,
     ...printRoles(global.roles),

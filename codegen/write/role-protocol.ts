@@ -47,7 +47,7 @@ export function printRoleProtocol(local: Role): string {
     typeName("RoleProtocolOf", languageModule),
     typeName(exportName, "", source),
   ];
-  const type = `RoleProtocolOf<${[`typeof ${source}`, `"${role}"`, ...uncountedLoops(global)].join(", ")}>`;
+  const type = `RoleProtocolOf<${[`typeof ${source}`, `"${role}"`, ...uncountedLoops(choreography)].join(", ")}>`;
   return [
     firstLine(choreography),
     printPlaced(names, choreography),

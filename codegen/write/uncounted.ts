@@ -7,10 +7,12 @@ import { allSteps, calleesIn } from "../../dsl/global.ts";
 import type { GlobalType } from "../../dsl/global.ts";
 import { projection } from "../../dsl/projection/project.ts";
 import { recursionsOf } from "../../dsl/projection/turns.ts";
+import type { SourceChoreography } from "../read/choreography.ts";
 
 /** The second type argument of `ProtocolOf`, if it needs one. */
-export function uncountedLoops(global: GlobalType<unknown>): readonly string[] {
-  const loops = new Set(isContract(global) ? withCallees(global).flatMap(uncountedIn) : []);
+export function uncountedLoops({ global, instance }: SourceChoreography): readonly string[] {
+  const named = { ...global, name: instance?.declaredName ?? global.name };
+  const loops = new Set(isContract(global) ? withCallees(named).flatMap(uncountedIn) : []);
   return loops.size === 0 ? [] : [[...loops].map((loop) => JSON.stringify(loop)).join(" | ")];
 }
 
@@ -25,10 +27,13 @@ function withCallees(global: GlobalType<unknown>): readonly GlobalType<unknown>[
   return [global, ...calleesIn(global.steps).map((callee) => ({ ...global, ...callee }))];
 }
 
-function uncountedIn(global: GlobalType<unknown>): readonly string[] {
+function uncountedIn(
+  global: GlobalType<unknown> & { readonly declaredName?: string },
+): readonly string[] {
+  const { name, declaredName = name } = global;
   return Object.keys(global.roles).flatMap((role) =>
     recursionsOf(global, projection(global, role).body ?? []).flatMap(({ label, atMost }) =>
-      atMost === undefined ? `${global.name} ${role} ${label}` : [],
+      atMost === undefined ? `${declaredName} ${role} ${label}` : [],
     ),
   );
 }

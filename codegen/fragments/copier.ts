@@ -1,0 +1,294 @@
+/** Copies a fragment's code, and gives each parameter, constant and import that it uses a top-level name. */
+import { ts } from "ts-morph";
+import { accessOn, unwrapped } from "../reach/syntax.ts";
+import { keyIn, localOf } from "./evaluate.ts";
+import type { Evaluator, Frame, Value } from "./evaluate.ts";
+import type { Imported, TopLevelNames } from "./imports.ts";
+import { declarationsOf, isInType, isUse } from "./names.ts";
+import { pieceFor, unexpandable } from "./origin.ts";
+import type { Piece } from "./origin.ts";
+
+/** What some code uses, and whether only as a type. */
+export type Uses = Map<Name, { readonly typeOnly: boolean }>;
+
+/** A top-level name of the instance: an import, or a declaration. */
+export interface Name {
+  readonly local: string;
+  readonly from?: Imported;
+  readonly declaration: Piece[];
+  readonly uses: Uses;
+}
+
+export interface Context {
+  readonly frame: Frame | undefined;
+  /** Gets the names that the copied code uses. */
+  readonly uses: Uses;
+}
+
+type Pieces = readonly Piece[];
+
+export class Copier {
+  /** Each after those that it uses. */
+  readonly names: Name[] = [];
+  readonly #evaluator: Evaluator;
+  readonly #topLevel: TopLevelNames;
+  readonly #taken: Set<string>;
+  readonly #known = new Map<unknown, Map<unknown, Map<string, Name>>>();
+
+  /** @param reserved names that the instance declares itself */
+  constructor(evaluator: Evaluator, topLevel: TopLevelNames, reserved: readonly string[]) {
+    [this.#evaluator, this.#topLevel] = [evaluator, topLevel];
+    this.#taken = new Set(reserved);
+  }
+
+  /** The text of `root`, with the instance's names. `replace` can give the text of a node inside it. */
+  copy(root: ts.Node, context: Context, replace?: (node: ts.Node) => Pieces | undefined): Pieces {
+    const file = root.getSourceFile();
+    const pieces: Piece[] = [];
+    let start = root.getStart();
+    const copyUntil = (end: number): void =>
+      void pieces.push({ text: file.text.slice(start, end), file, start });
+    const visit = (node: ts.Node): void => {
+      const isName = isUse(node) && replace?.(node) === undefined;
+      const found = isName ? this.#renamed(node, context) : undefined;
+      const [replaced, text] = found ?? [node, isName ? undefined : replace?.(node)];
+      if (text === undefined) return node.forEachChild(visit);
+      copyUntil(replaced.getStart());
+      const isShorthand = node !== root && ts.isShorthandPropertyAssignment(node.parent);
+      if (isShorthand && text[0]?.text !== node.getText())
+        pieces.push(pieceFor(node, `${node.getText()}: `));
+      pieces.push(...text);
+      start = replaced.end;
+    };
+    visit(root);
+    copyUntil(root.end);
+    return pieces;
+  }
+
+  /** The instance's name for a module's top-level name, which it must import. */
+  imported(use: ts.Identifier, uses: Uses, typeOnly: boolean): string {
+    return noted(this.#ofModule(use, false), uses, typeOnly);
+  }
+
+  /** The node that a name of the instance replaces, and that name. */
+  #renamed(use: ts.Identifier, { frame, uses }: Context): readonly [ts.Node, Pieces] | undefined {
+    const [declaration] = declarationsOf(use);
+    if (declaration === undefined) return undefined;
+    const as = (name: Name, node: ts.Node = use) =>
+      [node, [pieceFor(node, noted(name, uses, isInType(use)))]] as const;
+    const scope = ts.findAncestor(declaration.parent, isInner);
+    if (scope === undefined) return as(this.#ofModule(use, true));
+    if (
+      frame === undefined ||
+      (scope !== frame.fragment.code && scope !== frame.fragment.code.body)
+    )
+      return undefined;
+    if (ts.isTypeParameterDeclaration(declaration))
+      return as(this.#typeArgument(declaration, frame));
+    const local = ts.isTypeAliasDeclaration(declaration) ? undefined : localOf(use, frame);
+    if (local === undefined || ts.isFunctionDeclaration(local))
+      return as(this.#name([declaration, frame], use.text, this.#declaring([declaration], frame)));
+    const [node, keys] = this.#membersRead(use, local, frame);
+    const name = this.#name([local, frame], [use.text, ...keys].join("_"), (own) =>
+      this.#constant(local, keys, own, frame),
+    );
+    return as(name, node);
+  }
+
+  /** A member of an options object gets a name of its own, so that a script need not import the others. */
+  #membersRead(use: ts.Identifier, local: ts.Node, frame: Frame): readonly [ts.Node, string[]] {
+    const keys: string[] = [];
+    let node: ts.Node = use;
+    const isMutable = ts.isVariableDeclaration(local) && !hasSpread(local.initializer);
+    if (isMutable) return [node, keys];
+    let value = this.#evaluator.declared(local, frame);
+    while (ts.isPropertyAccessExpression(node.parent) && accessOn(node)?.key !== undefined) {
+      const { text } = node.parent.name;
+      const isAbsent = this.#evaluator.resolved(value).kind === "undefined";
+      value = this.#evaluator.member(value, text);
+      if (isAbsent || value.kind === "member") break;
+      keys.push(text);
+      node = node.parent;
+    }
+    if (!isAssigned(node)) return [node, keys];
+    const what = `the fragment assigns to its argument '${node.getText()}', and each script has a copy of it`;
+    throw unexpandable(node, what, "Keep the state in device, or in an object of another module");
+  }
+
+  #constant(local: ts.Node, keys: readonly string[], name: Name, frame: Frame): Pieces {
+    const context = { frame, uses: name.uses };
+    const text = (words: string): Piece => pieceFor(local, words);
+    const value = keys.reduce(
+      (of, key) => this.#evaluator.member(of, key),
+      this.#evaluator.declared(local, frame),
+    );
+    const type = this.#typeOf(local, keys, value, context);
+    return [
+      text(`export const ${name.local}`),
+      ...(type.length === 0 ? [] : [text(": "), ...type]),
+      text(" = "),
+      ...this.#written(value, local, name.uses),
+      text(";"),
+    ];
+  }
+
+  /** The declared type, for a value that takes its type from its context. Any other keeps its own, which is more exact. */
+  #typeOf(local: ts.Node, keys: readonly string[], value: Value, context: Context): Pieces {
+    const text = (words: string): Piece => pieceFor(local, words);
+    const path = [...keys];
+    let root = local;
+    for (; ts.isBindingElement(root); root = root.parent.parent) path.unshift(keyIn(root));
+    const declared = ts.isParameter(root) || ts.isVariableDeclaration(root) ? root.type : undefined;
+    const literal = this.#evaluator.literal(value);
+    const isContextual = value.kind === "term" && takesContext(unwrapped(value.node));
+    const isOwn = root === local && ts.isVariableDeclaration(root) && keys.length === 0;
+    if (declared === undefined) {
+      if (literal === undefined || isOwn) return [];
+      return [text(literal.is === undefined ? "any" : typeof literal.is)];
+    }
+    if (literal === undefined && !isContextual && !isOwn) return [];
+    const member = [
+      text("NonNullable<".repeat(path.length)),
+      ...this.copy(declared, context),
+      ...path.map((key) => text(`>[${JSON.stringify(key)}]`)),
+    ];
+    const isAbsent = literal !== undefined && literal.is === undefined;
+    return isOwn || isAbsent ? member : [text("NonNullable<"), ...member, text(">")];
+  }
+
+  #written(value: Value, at: ts.Node, uses: Uses): Pieces {
+    const text = (words: string): Piece => pieceFor(at, words);
+    const inner = (each: Value): Pieces => this.#written(each, at, uses);
+    switch (value.kind) {
+      case "undefined":
+        return [text("undefined")];
+      case "member":
+        return [text("("), ...inner(value.of), text(`)[${JSON.stringify(value.key)}]`)];
+      case "default":
+        return [
+          text("((given = "),
+          ...inner(value.fallback),
+          text(") => given)("),
+          ...inner(value.given),
+          text(")"),
+        ];
+      case "term": {
+        const { node, frame } = value;
+        const code = this.copy(node, { frame, uses });
+        if (!ts.isMethodDeclaration(node)) return code;
+        return [text("{ "), ...code, text(` }.${node.name.getText()}`)];
+      }
+    }
+  }
+
+  /** Only the compiler could infer a type argument. It has checked the fragment for all of them. */
+  #typeArgument(parameter: ts.TypeParameterDeclaration, frame: Frame): Name {
+    const { fragment, call, caller } = frame;
+    const given = call.typeArguments?.[fragment.code.typeParameters?.indexOf(parameter) ?? 0];
+    return this.#name([parameter, frame], parameter.name.text, ({ local, uses }) => [
+      pieceFor(parameter, `export type ${local} = `),
+      ...(given ? this.copy(given, { frame: caller, uses }) : [pieceFor(parameter, "any")]),
+      pieceFor(parameter, ";"),
+    ]);
+  }
+
+  #ofModule(use: ts.Identifier, isCopied: boolean): Name {
+    const source = this.#topLevel.sourceOf(use, isCopied);
+    if (source.kind === "import")
+      return this.#name([source.module, source.imported], use.text, source);
+    const { declarations } = source;
+    return this.#name([declarations[0], ""], use.text, this.#declaring(declarations, undefined));
+  }
+
+  #declaring(declarations: readonly ts.Node[], frame: Frame | undefined): (name: Name) => Pieces {
+    return ({ local, uses }) =>
+      declarations.flatMap((declaration) => {
+        const isVariable = ts.isVariableDeclaration(declaration);
+        const isTrusted = ts.getJSDocTags(declaration).some(isDeterministic);
+        const keyword = isVariable ? `${declaration.parent.getFirstToken()?.getText()} ` : "";
+        const own = "name" in declaration ? declaration.name : undefined;
+        const code = this.copy(declaration, { frame, uses }, (node) => {
+          if (node === own) return [pieceFor(node, local)];
+          return node.parent === declaration && isExportWord(node) ? [] : undefined;
+        });
+        return [
+          pieceFor(declaration, `${isTrusted ? "/** @deterministic */\n" : ""}export ${keyword}`),
+          ...code.flatMap((piece, at) => (at < 3 && piece.text.trim() === "" ? [] : piece)),
+          pieceFor(declaration, isVariable ? ";\n" : "\n"),
+        ];
+      });
+  }
+
+  /** The name of what `key` identifies, declared or imported on first use. */
+  #name(
+    [first, second]: readonly [unknown, unknown],
+    wanted: string,
+    source: Imported | ((name: Name) => Pieces),
+  ): Name {
+    const ofFirst = this.#known.get(first) ?? new Map<unknown, Map<string, Name>>();
+    const known = ofFirst.get(second) ?? new Map<string, Name>();
+    this.#known.set(first, ofFirst.set(second, known));
+    const found = known.get(wanted);
+    if (found !== undefined) return found;
+    let local = wanted;
+    for (let count = 2; this.#taken.has(local); count += 1) local = `${wanted}_${count}`;
+    this.#taken.add(local);
+    const from = typeof source === "function" ? {} : { from: source };
+    const name: Name = { local, ...from, declaration: [], uses: new Map() };
+    known.set(wanted, name);
+    if (typeof source === "function") name.declaration.push(...source(name));
+    this.names.push(name);
+    return name;
+  }
+}
+
+function noted(name: Name, uses: Uses, typeOnly: boolean): string {
+  if (!typeOnly || !uses.has(name)) uses.set(name, { typeOnly });
+  return name.local;
+}
+
+/** A scope below the module's. */
+function isInner(node: ts.Node): boolean {
+  return (
+    ts.isFunctionLike(node) ||
+    ts.isBlock(node) ||
+    ts.isClassLike(node) ||
+    ts.isTypeNode(node) ||
+    ts.isTypeAliasDeclaration(node) ||
+    ts.isInterfaceDeclaration(node) ||
+    ts.isIterationStatement(node, false) ||
+    ts.isCatchClause(node) ||
+    ts.isCaseBlock(node)
+  );
+}
+
+function takesContext(node: ts.Node): boolean {
+  return (
+    ts.isFunctionLike(node) ||
+    ts.isObjectLiteralExpression(node) ||
+    ts.isArrayLiteralExpression(node)
+  );
+}
+
+function hasSpread(node: ts.Node | undefined): boolean {
+  return (
+    !!node && ts.isObjectLiteralExpression(node) && node.properties.some(ts.isSpreadAssignment)
+  );
+}
+
+function isAssigned(node: ts.Node): boolean {
+  const { parent } = node;
+  if (ts.isPrefixUnaryExpression(parent) || ts.isPostfixUnaryExpression(parent))
+    return /^(?:\+\+|--)$/.test(ts.tokenToString(parent.operator) ?? "");
+  if (!ts.isBinaryExpression(parent) || parent.left !== node) return ts.isDeleteExpression(parent);
+  const { kind } = parent.operatorToken;
+  return kind >= ts.SyntaxKind.FirstAssignment && kind <= ts.SyntaxKind.LastAssignment;
+}
+
+function isExportWord({ kind }: ts.Node): boolean {
+  return kind === ts.SyntaxKind.ExportKeyword || kind === ts.SyntaxKind.DefaultKeyword;
+}
+
+function isDeterministic({ tagName }: ts.JSDocTag): boolean {
+  return tagName.text === "deterministic";
+}

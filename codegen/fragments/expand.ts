@@ -1,0 +1,261 @@
+/** Writes out an instance of a fragment as the choreography that its author could have written by hand. */
+import { ts } from "ts-morph";
+import { keyOf, unwrapped } from "../reach/syntax.ts";
+import { valueOf } from "../reach/targets.ts";
+import { Copier } from "./copier.ts";
+import type { Name, Uses } from "./copier.ts";
+import { Evaluator, localOf, termOf } from "./evaluate.ts";
+import type { Frame, Term } from "./evaluate.ts";
+import { fragmentCalled, linksOf, resultOf } from "./fragment.ts";
+import { TopLevelNames } from "./imports.ts";
+import type { Site } from "./imports.ts";
+import { exportOf, usesIn } from "./names.ts";
+import { pieceFor, unexpandable } from "./origin.ts";
+import type { Piece } from "./origin.ts";
+
+/** The options that hold one role's code. */
+const roleCode: ReadonlySet<string> = new Set([
+  "payload",
+  "action",
+  "decide",
+  "accept",
+  "undo",
+  "inputs",
+]);
+
+export interface Expansion {
+  /** The protocol's name. */
+  readonly name: string;
+  /** The name that the fragment gives `choreography`, which is that of its type. */
+  readonly declaredName: string;
+  readonly chain: readonly Piece[];
+  readonly names: readonly Name[];
+  /** The names that more than one role's code needs. */
+  readonly shared: ReadonlySet<Name>;
+  /** The instances that it calls and no file exports, by the name that stands for each in `chain`. */
+  readonly callees: ReadonlyMap<string, Frame>;
+  /** Of an instance that no file exports: its type, and what that uses. */
+  readonly type?: { readonly text: string; readonly uses: Uses };
+  /** The fragment is JavaScript. */
+  readonly isUntyped: boolean;
+}
+
+export interface Naming {
+  /** The constant that holds the instance, in its expansion and its generated protocol. */
+  readonly constant: string;
+  /** Follows the fragment's name, unless that depends on an argument. */
+  readonly suffix: string;
+  readonly isExported: boolean;
+}
+
+/** The call that `term` is, if it calls a fragment. */
+export function frameOf({ node, frame: caller }: Term, { graph }: Site): Frame | undefined {
+  const call = unwrapped(node);
+  const fragment = ts.isCallExpression(call) ? fragmentCalled(call, graph) : undefined;
+  if (fragment === undefined || !ts.isCallExpression(call)) return undefined;
+  if (framesTo(caller).every((each) => each.fragment.code !== fragment.code))
+    return { fragment, call, caller };
+  const todo = "Repeat with a recursion inside one choreography, which has a bound";
+  throw unexpandable(call, `the fragment '${fragment.name}' calls itself`, todo);
+}
+
+/** `frame` and its callers, outermost first. */
+export function framesTo(frame: Frame | undefined): readonly Frame[] {
+  return frame === undefined ? [] : [...framesTo(frame.caller), frame];
+}
+
+/** The instance that the option `choreography` gives, unless a file exports it. */
+export function unexportedInstance(option: Term, site: Site): Frame | undefined {
+  const value = new Evaluator(site.graph).resolved(option);
+  if (value.kind !== "term") return undefined;
+  const { parent } = value.node;
+  const isExported =
+    value.frame === undefined &&
+    ts.isVariableDeclaration(parent) &&
+    exportOf(parent.getSourceFile(), parent.name.getText()) !== undefined;
+  return isExported ? undefined : frameOf(value, site);
+}
+
+/** @throws ProtocolError `NotProjectable` for what would have to run */
+export function expand(first: Frame, naming: Naming, site: Site): Expansion {
+  // A fragment may return an instance of another.
+  for (let frame: Frame | undefined = first; frame !== undefined;) {
+    const result = resultOf(frame.fragment);
+    const links = linksOf(result, frame.fragment.code, site.graph);
+    if (links !== undefined) return new Expander(frame, naming, site).run(links, first);
+    frame = frameOf(termOf(result, frame), site);
+  }
+  throw new TypeError("a fragment returns no choreography");
+}
+
+class Expander {
+  readonly #frame: Frame;
+  readonly #naming: Naming;
+  readonly #site: Site;
+  readonly #evaluator: Evaluator;
+  readonly #copier: Copier;
+  readonly #sharedUses: Uses = new Map();
+  readonly #callees = new Map<string, Frame>();
+
+  constructor(frame: Frame, naming: Naming, site: Site) {
+    [this.#frame, this.#naming, this.#site] = [frame, naming, site];
+    this.#evaluator = new Evaluator(site.graph);
+    const entries = framesTo(frame).flatMap(({ fragment }) => fragment.entry ?? []);
+    const topLevel = new TopLevelNames(site, entries);
+    this.#copier = new Copier(this.#evaluator, topLevel, [naming.constant]);
+  }
+
+  run([opening, ...steps]: readonly ts.CallExpression[], first: Frame): Expansion {
+    const given = opening?.arguments[0];
+    const declaredName = given && this.#evaluator.literal(termOf(given, this.#frame))?.is;
+    if (opening === undefined || given === undefined || typeof declaredName !== "string") {
+      const what = "the name of the fragment's choreography is not known without running your code";
+      throw unexpandable(given ?? first.call, what, "Write it, or pass it, as a string literal");
+    }
+    const name = this.#isLocal(given) ? declaredName : `${declaredName}-${this.#naming.suffix}`;
+    const chain = [
+      ...this.#copy(opening, (node) =>
+        node === given ? [pieceFor(node, JSON.stringify(name))] : this.#argument(node, opening),
+      ),
+      ...steps.flatMap((step) => this.#step(step)),
+    ];
+    const shared = new Set(this.#sharedUses.keys());
+    for (const { uses } of shared)
+      for (const [used, { typeOnly }] of uses) if (!typeOnly) shared.add(used);
+    return {
+      name,
+      declaredName,
+      chain,
+      shared,
+      callees: this.#callees,
+      names: this.#copier.names,
+      ...(this.#naming.isExported ? {} : { type: this.#typeOf(first) }),
+      isUntyped: this.#isUntyped,
+    };
+  }
+
+  get #isUntyped(): boolean {
+    return /\.[cm]?js$/.test(this.#frame.fragment.code.getSourceFile().fileName);
+  }
+
+  #typeOf({ fragment, call }: Frame): NonNullable<Expansion["type"]> {
+    const uses: Uses = new Map();
+    const callee = unwrapped(call.expression);
+    const [name] = usesIn(callee);
+    const member = ts.isPropertyAccessExpression(callee) ? `.${callee.name.text}` : "";
+    const local = name && this.#copier.imported(name, uses, true);
+    const any = fragment.code.typeParameters?.map(() => "any").join(", ");
+    return {
+      text: `ReturnType<typeof ${local}${member}${any === undefined ? "" : `<${any}>`}>`,
+      uses,
+    };
+  }
+
+  #copy(node: ts.Node, replace?: (node: ts.Node) => readonly Piece[] | undefined) {
+    return this.#copier.copy(node, { frame: this.#frame, uses: this.#sharedUses }, replace);
+  }
+
+  /** `.verb(…)`, without the chain before it. */
+  #step(call: ts.CallExpression): readonly Piece[] {
+    const callee = call.expression;
+    const before = ts.isPropertyAccessExpression(callee) ? callee.expression : undefined;
+    return this.#copy(call, (node) => (node === before ? [] : this.#argument(node, call)));
+  }
+
+  /** A verb's label, options or body. */
+  #argument(node: ts.Node, call: ts.CallExpression): readonly Piece[] | undefined {
+    if (!call.arguments.some((each) => each === node)) return undefined;
+    const verb = ts.isPropertyAccessExpression(call.expression) ? call.expression.name.text : "";
+    if (ts.isArrowFunction(node)) return this.#part(node);
+    if (!ts.isObjectLiteralExpression(node)) return this.#folded(node);
+    return this.#options(node, verb === "parallel" ? "branches" : "");
+  }
+
+  /** A branch, a block or a loop's body. */
+  #part(part: ts.Node): readonly Piece[] {
+    const isStep = (call: ts.Node): call is ts.CallExpression =>
+      ts.isCallExpression(call) && ts.findAncestor(call, ts.isFunctionLike) === part;
+    return this.#copy(part, (node) =>
+      node !== part && isStep(node.parent) ? this.#argument(node, node.parent) : undefined,
+    );
+  }
+
+  /** @param around the option that holds this object */
+  #options(literal: ts.ObjectLiteralExpression, around: string): readonly Piece[] {
+    const written = this.#properties(termOf(literal, this.#frame)).flatMap((property) => {
+      const [key, value] = [keyOf(property.name), valueOf(property)];
+      const option = key === undefined || !value ? undefined : this.#option(key, value, around);
+      if (option?.length === 0) return [];
+      // A comment can mark an option, as `@epochs` does.
+      const comments = property.getFullText().slice(0, property.getLeadingTriviaWidth());
+      const name = [pieceFor(property, option ? `${comments}${property.name?.getText()}: ` : "")];
+      return [...name, ...(option ?? this.#copy(property)), pieceFor(property, ",\n")];
+    });
+    return [pieceFor(literal, "{\n"), ...written, pieceFor(literal, "}")];
+  }
+
+  /** The properties of an object of options, with those of the fragment's constants that it spreads. */
+  #properties({ node }: Term): readonly ts.ObjectLiteralElementLike[] {
+    if (!ts.isObjectLiteralExpression(node)) return [];
+    return node.properties.flatMap((property) => {
+      if (!ts.isSpreadAssignment(property)) return property;
+      const spread = this.#evaluator.resolved(termOf(property.expression, this.#frame));
+      const isOwn = spread.kind === "term" && spread.frame === this.#frame;
+      return isOwn && ts.isObjectLiteralExpression(spread.node)
+        ? this.#properties(spread)
+        : property;
+    });
+  }
+
+  /** Empty for an option whose argument is absent. */
+  #option(key: string, value: ts.Node, around: string): readonly Piece[] {
+    if (around === "branches") return this.#part(value);
+    if (around === "" && key === "choreography") return this.#callee(value);
+    if (around === "" && key === "last" && this.#isUntyped) {
+      const what = "the fragment is compiled, and has lost the type that lists the steps of 'last'";
+      throw unexpandable(value, what, "Copy its TypeScript source into your project");
+    }
+    const isTable = around === "" && ["branches", "roles", "inputs"].includes(key);
+    if (isTable && ts.isObjectLiteralExpression(value)) return this.#options(value, key);
+    const isPrivate = roleCode.has(around || key);
+    const uses: Uses = isPrivate ? new Map() : this.#sharedUses;
+    return (
+      this.#folded(value) ?? this.#copier.copy(this.#selected(value), { frame: this.#frame, uses })
+    );
+  }
+
+  /** The side of `a ?? b` or `c ? a : b` that applies in this instance. */
+  #selected(option: ts.Node): ts.Node {
+    const known = this.#evaluator.resolved(termOf(option, this.#frame));
+    const isInside =
+      known.kind === "term" && ts.findAncestor(known.node, (each) => each === option) !== undefined;
+    return isInside && known.node !== unwrapped(option) ? known.node : option;
+  }
+
+  /** The literal that an option is in this instance: the checks and the projection read only literals. */
+  #folded(node: ts.Node): readonly Piece[] | undefined {
+    const literal = this.#isLocal(node)
+      ? this.#evaluator.literal(termOf(node, this.#frame))
+      : undefined;
+    if (literal === undefined) return undefined;
+    return literal.is === undefined ? [] : [pieceFor(node, JSON.stringify(literal.is))];
+  }
+
+  #isLocal(node: ts.Node): boolean {
+    return usesIn(node).some((use) => localOf(use, this.#frame) !== undefined);
+  }
+
+  #callee(option: ts.Node): readonly Piece[] {
+    const term = termOf(option, this.#frame);
+    const frame = unexportedInstance(term, this.#site);
+    if (frame !== undefined) {
+      const known = [...this.#callees].find(([, each]) => each.call === frame.call)?.[0];
+      const name = known ?? `${frame.fragment.name}$${this.#callees.size + 1}`;
+      this.#callees.set(name, frame);
+      return [pieceFor(option, name)];
+    }
+    const name = this.#evaluator.outerName(term);
+    if (name === undefined) return this.#copy(option);
+    return [pieceFor(option, this.#copier.imported(name, new Map(), false))];
+  }
+}

@@ -1,0 +1,170 @@
+/** Recognises fragments: top-level functions that return a choreography. */
+import { ts } from "ts-morph";
+import type { Binding, ModuleGraph } from "../reach/graph.ts";
+import { bindingsOf, scopeOf } from "../reach/scope.ts";
+import { isReference, nodesIn, unwrapped } from "../reach/syntax.ts";
+import { targetsOf, valueOf } from "../reach/targets.ts";
+import { unexpandable } from "./origin.ts";
+
+export interface Fragment {
+  readonly code: ts.FunctionLikeDeclaration & { readonly body: ts.Node };
+  readonly name: string;
+  /** The installed package's module that exports it. */
+  readonly entry?: PackageEntry;
+}
+
+export interface PackageEntry {
+  readonly specifier: string;
+  readonly file: ts.SourceFile;
+}
+
+/**
+ * The fragment that `call` calls, if any.
+ *
+ * @param open the functions that led here, to stop at a cycle
+ */
+export function fragmentCalled(
+  call: ts.CallExpression,
+  graph: ModuleGraph,
+  open: readonly ts.Node[] = [],
+): Fragment | undefined {
+  const callee = unwrapped(call.expression);
+  const name = ts.isPropertyAccessExpression(callee) ? callee.expression : callee;
+  const [target] = isReference(name) ? targetsOf(name, graph) : [];
+  if (target === undefined) return undefined;
+  const member = ts.isPropertyAccessExpression(callee) ? callee.name.text : undefined;
+  const found =
+    target.kind === "code"
+      ? { declaration: target.part, name: target.name }
+      : installed(target, member, name.getSourceFile(), graph);
+  const code = found && functionOf(found.declaration);
+  if (found === undefined || code === undefined || !returnsChain(code, graph, open))
+    return undefined;
+  return { code, name: found.name, ...("entry" in found && { entry: found.entry }) };
+}
+
+function installed(
+  { module, name }: Extract<Binding, { readonly kind: "library" }>,
+  member: string | undefined,
+  from: ts.SourceFile,
+  graph: ModuleGraph,
+) {
+  const file = graph.dependentPackage(module, from);
+  const exported = name === "*" ? member : name;
+  const [binding] = file && exported !== undefined ? graph.exported(file, exported) : [];
+  if (file === undefined || binding?.kind !== "code") return undefined;
+  return { ...binding, entry: { specifier: module, file } };
+}
+
+function functionOf(declaration: ts.Node): Fragment["code"] | undefined {
+  const code = valueOf(declaration) ?? declaration;
+  const isFunction =
+    ts.isArrowFunction(code) || ts.isFunctionExpression(code) || ts.isFunctionDeclaration(code);
+  return isFunction && hasBody(code) ? code : undefined;
+}
+
+function hasBody(code: ts.FunctionLikeDeclaration): code is Fragment["code"] {
+  return code.body !== undefined;
+}
+
+/** Whether `opening`, a call of `choreography`, is in a fragment. Its instances are read instead. */
+export function isInFragment(opening: ts.Node, graph: ModuleGraph): boolean {
+  const around = ts.findAncestor(opening, ts.isFunctionLike);
+  const code = around && functionOf(around);
+  const isTopLevel = code !== undefined && !ts.findAncestor(code.parent, ts.isFunctionLike);
+  return isTopLevel && returnsChain(code, graph, []);
+}
+
+function returnsChain(code: Fragment["code"], graph: ModuleGraph, open: readonly ts.Node[]) {
+  if (open.includes(code)) return false;
+  const isChain = (result: ts.Node): boolean => {
+    const value = behindConstants(result, code);
+    if (ts.isConditionalExpression(value)) return [value.whenTrue, value.whenFalse].some(isChain);
+    if (!ts.isCallExpression(value)) return false;
+    if (linksOf(value, code, graph) !== undefined) return true;
+    return fragmentCalled(value, graph, [...open, code]) !== undefined;
+  };
+  return resultsOf(code).some(isChain);
+}
+
+function resultsOf(code: Fragment["code"]): readonly ts.Node[] {
+  if (!ts.isBlock(code.body)) return [code.body];
+  return nodesIn(code.body)
+    .filter(ts.isReturnStatement)
+    .filter((each) => ts.findAncestor(each, ts.isFunctionLike) === code)
+    .flatMap(({ expression }) => expression ?? []);
+}
+
+/** `expression`, or the value of the constant of `code` that it names. */
+function behindConstants(expression: ts.Node, code: Fragment["code"]): ts.Node {
+  const value = unwrapped(expression);
+  if (!ts.isIdentifier(value) || scopeOf(value) !== code.body) return value;
+  const [declaration] = bindingsOf(code.body).get(value.text) ?? [];
+  const isEarlier = declaration !== undefined && declaration.end <= value.pos;
+  const initializer = isEarlier ? valueOf(declaration) : undefined;
+  return initializer === undefined ? value : behindConstants(initializer, code);
+}
+
+/** The calls of the finished chain that ends in `last`, from `choreography(…)` on. */
+export function linksOf(
+  last: ts.CallExpression,
+  code: Fragment["code"],
+  graph: ModuleGraph,
+): readonly ts.CallExpression[] | undefined {
+  const { expression: end } = last;
+  if (!ts.isPropertyAccessExpression(end) || end.name.text !== "returns") return undefined;
+  const links: ts.CallExpression[] = [];
+  for (let link: ts.Node = last; ts.isCallExpression(link);) {
+    links.unshift(link);
+    const callee: ts.Node = link.expression;
+    if (isOpener(callee, graph)) return links;
+    if (!ts.isPropertyAccessExpression(callee)) break;
+    link = behindConstants(callee.expression, code);
+  }
+  return undefined;
+}
+
+function isOpener(callee: ts.Node, graph: ModuleGraph): boolean {
+  const isMember = ts.isPropertyAccessExpression(callee);
+  const name = isMember ? callee.expression : callee;
+  const [target] = isReference(name) ? graph.bindingsOf(name) : [];
+  if (target?.kind !== "library" || target.module !== "aura-choreography") return false;
+  return (isMember ? callee.name.text : target.name) === "choreography";
+}
+
+/**
+ * The one call that `fragment` returns.
+ *
+ * @throws ProtocolError `NotProjectable` if its body would have to run
+ */
+export function resultOf({ code, name }: Fragment): ts.CallExpression {
+  const statements = ts.isBlock(code.body) ? code.body.statements : [];
+  const other = statements.find((each) => !isDeclarative(each));
+  const [result = code.body] = resultsOf(code);
+  const value = behindConstants(result, code);
+  if (other === undefined && ts.isCallExpression(value)) return value;
+  throw unexpandable(
+    other ?? value,
+    `the fragment '${name}' does more than declare constants and return one choreography, and the generator does not run your code`,
+    "Keep only const and function declarations, checks that throw and one return, and write a fragment for each variant",
+  );
+}
+
+function isDeclarative(statement: ts.Statement): boolean {
+  if (ts.isVariableStatement(statement))
+    return (statement.declarationList.flags & ts.NodeFlags.Const) !== 0;
+  if (ts.isIfStatement(statement))
+    return statement.elseStatement === undefined && isThrow(statement.thenStatement);
+  return (
+    ts.isFunctionDeclaration(statement) ||
+    ts.isTypeAliasDeclaration(statement) ||
+    ts.isInterfaceDeclaration(statement) ||
+    ts.isReturnStatement(statement)
+  );
+}
+
+function isThrow(statement: ts.Statement): boolean {
+  return ts.isBlock(statement)
+    ? statement.statements.every(isThrow)
+    : ts.isThrowStatement(statement);
+}

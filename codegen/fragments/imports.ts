@@ -1,0 +1,170 @@
+/** Decides whether an instance imports a module's top-level name, and from where, or gets a copy of it. */
+import { posix } from "node:path";
+import { ts } from "ts-morph";
+import { importedName } from "../reach/graph.ts";
+import type { ModuleGraph } from "../reach/graph.ts";
+import { mutationsIn } from "../reach/mutations.ts";
+import { isStateless } from "../reach/stateless.ts";
+import { specifierOf } from "../reach/syntax.ts";
+import { targetsOf } from "../reach/targets.ts";
+import type { PackageEntry } from "./fragment.ts";
+import { declarationsOf, exportOf, isInType, topLevel, usesIn } from "./names.ts";
+import { unexpandable } from "./origin.ts";
+
+export interface Imported {
+  readonly kind: "import";
+  /** The exported name, `default`, or `*`. */
+  readonly imported: string;
+  /** As the instance's file names it. */
+  readonly module: string;
+  readonly attributes: string;
+}
+
+export type Source =
+  | Imported
+  | { readonly kind: "copy"; readonly declarations: readonly ts.Node[] };
+
+/** Where an instance is declared. */
+export interface Site {
+  readonly graph: ModuleGraph;
+  readonly file: ts.SourceFile;
+  /** How that file ends the names of modules. */
+  readonly extension: string;
+}
+
+export class TopLevelNames {
+  readonly #graph: ModuleGraph;
+  readonly #file: ts.SourceFile;
+  readonly #entries: readonly PackageEntry[];
+  readonly #extension: string;
+
+  constructor({ graph, file, extension }: Site, entries: readonly PackageEntry[]) {
+    [this.#graph, this.#file, this.#extension, this.#entries] = [graph, file, extension, entries];
+  }
+
+  /**
+   * A file with a choreography holds every role's code, so its declarations are copied where a copy behaves alike.
+   *
+   * @param isCopied false for a choreography, of which only the scripts are used
+   * @throws ProtocolError `NotProjectable` if generated code could not reach the name
+   */
+  sourceOf(use: ts.Identifier, isCopied = true): Source {
+    const [declaration = use] = declarationsOf(use);
+    const statement = ts.findAncestor(declaration, ts.isImportDeclaration);
+    if (statement === undefined)
+      return this.#declared(use.getSourceFile(), use.text, use, isCopied);
+    const [binding] = isInType(use) ? [] : this.#graph.bindingsOf(use);
+    if (binding?.kind === "code" && !ts.isSourceFile(binding.declaration)) {
+      const file = binding.declaration.getSourceFile();
+      const isRead = this.#isInstalled(file) || (isCopied && this.#hasRoleCode(file));
+      if (isRead && topLevel(file, binding.name).length > 0)
+        return this.#declared(file, binding.name, use, isCopied);
+    }
+    return {
+      kind: "import",
+      imported: importedName(declaration),
+      module: this.#specifier(specifierOf(statement) ?? "", use),
+      attributes: statement.attributes?.getText() ?? "",
+    };
+  }
+
+  #declared(file: ts.SourceFile, name: string, use: ts.Node, isCopied: boolean): Source {
+    const declarations = topLevel(file, name);
+    const copy = { kind: "copy", declarations } as const;
+    if (this.#isInstalled(file)) return this.#published(declarations) ?? copy;
+    if (isCopied && this.#isCopiable(file, name, new Set())) return copy;
+    const imported = exportOf(file, name);
+    if (imported !== undefined)
+      return { kind: "import", imported, module: this.#moduleOf(file.fileName), attributes: "" };
+    throw unexpandable(
+      use,
+      `'${name}' is local to this file, and a generated script cannot reach it`,
+      `Export '${name}', or move it to a module of its own and import it here`,
+    );
+  }
+
+  /** How a package's entry exports the declarations, if it does. */
+  #published(declarations: readonly ts.Node[]): Imported | undefined {
+    for (const { file, specifier: module } of this.#entries) {
+      const imported = this.#graph
+        .exportNames(file)
+        .find((name) =>
+          this.#graph
+            .exported(file, name)
+            .some((each) => each.kind === "code" && declarations.includes(each.declaration)),
+        );
+      if (imported !== undefined) return { kind: "import", imported, module, attributes: "" };
+    }
+    return undefined;
+  }
+
+  #isCopiable(file: ts.SourceFile, name: string, seen: Set<string>): boolean {
+    if (seen.has(name)) return true;
+    seen.add(name);
+    const isReachable = (use: ts.Identifier): boolean =>
+      isInType(use) ||
+      !declarationsOf(use).some((each) => topLevel(file, use.text).includes(each)) ||
+      declarationsOf(use).some((each) => ts.findAncestor(each, ts.isImportDeclaration)) ||
+      exportOf(file, use.text) !== undefined ||
+      (!this.#isWritten(use) && this.#isCopiable(file, use.text, seen));
+    return topLevel(file, name).every(
+      (declaration) => this.#hasNoState(declaration) && usesIn(declaration).every(isReachable),
+    );
+  }
+
+  #isWritten(use: ts.Identifier): boolean {
+    const mutations = mutationsIn(this.#graph);
+    return targetsOf(use, this.#graph).some(
+      (target) => target.kind === "code" && mutations.isState(target),
+    );
+  }
+
+  #hasNoState(declaration: ts.Node): boolean {
+    if (!ts.isVariableDeclaration(declaration))
+      return (
+        ts.isFunctionDeclaration(declaration) ||
+        ts.isTypeAliasDeclaration(declaration) ||
+        ts.isInterfaceDeclaration(declaration)
+      );
+    const { name, initializer, parent } = declaration;
+    const isConstant = ts.isIdentifier(name) && (parent.flags & ts.NodeFlags.Const) !== 0;
+    return isConstant && initializer !== undefined && isStateless(initializer, this.#graph, false);
+  }
+
+  #hasRoleCode(file: ts.SourceFile): boolean {
+    return file === this.#file || /\bchoreography\s*\(/.test(file.text);
+  }
+
+  #isInstalled({ fileName }: ts.SourceFile): boolean {
+    return this.#entries.length > 0 && fileName.includes("/node_modules/");
+  }
+
+  #specifier(specifier: string, use: ts.Node): string {
+    const from = use.getSourceFile();
+    const isPrivate = this.#isInstalled(from) && /^[.#]/.test(specifier);
+    if (!isPrivate && specifier.startsWith("."))
+      return this.#relative(posix.join(from.fileName, "..", specifier));
+    const isMissing = (file: ts.SourceFile): boolean =>
+      this.#graph
+        .imported(file, specifier, "*")
+        .some((each) => each.kind === "library" && each.isAbsent);
+    if (!isPrivate && (!isMissing(this.#file) || isMissing(from))) return specifier;
+    throw unexpandable(
+      use,
+      `the fragment needs "${specifier}", which the scripts of its instance could not import`,
+      isPrivate
+        ? "Copy the fragment into your project"
+        : "Install it in the package that declares the instance",
+    );
+  }
+
+  #moduleOf(path: string): string {
+    const module = this.#relative(path);
+    return this.#extension === ".ts" ? module : module.replace(/\.([cm]?)tsx?$/, ".$1js");
+  }
+
+  #relative(path: string): string {
+    const module = posix.relative(posix.dirname(this.#file.fileName), path);
+    return module.startsWith("../") ? module : `./${module}`;
+  }
+}

@@ -1,0 +1,46 @@
+/** Maps places in an expanded instance back to the source that they were copied from. */
+import type { ts } from "ts-morph";
+import { ProtocolError } from "../../dsl/errors.ts";
+import type { SourceLocation } from "../../dsl/errors.ts";
+
+/** A run of expanded text. It is a copy of the source from `start`, or stands for the code there. */
+export interface Piece {
+  readonly text: string;
+  readonly file: ts.SourceFile;
+  readonly start: number;
+}
+
+const origins = new WeakMap<ts.SourceFile, readonly Piece[]>();
+
+export function setOrigin(expanded: ts.SourceFile, pieces: readonly Piece[]): void {
+  origins.set(expanded, pieces);
+}
+
+/** `text` in place of `node`. */
+export function pieceFor(node: ts.Node, text: string): Piece {
+  return { text, file: node.getSourceFile(), start: node.getStart() };
+}
+
+export function textOf(pieces: readonly Piece[]): string {
+  return pieces.map(({ text }) => text).join("");
+}
+
+/** Where the author wrote `node`. Lines and columns count from 1. */
+export function originOf(node: ts.Node): SourceLocation {
+  let [file, position] = [node.getSourceFile(), node.getStart()];
+  for (const piece of origins.get(file) ?? []) {
+    if (position < piece.text.length) {
+      const isCopy = piece.file.text.startsWith(piece.text, piece.start);
+      [file, position] = [piece.file, piece.start + (isCopy ? position : 0)];
+      break;
+    }
+    position -= piece.text.length;
+  }
+  const { line, character } = file.getLineAndCharacterOfPosition(position);
+  return { file: file.fileName, line: line + 1, column: character + 1 };
+}
+
+export function unexpandable(node: ts.Node, what: string, todo: string): ProtocolError {
+  const where = { source: originOf(node) };
+  return new ProtocolError({ code: "NotProjectable", what, todo, where });
+}

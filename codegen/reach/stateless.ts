@@ -1,0 +1,49 @@
+/** Whether a second evaluation of an expression gives a value that behaves like the first. */
+import { ts } from "ts-morph";
+import type { ModuleGraph } from "./graph.ts";
+import { childrenOf, isReference, unwrapped } from "./syntax.ts";
+import { calleeName, targetsOf, valueOf } from "./targets.ts";
+
+/** @param isFixed nothing changes an object or an array at this place */
+export function isStateless(node: ts.Node, graph: ModuleGraph, isFixed: boolean): boolean {
+  const inner = (fixed: boolean) =>
+    childrenOf(node).every((each) => isStateless(each, graph, fixed));
+  if (ts.isFunctionLike(node)) return true;
+  if (ts.isAsExpression(node) && ts.isConstTypeReference(node.type)) return inner(true);
+  if (ts.isCallExpression(node))
+    return (calleeName(node) === "Object.freeze" || isSchema(node, graph, [])) && inner(true);
+  if (ts.isObjectLiteralExpression(node) && !isFixed) {
+    // The fields of a schema, or a table of functions.
+    const isCode = (value: ts.Node) => ts.isFunctionLike(value) || isSchema(value, graph, []);
+    const { properties } = node;
+    return (
+      properties.length > 0 &&
+      properties.every((each) => isCode(valueOf(each) ?? each)) &&
+      inner(true)
+    );
+  }
+  if (ts.isArrayLiteralExpression(node)) return isFixed && inner(true);
+  const makesState =
+    ts.isNewExpression(node) ||
+    ts.isAwaitExpression(node) ||
+    ts.isClassExpression(node) ||
+    ts.isTaggedTemplateExpression(node);
+  return !makesState && inner(isFixed);
+}
+
+const schemaLibraries = /^(?:aura-choreography|zod|valibot|arktype|@valibot)(?:\/|$)/;
+
+/** Whether `node` is a chain of calls that begins in a library of schemas. */
+function isSchema(node: ts.Node, graph: ModuleGraph, open: readonly ts.Node[]): boolean {
+  const value = unwrapped(node);
+  if (open.includes(value)) return false;
+  if (ts.isCallExpression(value) || ts.isPropertyAccessExpression(value))
+    return isSchema(value.expression, graph, open);
+  if (ts.isArrowFunction(value)) return isSchema(value.body, graph, open);
+  if (!isReference(value)) return false;
+  return targetsOf(value, graph).some((target) => {
+    if (target.kind === "library") return schemaLibraries.test(target.module);
+    const declared = valueOf(target.part);
+    return declared !== undefined && isSchema(declared, graph, [...open, value]);
+  });
+}

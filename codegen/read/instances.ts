@@ -1,0 +1,138 @@
+/**
+ * The instances of fragments. Each is expanded into a source file that exists only in memory, and is read like any
+ * other choreography. Its parameters and constants are top-level declarations there, which generated modules repeat.
+ */
+import { Node } from "ts-morph";
+import type { CallExpression, Expression, SourceFile, ts } from "ts-morph";
+import type { Name } from "../fragments/copier.ts";
+import { termOf } from "../fragments/evaluate.ts";
+import type { Frame } from "../fragments/evaluate.ts";
+import { expand, frameOf, framesTo, unexportedInstance } from "../fragments/expand.ts";
+import type { Expansion, Naming } from "../fragments/expand.ts";
+import type { Imported, Site } from "../fragments/imports.ts";
+import { exportOf } from "../fragments/names.ts";
+import { pieceFor, setOrigin, textOf } from "../fragments/origin.ts";
+import { graphOf } from "../reach/graph.ts";
+import { valuesFile } from "../script-names.ts";
+import { moduleExtension } from "./extension.ts";
+
+export interface Instance extends Expansion {
+  /** The file that declares it, or the choreography that calls it. Its scripts lie beside that file. */
+  readonly owner: SourceFile;
+  /** The call of `choreography` in its expansion. */
+  readonly opening: CallExpression;
+  /** The arguments of the calls that lead to it. */
+  readonly arguments: readonly ts.Node[];
+  /** By name, the generated file that declares a parameter or a constant, without its extension. */
+  readonly files: ReadonlyMap<string, string>;
+}
+
+const expansions = new WeakMap<SourceFile, Instance>();
+const known = new WeakMap<object, Map<string, Instance>>();
+
+/** The instance of which `node` is a part. */
+export function instanceAround(node: Node): Instance | undefined {
+  return expansions.get(node.getSourceFile());
+}
+
+/** The file in whose folder the scripts of the choreography around `node` lie. */
+export function ownerFileOf(node: Node): SourceFile {
+  return instanceAround(node)?.owner ?? node.getSourceFile();
+}
+
+/**
+ * The instance that is the value of an exported constant, if it is one.
+ *
+ * @throws ProtocolError `NotProjectable` if its fragment cannot be expanded
+ */
+export function exportedInstance(declaration: Node | undefined): Instance | undefined {
+  const value = Node.isVariableDeclaration(declaration) ? declaration.getInitializer() : undefined;
+  if (!Node.isVariableDeclaration(declaration) || value === undefined) return undefined;
+  const owner = declaration.getSourceFile();
+  const constant = exportOf(owner.compilerNode, declaration.getName());
+  if (constant === undefined || constant === "default" || expansions.has(owner)) return undefined;
+  const frame = frameOf(termOf(value.compilerNode, undefined), siteOf(owner));
+  return frame && instanceOf(value, frame, { constant, suffix: constant, isExported: true }, owner);
+}
+
+/**
+ * The instance that the option `choreography` of a step gives, unless a file exports it.
+ *
+ * @throws ProtocolError as {@link exportedInstance}
+ */
+export function calledInstance(option: Expression): Instance | undefined {
+  const [around, owner] = [instanceAround(option), ownerFileOf(option)];
+  const frame = around
+    ? around.callees.get(option.getText())
+    : unexportedInstance(termOf(option.compilerNode, undefined), siteOf(owner));
+  if (frame === undefined) return undefined;
+  const step = option.getFirstAncestor(Node.isCallExpression);
+  const chain = option.getAncestors().findLast(Node.isCallExpression);
+  const [label, caller] = [step, chain && firstOf(chain)].map((call) =>
+    call?.getArguments()[0]?.getText().slice(1, -1),
+  );
+  const naming = { constant: `called${label}`, suffix: `${caller}-${label}`, isExported: false };
+  return instanceOf(around ?? owner, frame, naming, owner);
+}
+
+function firstOf(chain: CallExpression): CallExpression {
+  const callee = chain.getExpression();
+  const before = Node.isPropertyAccessExpression(callee) ? callee.getExpression() : undefined;
+  return Node.isCallExpression(before) ? firstOf(before) : chain;
+}
+
+function siteOf(owner: SourceFile): Site {
+  const file = owner.compilerNode;
+  return {
+    graph: graphOf(owner),
+    file,
+    get extension() {
+      return moduleExtension(file.fileName);
+    },
+  };
+}
+
+function instanceOf(place: object, frame: Frame, naming: Naming, owner: SourceFile): Instance {
+  const ofPlace = known.get(place) ?? new Map<string, Instance>();
+  const key = `${naming.suffix} ${frame.call.pos}`;
+  const instance = ofPlace.get(key) ?? expanded(frame, naming, owner);
+  known.set(place, ofPlace.set(key, instance));
+  return instance;
+}
+
+function expanded(frame: Frame, naming: Naming, owner: SourceFile): Instance {
+  const expansion = expand(frame, naming, siteOf(owner));
+  const { names, chain } = expansion;
+  const text = (words: string) => pieceFor(frame.call, words);
+  const pieces = [
+    ...names.flatMap(({ local, from }) => (from ? text(`${importOf(local, from)}\n`) : [])),
+    ...names.flatMap(({ from, declaration }) => (from ? [] : [...declaration, text("\n")])),
+    text(`export const ${naming.constant} = `),
+  ];
+  const start = textOf(pieces).length;
+  pieces.push(...chain, text(";\n"));
+  const project = owner.getProject();
+  const path = `${owner.getFilePath()}.${project.getSourceFiles().length}.instance.ts`;
+  const file = project.createSourceFile(path, textOf(pieces));
+  setOrigin(file.compilerNode, pieces);
+  const opening = file.getDescendantAtPos(start)?.getFirstAncestor(Node.isCallExpression);
+  if (opening === undefined) throw new TypeError("an expansion has no chain");
+  const given = framesTo(frame).flatMap(({ call }) => call.arguments);
+  const instance = { ...expansion, owner, opening, arguments: given, files: filesOf(expansion) };
+  expansions.set(file, instance);
+  return instance;
+}
+
+function importOf(local: string, { imported, module, attributes }: Imported): string {
+  const binding = imported === "*" ? `* as ${local}` : `{ ${imported} as ${local} }`;
+  return `import ${imported === "default" ? local : binding} from ${JSON.stringify(module)} ${attributes};`;
+}
+
+/** What only one role's code uses has a file of its own, so that no other role's bundle gets it. */
+function filesOf({ name, names, shared }: Expansion): ReadonlyMap<string, string> {
+  const declared = names.filter(({ from }) => from === undefined);
+  const isOwn = (each: Name): boolean =>
+    !shared.has(each) && !/^export (?:type|interface) /.test(textOf(each.declaration));
+  const own = declared.filter(isOwn);
+  return new Map(declared.map((each) => [each.local, valuesFile(name, own.indexOf(each) + 1)]));
+}
