@@ -30,6 +30,8 @@ export const REASONS = [
   "MayHaveStarted",
   "AlreadyOpen",
   "TakenOver",
+  "InDoubt",
+  "CompletedElsewhere",
   "Failed",
 ] as const;
 

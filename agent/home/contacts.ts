@@ -186,12 +186,12 @@ export class Contacts {
       const signal = AbortSignal.any([stop, ended]);
       const [starter] = stored.cards;
       if (starter === undefined || stored.party.session?.protocol !== protocol.name) return;
-      // The ledger is for one session, so the loop ends with the first invitation.
+      // The ledger is for one session, so the loop ends with the first invitation. A resumed one may come again, to be undone.
       const answered = new AbortController();
       await answerInvitations(agent, protocol, {
         answer: (invitation) => {
-          answered.abort();
-          const refusal = refusalOf(invitation, agent.time.epoch());
+          if (invitation.resumed !== true) answered.abort();
+          const refusal = invitation.undoes ? undefined : refusalOf(invitation, agent.time.epoch());
           if (refusal !== undefined) return agent.decline(invitation, refusal);
           return answer(agent, { ...invitation, from: starter.id, ...stored.parties }, signal, () =>
             session.noteJoined(),

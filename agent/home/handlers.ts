@@ -135,7 +135,7 @@ export class Handlers {
       if (foreign !== undefined && resumed !== true)
         return agent.decline(invitation, `it has no actions for the role ${foreign}`);
       const players = playersOf(session.participants, (id) => identify(id, agent, invitation));
-      const asked = await askUntilEnd(agent, session, signal, (asking) =>
+      const asked = await askUntilEnd(agent, invitation, signal, (asking) =>
         handler({ ...invitation, players }, asking),
       );
       if (asked === undefined) return;
@@ -191,15 +191,22 @@ function identify(id: string, { device, ledger }: DeviceAgent, { contacts }: Fro
 /** Returns nothing if the session ends or expires, or `closing` fires, before the answer comes. */
 async function askUntilEnd<Answer>(
   { ledger, time }: DeviceAgent,
-  { id, expires = -Infinity }: Session,
+  {
+    session: { id, expires = -Infinity },
+    undoes,
+  }: { readonly session: Session; readonly undoes?: true },
   closing: AbortSignal,
   ask: (asking: Asking) => Awaitable<Answer>,
 ): Promise<{ readonly answer: Answer } | undefined> {
   const isLate = (): boolean =>
+    undoes === undefined &&
     ["Aborted", "TimedOut"].includes(ledger.state.session(id)?.status ?? "");
   const expiry = new AbortController();
   // A session that has expired already is still answered, so that its role records the end.
-  const cancel = expires > time.epoch() ? time.at(expires, () => expiry.abort()) : undefined;
+  const cancel =
+    undoes === undefined && expires > time.epoch()
+      ? time.at(expires, () => expiry.abort())
+      : undefined;
   const signal = AbortSignal.any([closing, expiry.signal]);
   try {
     const asked = await askWhileWanted({ ledger, signal, isLate }, async (asking) => ({

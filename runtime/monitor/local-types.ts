@@ -74,3 +74,12 @@ export function calledScripts(scripts: ScriptsByRole, label: string): ScriptsByR
 export function hasPassedSteps(scripts: readonly Script[]): boolean {
   return nodesWithin(scripts).some((node) => Object.values(node).some(isPassed));
 }
+
+const undoing = new WeakMap<Script, boolean>();
+
+/** Whether a step of the script, or of one that it calls, has an `undo`. */
+export function hasUndoSteps(script: Script): boolean {
+  const has = undoing.get(script) ?? nodesWithin([script]).some((node) => "undo" in node);
+  undoing.set(script, has);
+  return has;
+}

@@ -200,7 +200,7 @@ describe("undo", () => {
     expect(undone).toEqual([]);
   });
 
-  it("is called once for each iteration, and for a decision", async () => {
+  it("is called once for each iteration, the latest first, and for a decision", async () => {
     const undone: unknown[] = [];
     const undo = (answer: unknown) => undone.push(answer);
     const stubborn = { ...customer, "Counter | Leave | Order": { run: () => "Counter", undo } };
@@ -209,7 +209,7 @@ describe("undo", () => {
       shop: { ...shop, Quote: { run: shop.Quote, undo } },
     });
     await expect(played).rejects.toThrow(/Haggle/);
-    const quotes = [500, 410, 320].map((cents) => ({ cents }));
+    const quotes = [320, 410, 500].map((cents) => ({ cents }));
     expect(undone.filter((each) => each !== "Counter")).toEqual(quotes);
     expect(undone.filter((each) => each === "Counter")).toHaveLength(3);
   });

@@ -11,6 +11,7 @@ const SESSION = "runtime/session/";
 const stages = [
   "open",
   "run",
+  "undo",
   "finish",
   "calls",
   "receive",

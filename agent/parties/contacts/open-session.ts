@@ -26,6 +26,8 @@ export class OpenSession {
   readonly #onArchived: () => void;
   #cancelTimer: (() => void) | undefined;
   #isChecking = false;
+  /** It stays open for steps that are not undone or reported yet. */
+  #isHeld = false;
   /** Whether events may have been lost before this device joined. An invitation alone must not make it ask. */
   #asksOnJoining = false;
   #wasJoined = false;
@@ -61,6 +63,12 @@ export class OpenSession {
         }),
       );
     ledger.subscribe(() => this.update());
+    const { effects } = this.agent;
+    effects.changes.watch(() => {
+      if (!this.#isHeld || effects.hasUnhandled) return;
+      this.#isHeld = false;
+      this.update();
+    });
   }
 
   /** Fires when the session is closed or archived. */
@@ -140,6 +148,7 @@ export class OpenSession {
   archive(): void {
     this.#stop();
     for (const outbox of this.#outboxes.values()) void outbox.close();
+    this.agent.effects.endJoining();
     this.#eraseRoles().catch(this.#context.onError);
     this.stored.archive();
     this.#onArchived();
@@ -240,7 +249,8 @@ export class OpenSession {
     // A role may have started or ended meanwhile.
     if (this.agent.playing.length > 0 || isOver !== this.#isOver()) return this.#check();
     this.#cancelTimer?.();
-    if (this.signal.aborted || this.agent.effects.hasUnhandled) return;
+    this.#isHeld = this.agent.effects.hasUnhandled;
+    if (this.signal.aborted || this.#isHeld) return;
     if (!isOver && !this.isUnsolicited) return;
     const deadline =
       (events.findLast(({ author }) => author === device.id)?.epoch ?? since) + PATIENCE_SECONDS;

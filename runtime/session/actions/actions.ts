@@ -22,7 +22,7 @@ import { canonicalText } from "../../value/canonical.ts";
 import { restore, snapshotOf } from "../../value/snapshot.ts";
 import { answerOf } from "../../wait/user-function.ts";
 import type { Watch } from "../../wait/watch.ts";
-import type { ActionCall } from "../journal/role-effects.ts";
+import type { ActionCall } from "../journal/undo.ts";
 import type { Notices } from "../observe/notices.ts";
 import { placeOf } from "../role/role-env.ts";
 import type { RoleEnv } from "../role/role-env.ts";
@@ -119,6 +119,13 @@ export class Actions {
     };
   }
 
+  #intend(step: Compute, call: string): ActionCall {
+    const [{ session, script, effects }, { facts, turns, to }] = [this.#env, step];
+    const effect = this.#effectOf(step, call);
+    effects.intend(effect, { session, role: script.role, call, facts, turns, to });
+    return effect;
+  }
+
   /** `undefined` if the step ended without this device's part. */
   *#answer(step: Compute, call: string, at?: InterpreterState): Task<Answer | undefined> {
     const { secret, effects } = this.#env;
@@ -139,7 +146,7 @@ export class Actions {
     if (once === true) {
       secret.requireJournal();
       yield* this.#hooks.mayAct(label, true);
-      effects.intend(this.#effectOf(step, call));
+      this.#intend(step, call);
       yield* secret.journal.flush();
     }
     // Neither the intent of this action nor the answer of an earlier `once` action may be lost in it.
@@ -150,6 +157,7 @@ export class Actions {
     if (earlier !== undefined || answer === undefined) return earlier;
     if (!isJournalled(step)) return answer;
     if (writes === undefined) return yield* this.#record(step, key, answer.value);
+    effects.undoer?.answered(key, answer.value);
     // The wire form, which fixes the defaults that the schema chose.
     const wire = yield* encodePayload({ ...writes, label: step.label }, answer.value, this.#env);
     yield* this.#record(step, key, wire);
@@ -178,8 +186,8 @@ export class Actions {
       context: (signal) => actionContext(env, { facts, turns, call }, signal, present({ to })),
       keep: (answer, journalled) => {
         if (once === true) {
-          const effect = this.#effectOf(step, call);
-          env.effects.intend(effect);
+          const effect = this.#intend(step, call);
+          if (step.writes !== undefined) env.effects.undoer?.answered(key, answer);
           env.effects.began(effect);
           env.effects.ended(effect, { status: "answered", answer });
         }

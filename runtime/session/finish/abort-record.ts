@@ -4,6 +4,8 @@
  * where no text that a user gave can stand:
  *
  *     Aborted: this device cancelled its part [reason=Declined]: not today
+ *
+ * The tag `[undo]` may follow. It asks every role to record its end, because its author has steps to undo.
  */
 import type { Blame, ProtocolError } from "../../../dsl/errors.ts";
 import type { AbortPayload } from "../../../dsl/event.ts";
@@ -17,16 +19,21 @@ import type { AbortCause } from "../../wait/aborts.ts";
 type Reading = Omit<AbortCause, "author"> & {
   /** The code of the author's error. */
   readonly code: string;
+  readonly hasUndo: boolean;
 };
 
 /** The payload that tells the other devices of a failure. Errors hold no secrets. */
-export function abortRecord(error: ProtocolError, blamed: readonly Blame[]): AbortPayload {
+export function abortRecord(
+  error: ProtocolError,
+  blamed: readonly Blame[],
+  hasUndo = false,
+): AbortPayload {
   const { code, what, reason = "Failed" } = error;
   const sentence = shortened(`${code}: ${what}`);
   const opening = openingOf(sentence);
   const tag = readAbort(sentence).reason === reason ? "" : ` [reason=${reason}]`;
   return {
-    reason: shortened(opening + tag + sentence.slice(opening.length)),
+    reason: shortened(opening + tag + (hasUndo ? " [undo]" : "") + sentence.slice(opening.length)),
     blamed: plainBlames([...error.blamed, ...blamed]),
   };
 }
@@ -58,16 +65,18 @@ function causeIn({ reason, blamed: [blame] }: AbortPayload, author: string): Abo
 export function readAbort(recorded: string, outerName?: string): Reading {
   const text = peerText(recorded);
   const opening = openingOf(text);
-  const [tag = "", ownName] = /^ \[reason=(\w+)\]/.exec(text.slice(opening.length)) ?? [];
+  const [tag = "", ownName, undo] =
+    /^(?: \[reason=(\w+)\])?( \[undo\])?/.exec(text.slice(opening.length)) ?? [];
+  const hasUndo = undo !== undefined;
   const name = outerName ?? ownName;
   const sentence = opening + text.slice(opening.length + tag.length);
   const [code = ""] = text.split(":", 1);
   const quoted = quotedRecord(sentence);
-  if (quoted !== undefined) return { ...readAbort(quoted, name), code, sentence };
+  if (quoted !== undefined) return { ...readAbort(quoted, name), code, sentence, hasUndo };
   const translation = translateRecord(sentence);
   const named = reasonNamed(name ?? translation.reason ?? code);
   // An aborted session never resumes, whatever its record claims.
   const reason = named === undefined || named === "Paused" ? "Failed" : named;
   const detail = reason === "AbortStep" ? sentence.slice(code.length + 2) : translation.detail;
-  return { code, reason, detail, sentence };
+  return { code, reason, detail, sentence, hasUndo };
 }

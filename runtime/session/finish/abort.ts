@@ -64,7 +64,8 @@ export class RoleAbort {
         ? concealed(error)
         : error;
     try {
-      writer.writeRecord(abortedStep(role), event, abortRecord(shown, notices.blamed()));
+      const record = abortRecord(shown, notices.blamed(), this.env.effects.hasUndo);
+      writer.writeRecord(abortedStep(role), event, record);
     } catch (failure) {
       // A ledger that refuses this device's events refuses this one too. The caller needs the first error.
       if (!(failure instanceof ProtocolError)) throw failure;

@@ -1,6 +1,6 @@
 /**
  * Completes a role whose script has returned. In order: it commits to its agreed values, waits for its peers to confirm
- * the same events and values, stays while it can veto, saves the result, and writes the completion record.
+ * the same events and values, stays while it can veto or undo, saves the result, and writes the completion record.
  *
  * A nested session only commits. The outermost role confirms and compares for all of its calls, so that a call does not
  * delay the steps after it.
@@ -43,6 +43,8 @@ export interface Finishing {
   readonly caller: Finishing | undefined;
   /** The nested sessions that have completed. */
   readonly callees: Finishing[];
+  /** Of a role with an `undo`: waits until no later step can fail. Returns the error if one does. */
+  hold?: (label: string) => Task<ProtocolError | undefined>;
 }
 
 export interface Returned {
@@ -74,7 +76,11 @@ export function* complete(
   const commitment = yield* commit(role, returned);
   // A role that is replayed after its completion keeps its result.
   if (caller === undefined && !records.isCompleted()) {
-    const error = (yield* confirm(role, step, commitment)) ?? (yield* stay(role, step, options));
+    const hold = env.effects.hasUndo ? role.hold : undefined;
+    const error =
+      (yield* confirm(role, step, commitment, hold !== undefined)) ??
+      (yield* stay(role, step, options)) ??
+      (hold && (yield* hold(step)));
     if (error !== undefined) throw abort.abort(error);
     yield* settled(env.effects.saving(options.save?.(returned.result)));
   }
@@ -119,6 +125,7 @@ function* confirm(
   role: Finishing,
   label: string,
   commitment: Commitment | undefined,
+  isHeld: boolean,
 ): Task<ProtocolError | undefined> {
   const { env, records, confirmation } = role;
   const all = withCallees(role);
@@ -128,7 +135,7 @@ function* confirm(
   yield* judge();
   const early = failureOf(role, label);
   if (early !== undefined) return early;
-  if (confirmation.isDue || commitment !== undefined) writeConfirmed(role, commitment);
+  if (isHeld || confirmation.isDue || commitment !== undefined) writeConfirmed(role, commitment);
   const compareBy = env.keepDeadline("compare", env.time.epoch() + COMPARE_WITHIN);
   const confirmBy = Math.max(...all.map((each) => each.confirmation.deadline));
   const error = yield* awaitPeers(role, label, {

@@ -1,14 +1,16 @@
 /** A device's side effects in progress, for a shutdown that must not cut them off. */
+import type { Session } from "../../event/session.ts";
 import { Notifier } from "../../time/notifier.ts";
 import { waitUntil } from "../../time/wait-until.ts";
 import type { OrphanHandlers } from "./orphan.ts";
 
 /** What the device knows of one role's effects. */
 export interface TrackedRole {
-  readonly options: { readonly session: { readonly id: string }; readonly role: string };
+  readonly options: { readonly session: Pick<Session, "id" | "protocol">; readonly role: string };
   readonly isBusy: boolean;
   readonly isDone: boolean;
   readonly isUnhandled: boolean;
+  readonly hasUndo: boolean;
   abandon(): void;
 }
 
@@ -31,15 +33,39 @@ export class Effects {
   readonly options: EffectsOptions;
   /** The roles that are running or reporting, or that have reported and are not erased yet. */
   readonly roles = new Set<TrackedRole>();
+  /** Those that ended before a restart, and wait for the application to join them again, with their `undo`. */
+  readonly joinable = new Set<TrackedRole>();
   readonly changes = new Notifier();
   /** Whether a `once` action has ever begun. */
   hasBegun = false;
   isHeld = false;
   /** A `once` action has answered since the last call of `stored`. */
   hasNewAnswer = false;
+  /** Set where the application can join a session again. Called for a journal that has steps to undo. */
+  onLeftToUndo: ((role: TrackedRole) => void) | undefined;
 
   constructor(options: EffectsOptions) {
     this.options = options;
+  }
+
+  rolesOf(session: string, role?: string): readonly TrackedRole[] {
+    return [...this.roles].filter(
+      ({ options }) => options.session.id === session && (role ?? options.role) === options.role,
+    );
+  }
+
+  /** No role is joined again from now on, so erasing a journal gives its steps to `onOrphan`. */
+  endJoining(): void {
+    this.onLeftToUndo = undefined;
+    for (const role of this.joinable) this.drop(role);
+  }
+
+  isJoinable(session: string): boolean {
+    return [...this.joinable].some(({ options }) => options.session.id === session);
+  }
+
+  drop(role: TrackedRole): void {
+    for (const set of [this.roles, this.joinable]) set.delete(role);
   }
 
   stored(): Promise<void> | undefined {

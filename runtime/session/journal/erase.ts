@@ -4,6 +4,7 @@ import type { SessionState } from "../../account/sessions.ts";
 import type { Device } from "../../event/device.ts";
 import { completedStep, openedStep, readRecord, recordStep } from "../../event/record.ts";
 import { rolesPlayedBy } from "../../event/session.ts";
+import type { Session } from "../../event/session.ts";
 import type { Ledger } from "../../ledger/ledger.ts";
 import { recentSessions } from "../../ledger/live.ts";
 import { drive, settled } from "../../task.ts";
@@ -26,10 +27,7 @@ export interface Eraser {
 export function* eraseRole(eraser: Eraser, session: string, role: string): Task<void> {
   const { device, effects = new Effects({}) } = eraser;
   const name = roleSecretName(session, role);
-  const known = (): readonly TrackedRole[] =>
-    [...effects.roles].filter(
-      ({ options }) => options.session.id === session && options.role === role,
-    );
+  const known = (): readonly TrackedRole[] => effects.rolesOf(session, role);
   const isDone = (): boolean => known().every((each) => each.isDone);
   const journal = new Journal(device.erasable, name);
   const wasStored = yield* isStored(device.erasable, name);
@@ -69,15 +67,19 @@ export function* eraseLeftOver(
  * Erases a role's leftovers as soon as its session is aborted and the device is not running it.
  *
  * @param running the result of the device's run of a session, if it has one
+ * @param acknowledge called first
  */
 export function eraseAborted(
   eraser: Eraser,
   running: (session: string) => Promise<unknown> | undefined,
+  acknowledge: (session: string) => void,
 ): void {
   const { ledger, off } = eraser;
   const erase = function* (id: string): Task<void> {
     const session = ledger.state.session(id);
-    if (session !== undefined && off?.aborted !== true) yield* eraseLeftOver(eraser, [session]);
+    if (session === undefined || off?.aborted === true) return;
+    if (session.status === "Aborted" && running(id) === undefined) acknowledge(id);
+    yield* eraseLeftOver(eraser, [session]);
   };
   // A run usually erases its own secrets, but not if its `save` fails. If erasing fails, the next start tries again.
   const eraseAfterRun = (session: string): void =>
@@ -109,13 +111,31 @@ function reportJournal(
   role: string,
   journal: Journal,
 ): void {
-  const records = ledger.events({ session: id, step: openedStep }).map(readRecord);
-  const opened = records.find((record) => record.kind === "opened");
-  if (opened === undefined) return;
-  const session = { ...opened.session, account: ledger.account, origin: opened.origin };
+  const session = sessionOn(ledger, id);
+  if (session === undefined) return;
   const left = new RoleEffects(effects, { session, role, journal, off });
   const completion = { session: id, step: completedStep(role), authors: [device.id] };
   const isCompleted = ledger.events(completion).length > 0;
   if (isCompleted) left.assumeUsed();
-  left.end(isCompleted ? "completed" : "aborted", true);
+  if (effects.onLeftToUndo === undefined || !left.isLeftToUndo)
+    return left.end(isCompleted ? "completed" : "aborted", true);
+  const waiting: TrackedRole = {
+    options: left.options,
+    isBusy: false,
+    isDone: true,
+    isUnhandled: true,
+    hasUndo: true,
+    abandon: () => undefined,
+  };
+  effects.roles.add(waiting).delete(left);
+  effects.joinable.add(waiting);
+  effects.onLeftToUndo(waiting);
+  effects.changes.notify();
+}
+
+/** The session as its opening record has it, with unparsed params. */
+export function sessionOn(ledger: Ledger, id: string): Session | undefined {
+  const records = ledger.events({ session: id, step: openedStep }).map(readRecord);
+  const opened = records.find((record) => record.kind === "opened");
+  return opened && { ...opened.session, account: ledger.account, origin: opened.origin };
 }

@@ -36,17 +36,10 @@ export interface OrphanHandlers {
 }
 
 /** Never throws or rejects. Returns false if `onOrphan` did. */
-export function reportOrphan(
-  orphan: Orphan,
-  { onOrphan, onError = warnHost }: OrphanHandlers,
-): Awaitable<boolean> {
+export function reportOrphan(orphan: Orphan, handlers: OrphanHandlers): Awaitable<boolean> {
+  const { onOrphan } = handlers;
   const warn = (cause?: unknown): boolean => {
-    const error = orphanError(orphan, onOrphan !== undefined, cause);
-    try {
-      onError(error);
-    } catch {
-      warnHost(error);
-    }
+    tellError(orphanError(orphan, onOrphan !== undefined, cause), handlers);
     return onOrphan === undefined;
   };
   if (onOrphan === undefined) return !orphan.once || warn();
@@ -55,6 +48,15 @@ export function reportOrphan(
     return isPromise(handled) ? handled.then(() => true, warn) : true;
   } catch (cause) {
     return warn(cause);
+  }
+}
+
+/** Never throws. */
+export function tellError(error: ProtocolError, { onError = warnHost }: OrphanHandlers): void {
+  try {
+    onError(error);
+  } catch {
+    warnHost(error);
   }
 }
 

@@ -6,22 +6,13 @@ import * as v from "valibot";
 import type { Awaitable } from "../../../dsl/action.ts";
 import type { Session } from "../../event/session.ts";
 import { andThen, drive, isPromise } from "../../task.ts";
+import type { Task } from "../../task.ts";
 import { restore, snapshotOf } from "../../value/snapshot.ts";
 import type { Effects, TrackedRole } from "./effects.ts";
 import type { Journal } from "./journal.ts";
 import { reportOrphan } from "./orphan.ts";
-import type { ActionEnd, OrphanHandlers } from "./orphan.ts";
-import type { BoundScript } from "./undo.ts";
-
-/** One call of an action. */
-export interface ActionCall {
-  /** The journal key of its answer. */
-  readonly key: string;
-  readonly step: string;
-  readonly idempotencyKey: string;
-  /** The name of the `undo` that was passed with the action. */
-  readonly undo?: unknown;
-}
+import type { ActionEnd, Orphan, OrphanHandlers } from "./orphan.ts";
+import type { ActionCall, Site, Undoer } from "./undo.ts";
 
 interface Effect {
   readonly call: ActionCall;
@@ -46,7 +37,6 @@ interface RoleEffectsOptions extends Pick<OrphanHandlers, "onOrphan"> {
   readonly session: Session;
   readonly role: string;
   readonly journal: Journal;
-  readonly undo?: BoundScript["undo"];
   /** Nothing is written once it has fired. */
   readonly off?: AbortSignal | undefined;
 }
@@ -66,9 +56,11 @@ export class RoleEffects implements TrackedRole {
   readonly device: Effects;
   /** The role's end is on the ledger, so it never resumes. */
   isFinal = false;
-  /** `onOrphan` failed, so the journal stays for the next start. */
-  isUnhandled = false;
+  undoer: Undoer | undefined;
   readonly #effects = new Map<string, Effect>();
+  /** Actions with an `undo` that are journalled as begun, but have no effect: they did not start, or they threw. */
+  readonly #void = new Set<string>();
+  #hasHandlerFailed = false;
   #end: RoleEnd | undefined;
   /** Reports and writes in progress. */
   #tasks = 0;
@@ -93,21 +85,56 @@ export class RoleEffects implements TrackedRole {
         wasDiscarded: journal.recovered(DISCARDED + key) !== undefined,
       });
     }
+    for (const each of device.rolesOf(options.session.id, options.role))
+      if (each.isDone && each.hasUndo) device.drop(each);
     device.roles.add(this);
+  }
+
+  /** `onOrphan` failed or steps are not undone yet, so the journal stays for the next start. */
+  get isUnhandled(): boolean {
+    return this.#hasHandlerFailed || this.hasUndo;
+  }
+
+  /** Whether there is a step that may have to be undone. */
+  get hasUndo(): boolean {
+    const { isPending, isUnfinished } = this.undoer ?? {};
+    return isPending === true || isUnfinished === true || this.#undoable.length > 0;
+  }
+
+  /** Whether a journal from before a restart has such a step, whose answer is in no result. */
+  get isLeftToUndo(): boolean {
+    return this.#undoable.some(({ usedBy }) => usedBy === undefined);
+  }
+
+  /** Whether an action with an `undo` is running. */
+  get isActing(): boolean {
+    return this.#undoable.some(({ end }) => end === undefined);
+  }
+
+  get hasStopped(): boolean {
+    return this.#end !== undefined;
+  }
+
+  get #undoable(): readonly Effect[] {
+    return [...this.#effects.values()].filter(({ call }) => call.undo !== undefined);
   }
 
   get isBusy(): boolean {
     const isOpen = [...this.#effects.values()].some(({ isJournalled }) => !isJournalled);
-    return isOpen || this.#tasks > 0 || this.#save === "running";
+    return isOpen || this.#tasks > 0 || this.#save === "running" || this.undoer?.isBusy === true;
   }
 
   /** The role has stopped, and nothing is left to report. */
   get isDone(): boolean {
-    return this.#end !== undefined && !this.isBusy;
+    return this.hasStopped && !this.isBusy && this.undoer?.isPending !== true;
   }
 
   /** Call before the journal's last flush before the action. */
-  intend({ key, ...call }: ActionCall): void {
+  intend({ key, ...call }: ActionCall, site: Site): void {
+    if (call.undo !== undefined) {
+      this.undoer?.intend(key, site);
+      if (!this.#effects.has(key)) this.#void.add(key);
+    }
     this.options.journal.record(PREFIX + key, JSON.stringify(call));
   }
 
@@ -122,9 +149,10 @@ export class RoleEffects implements TrackedRole {
    */
   ended(call: ActionCall, end: ActionEnd): void {
     const isEffect = end.status === "answered" || this.#effects.get(call.key)?.isRepeat === true;
+    if (isEffect) this.#void.delete(call.key);
     if (isEffect) this.#effects.set(call.key, { call, end });
     else this.#effects.delete(call.key);
-    this.#review();
+    this.review();
   }
 
   /** The role continues with the journalled answer, in the first of these sessions. */
@@ -132,7 +160,7 @@ export class RoleEffects implements TrackedRole {
     const effect = this.#effects.get(key);
     this.device.hasNewAnswer = true;
     if (effect !== undefined) this.#effects.set(key, { ...effect, usedBy, isJournalled: true });
-    this.#review();
+    this.review();
   }
 
   /** The role continues without the result of this nested session. */
@@ -141,6 +169,10 @@ export class RoleEffects implements TrackedRole {
       if (effect.usedBy?.includes(session) !== true) continue;
       effect.isDiscarded = true;
       this.options.journal.record(DISCARDED + key, "1");
+      // The caller may try again at once.
+      if (effect.end === undefined || effect.call.undo === undefined) continue;
+      this.#effects.delete(key);
+      this.#report(effect.call, effect.end, true, "unused");
     }
   }
 
@@ -150,17 +182,18 @@ export class RoleEffects implements TrackedRole {
     // An action that resumes usually throws only because its signal fired.
     const isNews = end.status === "answered" || (once && !this.#resumes);
     if (once) this.#effects.delete(call.key);
+    this.#void.delete(call.key);
     if (once && this.isFinal && end.status === "answered") this.#keep(call, end.answer);
     const isWanted = once || onOrphan !== undefined || this.device.options.hasBuiltIns !== true;
     if (isNews && isWanted) this.#report(call, end, once, "unused");
-    this.#review();
+    this.review();
   }
 
   /** Follows the role's `save`. If that succeeds, the effects are in a result, whatever happens to the role. */
   saving(saved: Awaitable<void>): Awaitable<void> {
     const finish = (save?: "done"): void => {
       this.#save = save;
-      this.#review();
+      this.review();
     };
     this.#save = isPromise(saved) ? "running" : undefined;
     if (isPromise(saved))
@@ -174,7 +207,10 @@ export class RoleEffects implements TrackedRole {
   /** @param isRecorded whether the role's end is on the ledger */
   end(end: RoleEnd, isRecorded: boolean): void {
     [this.#end, this.isFinal] = [end, isRecorded];
-    this.#review();
+    for (const key of this.#void)
+      if (isRecorded && !this.#effects.has(key))
+        this.options.journal.record(PREFIX + key, REPORTED);
+    this.review();
   }
 
   /** For a role that completed before a restart: its result had the journalled answers. */
@@ -190,7 +226,14 @@ export class RoleEffects implements TrackedRole {
       effect.isAbandoned = true;
       this.#report(effect.call, { status: "unknown" }, true, "running");
     }
-    this.#review();
+    this.undoer?.abandon();
+    this.review();
+  }
+
+  /** The step is undone, or kept for good. */
+  forget(key: string): Task<void> {
+    this.options.journal.record(PREFIX + key, REPORTED);
+    return this.options.journal.flush();
   }
 
   get #resumes(): boolean {
@@ -202,47 +245,56 @@ export class RoleEffects implements TrackedRole {
   }
 
   /** Once the role has stopped, reports the finished actions that neither a result nor a later run accounts for. */
-  #review(): void {
+  review(): void {
     if (this.#end !== undefined && this.#save !== "running") {
       const hasResult = this.#end === "completed" || this.#save === "done";
       const isPaused = this.#end === "interrupted" && this.#resumes;
-      for (const [key, { call, end, usedBy, isJournalled, isDiscarded }] of this.#effects) {
+      for (const [key, effect] of this.#effects) {
+        const { call, end, usedBy, isJournalled, isDiscarded, wasDiscarded } = effect;
         if (end === undefined) continue;
         this.#effects.delete(key);
         const isKept = isPaused ? isJournalled === true : hasResult && usedBy !== undefined;
-        if (!isKept || isDiscarded) this.#report(call, end, true, isDiscarded && "unused");
+        const isUnused = isDiscarded ?? (wasDiscarded === true || this.#end === "completed");
+        if (!isKept || isDiscarded) this.#report(call, end, true, isUnused ? "unused" : undefined);
       }
     }
     if (this.isDone && !this.isFinal) this.device.roles.delete(this);
+    this.undoer?.changed();
     this.device.changes.notify();
   }
 
   /** @param state `unused` if no result can hold the answer, and `running` if the action may still give one */
   #report(call: ActionCall, end: ActionEnd, once: boolean, state?: "unused" | "running"): void {
     const { options } = this.device;
-    const { session, role, onOrphan: general = options.onOrphan } = this.options;
+    const { session, role } = this.options;
     const { step, idempotencyKey } = call;
-    const resumes = this.#resumesAfter(
-      this.#end ?? (state === "running" ? "interrupted" : undefined),
-    );
+    const isRunning = state === "running";
+    // The next start finishes a running action, and undoes it.
+    const resumes =
+      (isRunning && call.undo !== undefined && options.isVolatile !== true) ||
+      this.#resumesAfter(this.#end ?? (isRunning ? "interrupted" : undefined));
     const orphan = { session, role, step, idempotencyKey, once, resumes, ...end };
+    const isUnused = state === "unused";
     // A `save` that was cut off may still succeed.
-    const isDoubtful =
-      this.#wasSaveCutOff || (state !== "unused" && options.isInDoubt?.() === true);
-    const undo = isDoubtful ? undefined : this.options.undo?.get(String(call.undo));
-    // An action of unknown outcome has no answer to undo, and a role that resumes may still use its answer.
-    const onOrphan =
-      undo === undefined || resumes || end.status !== "answered"
-        ? general
-        : async (): Promise<void> => void (await undo(end.answer, orphan));
+    const isDoubtful = this.#wasSaveCutOff || (!isUnused && options.isInDoubt?.() === true);
+    // A role that resumes may still use its answer.
+    const isUndone = !(isDoubtful || resumes || isRunning || end.status === "threw");
+    if (!isUndone || this.undoer?.take({ call, orphan, isUnused }) !== true)
+      this.tell(call, orphan, isRunning);
+  }
+
+  /** Gives the orphan to `onOrphan`. */
+  tell({ key }: ActionCall, orphan: Orphan, isRunning = false): void {
+    const { options } = this.device;
+    const { onOrphan = options.onOrphan } = this.options;
+    const isFinal = orphan.once && !orphan.resumes;
     const report = (): Awaitable<boolean> => reportOrphan(orphan, { ...options, onOrphan });
     // Nothing is undone for an end that a crash could still take back.
-    const stored = once && !resumes ? options.stored?.() : undefined;
+    const stored = isFinal ? options.stored?.() : undefined;
     this.#track(
       andThen(stored?.then(report, () => false) ?? report(), (isHandled) => {
-        this.isUnhandled ||= once && !isHandled;
-        if (once && isHandled && !resumes && state !== "running")
-          this.#write(PREFIX + call.key, REPORTED);
+        this.#hasHandlerFailed ||= orphan.once && !isHandled;
+        if (isFinal && isHandled && !isRunning) this.#write(PREFIX + key, REPORTED);
       }),
     );
   }
@@ -265,7 +317,7 @@ export class RoleEffects implements TrackedRole {
     this.#tasks += 1;
     void andThen(work, () => {
       this.#tasks -= 1;
-      this.#review();
+      this.review();
     });
   }
 }

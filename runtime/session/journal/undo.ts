@@ -1,11 +1,46 @@
-/** The `undo` functions that a role passes with its actions. */
-import type { Script } from "../../../dsl/projection/script.ts";
+/** What a role's effects need of its compensation, which `../undo/` implements and only its users load. */
+import type { Session } from "../../event/session.ts";
+import type { Knowledge } from "../../interpreter/instruction.ts";
 import type { Orphan } from "./orphan.ts";
 
-export type Undo = (answer: unknown, orphan: Orphan) => unknown;
+/** One call of an action. */
+export interface ActionCall {
+  /** The journal key of its answer. */
+  readonly key: string;
+  readonly step: string;
+  readonly idempotencyKey: string;
+  /** The name of the step's `undo`, if it has one. */
+  readonly undo?: unknown;
+}
 
-/** A script with its role's passed actions. */
-export interface BoundScript extends Script {
-  /** Its `undo` functions and those of its calls, by the name that each action has in its field `undo`. */
-  readonly undo?: ReadonlyMap<string, Undo>;
+/** Where an action was called: the source of its context. */
+export interface Site extends Knowledge {
+  readonly session: Session;
+  readonly role: string;
+  readonly call: string;
+  readonly to?: string | undefined;
+}
+
+export interface Undoable {
+  readonly call: ActionCall;
+  readonly orphan: Orphan;
+  /** No result can hold its answer, so it needs no decision. */
+  readonly isUnused: boolean;
+}
+
+export interface Undoer {
+  /** An `undo` is running or about to. */
+  readonly isBusy: boolean;
+  /** Steps wait to be undone, perhaps for a long time. */
+  readonly isPending: boolean;
+  /** Steps are left for the next start. */
+  readonly isUnfinished: boolean;
+  intend(key: string, site: Site): void;
+  /** For a payload. */
+  answered(key: string, answer: unknown): void;
+  /** Returns false if it cannot undo the step. */
+  take(undoable: Undoable): boolean;
+  /** The role's effects have changed. */
+  changed(): void;
+  abandon(): void;
 }

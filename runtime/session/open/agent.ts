@@ -15,8 +15,10 @@ import { accountSays } from "../../membership/account-says.ts";
 import type { ScriptsByRole } from "../../monitor/local-types.ts";
 import { drive } from "../../task.ts";
 import type { TimeSource } from "../../time/time-source.ts";
-import type { Effects } from "../journal/effects.ts";
+import { waitUntil } from "../../time/wait-until.ts";
+import type { Effects, TrackedRole } from "../journal/effects.ts";
 import { eraseAborted } from "../journal/erase.ts";
+import { tellError } from "../journal/orphan.ts";
 import { storedInputsOf } from "../journal/secret.ts";
 import { Cancellation } from "../run/cancel.ts";
 import { offeredBy } from "../sealing/offers.ts";
@@ -25,6 +27,7 @@ import { offerKey } from "../sealing/one-time-keys.ts";
 import { Drafts } from "../send/draft-approval.ts";
 import type { DraftVerdict } from "../send/draft-approval.ts";
 import type { Group } from "../send/group.ts";
+import { acknowledgeAbort } from "./acknowledge.ts";
 import { requireParams } from "./arguments.ts";
 import { declineUnknownVersion } from "./decline.ts";
 import { Invitations } from "./invitations.ts";
@@ -58,6 +61,7 @@ export class DeviceAgent {
   constructor(options: AgentOptions) {
     this.#options = options;
     this.#runner = new SessionRunner(options, accountSteps, this.#drafts);
+    if (options.keepsLeftovers !== true) this.effects.onLeftToUndo = (role) => this.#remind(role);
     advertiseFormat(options.device, options.ledger, options.off);
     this.#runner.group = options.group?.(this);
     if ((options.onOrphan ?? options.onError) !== undefined) this.#followAborts();
@@ -67,7 +71,28 @@ export class DeviceAgent {
   #followAborts(): void {
     if (this.#followsAborts || this.#options.keepsLeftovers === true) return;
     this.#followsAborts = true;
-    eraseAborted(this.#holder, (session) => this.#runner.playing.get(session)?.result);
+    eraseAborted(
+      this.#holder,
+      (session) => this.#runner.playing.get(session)?.result,
+      (session) => acknowledgeAbort(this.#options, session),
+    );
+  }
+
+  /** Tells the application if it does not join a session that has steps to undo. */
+  #remind(role: TrackedRole): void {
+    const { time, off } = this.#options;
+    const { id, protocol } = role.options.session;
+    const error = new ProtocolError({
+      code: "Aborted",
+      reason: "Orphaned",
+      what: `session ${id} has ended, and has steps to undo`,
+      todo: `Handle the invitations to ${protocol}, and join this one with its inputs and actions`,
+    });
+    const { roles, changes } = this.effects;
+    const deadline = { time, epoch: time.epoch() + 10 };
+    void waitUntil(() => !roles.has(role), { watch: changes.watch, deadline, signal: off }).then(
+      (isJoined) => isJoined || off?.aborted === true || tellError(error, this.#options),
+    );
   }
 
   /** @internal */
@@ -151,6 +176,7 @@ export class DeviceAgent {
       device: device.id,
       off: this.#options.off,
       backlog: this.#options.backlog,
+      effects: this.effects,
       isPlaying: (session) => this.#runner.playing.has(session),
       isServedElsewhere: (digest) => this.#versions.isServedElsewhere(digest, versions),
       storedInputsOf: (session) => drive(storedInputsOf(device, session)),

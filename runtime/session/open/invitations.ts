@@ -13,6 +13,7 @@ import type { Ledger } from "../../ledger/ledger.ts";
 import { recentSessions } from "../../ledger/live.ts";
 import { withParsedParams } from "../../origin/params.ts";
 import type { Backlog } from "../../wait/backlog.ts";
+import type { Effects } from "../journal/effects.ts";
 import type { RestoredInputs } from "../journal/inputs.ts";
 import { hasEnded } from "../journal/secret.ts";
 import { paramsFault } from "./arguments.ts";
@@ -40,6 +41,8 @@ export interface Invitation<Params, Who extends Participants, Device, Result, Ac
   readonly outdated?: true;
   /** This device took part before a restart. */
   readonly resumed?: true;
+  /** The session has ended, and this device has steps to undo. Joining it only runs their `undo`. */
+  readonly undoes?: true;
   /**
    * In a session of an earlier version, `session.params` has the current defaults, and this has its own params.
    *
@@ -61,6 +64,8 @@ export interface InvitationsOptions<
   /** If it fires with a ProtocolError, the agent is being replaced: loops end, and `next` rejects. */
   readonly off?: AbortSignal | undefined;
   readonly backlog?: Backlog | undefined;
+  /** @internal */
+  readonly effects?: Effects;
   /** Whether the device is running the session. */
   readonly isPlaying: (session: string) => boolean;
   /** Whether another listener of the agent serves this version. */
@@ -135,6 +140,10 @@ export class Invitations<Params, Who extends Participants, Device, Result, Actio
       if (step === openedStep) wake();
     });
     const unwatch = backlog?.watch(end);
+    const { effects } = this.#options;
+    const unfollow = effects?.changes.watch(() => {
+      if (effects.joinable.size > 0) wake();
+    });
     try {
       for (;;) {
         if (signal?.aborted === true || off?.reason instanceof ProtocolError) return;
@@ -151,6 +160,7 @@ export class Invitations<Params, Who extends Participants, Device, Result, Actio
     } finally {
       stop();
       unwatch?.();
+      unfollow?.();
       for (const each of [signal, stopped]) each?.removeEventListener("abort", end);
     }
   }
@@ -160,9 +170,13 @@ export class Invitations<Params, Who extends Participants, Device, Result, Actio
     const { ledger, isPlaying, storedInputsOf } = this.#options;
     for (const session of recentSessions(ledger)) {
       const { id, status } = session;
-      if (this.#yielded.has(id) || isPlaying(id)) continue;
-      if (status === "Aborted" || status === "TimedOut" || !this.#invitationTo(session)) continue;
-      this.#yielded.add(id);
+      const undoes = this.#undoes(id);
+      // A session that ended while its invitation was being answered is offered again.
+      const name = undoes ? `${id} undo` : id;
+      if (this.#yielded.has(name) || isPlaying(id)) continue;
+      const isFailed = status === "Aborted" || status === "TimedOut";
+      if ((isFailed && !undoes) || !this.#invitationTo(session)) continue;
+      this.#yielded.add(name);
       const brought = await storedInputsOf(session);
       if (isPlaying(id) || (brought === undefined && this.#isClosed(session))) continue;
       const invitation = this.#invitationTo(session, brought?.isWhole === true ? brought : {});
@@ -172,8 +186,13 @@ export class Invitations<Params, Who extends Participants, Device, Result, Actio
     return undefined;
   }
 
+  #undoes(session: string): boolean {
+    return this.#options.effects?.isJoinable(session) === true;
+  }
+
   /** Whether it is too late to join. */
   #isClosed(state: SessionState): boolean {
+    if (this.#undoes(state.id)) return false;
     const invitation = state.status === "Completed" ? this.#invitationTo(state) : undefined;
     if (invitation === undefined || invitation.outdated === true) return isOver(state);
     return !isStillAwaited(this.#options, invitation.session, invitation.protocol.scripts);
@@ -221,7 +240,8 @@ export class Invitations<Params, Who extends Participants, Device, Result, Actio
     if (protocol !== this.#protocol.name) return undefined;
     const roles = rolesPlayedBy(participants, device);
     // A family member may have left a session that continues.
-    if (roles.every((role) => hasEnded(this.#options, id, role))) return undefined;
+    const undoes = this.#undoes(id) || undefined;
+    if (!undoes && roles.every((role) => hasEnded(this.#options, id, role))) return undefined;
     for (const event of ledger.events({ session: id, step: openedStep })) {
       const record = readRecord(event);
       if (record.kind !== "opened" || record.origin.kind !== "opened") continue;
@@ -237,7 +257,7 @@ export class Invitations<Params, Who extends Participants, Device, Result, Actio
       };
       const outdated = version === undefined || undefined;
       const resumed = ledger.events({ session: id, authors: [device] }).length > 0 || undefined;
-      const marks = present({ inputs, brought: inputs, outdated, resumed });
+      const marks = present({ inputs, brought: inputs, outdated, resumed, undoes });
       return { protocol: version ?? this.#protocol, ...about, ...marks };
     }
     return undefined;

@@ -11,7 +11,7 @@ import { hasPassedSteps, nodesWithin } from "../../monitor/local-types.ts";
 import type { ScriptsByRole } from "../../monitor/local-types.ts";
 import { andThen } from "../../task.ts";
 import { isAsk } from "../actions/asking.ts";
-import type { BoundScript, Undo } from "../journal/undo.ts";
+import type { Orphan } from "../journal/orphan.ts";
 import type { Versions } from "../../../dsl/protocol.ts";
 
 type Part = "run" | "accept" | "undo";
@@ -29,7 +29,7 @@ export function bindRoles(
   scripts: ScriptsByRole,
   roles: readonly string[],
   actions: unknown,
-): readonly BoundScript[] {
+): readonly Script[] {
   const all = Object.values(scripts);
   const stray = Object.keys(actions ?? {}).find((role) => !Object.hasOwn(scripts, role));
   // Without a contract, a field named `actions` can be the application's own.
@@ -46,10 +46,9 @@ export function bindRoles(
   return Object.entries(scripts)
     .filter(([role]) => roles.includes(role))
     .map(([, script]) => {
-      const undo = new Map<string, Undo>();
       const entries = fieldOf(actions, script.role);
-      const bound = bind(script, entries, [script.role], undo);
-      return entries === undefined ? script : { ...bound, undo };
+      const bound = bind(script, entries, [script.role]);
+      return entries === undefined ? script : bound;
     });
 }
 
@@ -95,13 +94,8 @@ export function unattended<Bound extends readonly Script[]>(scripts: Bound): Bou
   return scripts;
 }
 
-/** @param keys lead from `actions` to `entries`; they also name their `undo` functions in the journal */
-function bind(
-  script: Script,
-  entries: unknown,
-  keys: readonly string[],
-  undo: Map<string, Undo>,
-): Script {
+/** @param keys lead from `actions` to `entries` */
+function bind(script: Script, entries: unknown, keys: readonly string[]): Script {
   const { role } = script;
   const path = `actions.${keys.join(".")}`;
   requireCode(script);
@@ -126,7 +120,7 @@ function bind(
       used.add(label);
       return {
         ...node,
-        script: bind(node.script, fieldOf(entries, label), [...keys, label], undo),
+        script: bind(node.script, fieldOf(entries, label), [...keys, label]),
       };
     }
     const check = isWait(node) ? take(label, "accept") : undefined;
@@ -142,8 +136,9 @@ function bind(
       refuse(script, `${role} has no action for '${label}'`, `Pass a function as ${name}`, label);
     const compensate = take(label, "undo");
     if (compensate === undefined) return changed(checked, { [field]: run });
-    undo.set(name, compensate);
-    return changed(checked, { [field]: Object.assign(run, { undo: name }), once: true });
+    const undo = (_: unknown, orphan: Orphan & { readonly answer: unknown }): unknown =>
+      compensate(orphan.answer, orphan);
+    return changed(checked, { [field]: run, undo, once: true });
   };
   const steps = changedBody(script.steps, (body) => body.map(bindNode));
   // Labels begin with a capital letter. Other fields are the object's own, such as a database handle.

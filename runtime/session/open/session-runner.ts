@@ -6,6 +6,7 @@ import { present } from "../../../dsl/present.ts";
 import type { PassingSome } from "../../../dsl/passing.ts";
 import type { Prompt, PromptsIn, Values, ValuesIn } from "../../../dsl/prompt.ts";
 import type { GivenParams, Protocol } from "../../../dsl/protocol.ts";
+import type { Script } from "../../../dsl/projection/script.ts";
 import type { Participants } from "../../../dsl/role.ts";
 import type { Device } from "../../event/device.ts";
 import { rolesPlayedBy } from "../../event/session.ts";
@@ -21,7 +22,6 @@ import type { Backlog } from "../../wait/backlog.ts";
 import { Effects } from "../journal/effects.ts";
 import type { EffectsOptions } from "../journal/effects.ts";
 import type { Orphan, OrphanHandlers } from "../journal/orphan.ts";
-import type { BoundScript } from "../journal/undo.ts";
 import type { Notice, Observer } from "../observe/notices.ts";
 import { Progress } from "../observe/progress.ts";
 import type { FollowedRun } from "../observe/progress.ts";
@@ -190,6 +190,7 @@ export class SessionRunner {
       readonly save?: (result: unknown) => Awaitable<void>;
       readonly onOrphan?: OrphanHandlers["onOrphan"];
       readonly waitUntil?: number | undefined;
+      readonly isDeclined?: boolean;
     },
     own = this.#bound(scripts, session, undefined),
   ): Promise<OutcomesByRole<Scripts>> {
@@ -246,12 +247,8 @@ export class SessionRunner {
     requireRunnable(Object.values(scripts), session);
     this.requireFreeRole(session);
     // A device that declines runs no action, and may have none.
-    const own = this.#bound(
-      scripts,
-      session,
-      ownActions(protocol, actions),
-      signal?.reason instanceof Cancellation,
-    );
+    const isDeclined = signal?.reason instanceof Cancellation;
+    const own = this.#bound(scripts, session, ownActions(protocol, actions), isDeclined);
     if (options.isUnattended === true) unattended(own);
     const { progress = new Progress() } = options;
     progress.begin(session.participants);
@@ -281,6 +278,7 @@ export class SessionRunner {
         observe,
         progress,
         onOrphan,
+        isDeclined,
         signal: AbortSignal.any(signals),
         waitUntil: untilExpiry === true ? session.expires : undefined,
         // All of this device's roles have the same result, so it is saved once.
@@ -305,7 +303,7 @@ export class SessionRunner {
     { participants }: Session,
     actions: unknown,
     isDeclined = false,
-  ): readonly BoundScript[] {
+  ): readonly Script[] {
     const roles = rolesPlayedBy(participants, this.#options.device.id);
     return isDeclined
       ? roles.flatMap((role) => scripts[role] ?? [])

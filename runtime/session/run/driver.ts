@@ -11,18 +11,20 @@ import type {
   Step,
 } from "../../interpreter/instruction.ts";
 import { isEnding, learnt, proceed, start } from "../../interpreter/interpreter.ts";
-import { calledScripts } from "../../monitor/local-types.ts";
+import { calledScripts, hasUndoSteps } from "../../monitor/local-types.ts";
 import { childSession } from "../../origin/child-session.ts";
 import { withParsedParams } from "../../origin/params.ts";
-import { sideBySide } from "../../task.ts";
+import { settled, sideBySide } from "../../task.ts";
 import type { Task } from "../../task.ts";
 import { explainTimeout } from "../calls/params-mismatch.ts";
 import { Effects } from "../journal/effects.ts";
 import { eraseRole } from "../journal/erase.ts";
 import { beginSecret, hasEnded, nestedSecret } from "../journal/secret.ts";
+import type { RoleSecret } from "../journal/secret.ts";
 import { isSealed } from "../sealing/offers.ts";
 import { missingSealingKey } from "../sealing/one-time-keys.ts";
 import { announce } from "../send/write.ts";
+import { loadUndoing } from "../undo/load.ts";
 import { clockMismatch } from "./epoch-length.ts";
 import { abortAtExpiry } from "./expiry.ts";
 import { guard } from "./guards.ts";
@@ -75,11 +77,26 @@ export function* roleTask<const S extends Script>(
   requireRunnable([script, ...Object.values(scripts)], session);
   const secret =
     caller === undefined ? yield* beginSecret(options) : nestedSecret(caller.env.secret, options);
-  const stages = openStages({ ...options, session, inputs: secret.inputs }, secret, caller);
+  const own = { ...options, session, inputs: secret.inputs };
+  // The interpreter is untyped: the script's type says what it has learnt.
+  return (yield* caller === undefined && options.isDeclined !== true && hasUndoSteps(script)
+    ? playUndoable(own, secret)
+    : play(openStages(own, secret, caller))) as Outcome<S>;
+}
+
+function* playUndoable(options: DriverOptions, secret: RoleSecret): Task<unknown> {
+  const { nameSteps, withUndo } = yield* settled(loadUndoing());
+  const named = nameSteps(options.script);
+  const stages = openStages({ ...options, script: named.script }, secret);
+  return yield* withUndo(stages, named, options, (error) => play(stages, error));
+}
+
+/** @param error ends the role before its first step */
+function* play(stages: Stages, error?: ProtocolError): Task<unknown> {
   try {
+    if (error !== undefined) throw stages.abort.abort(error);
     yield* prepare(stages);
-    // The interpreter is untyped: the script's type says what it has learnt.
-    return (yield* runToEnd(stages)) as Outcome<S>;
+    return yield* runToEnd(stages);
   } finally {
     closeStages(stages);
   }

@@ -1,5 +1,6 @@
 /** What a role is started with. */
 import type { Awaitable } from "../../../dsl/action.ts";
+import type { Script } from "../../../dsl/projection/script.ts";
 import type { Device } from "../../event/device.ts";
 import type { Session } from "../../event/session.ts";
 import type { Ledger } from "../../ledger/ledger.ts";
@@ -8,7 +9,6 @@ import type { TimeSource } from "../../time/time-source.ts";
 import type { Backlog } from "../../wait/backlog.ts";
 import type { Effects } from "../journal/effects.ts";
 import type { OrphanHandlers } from "../journal/orphan.ts";
-import type { BoundScript } from "../journal/undo.ts";
 import type { Observer } from "../observe/notices.ts";
 import type { Progress } from "../observe/progress.ts";
 import type { CallSite } from "../role/role-env.ts";
@@ -18,7 +18,7 @@ import type { AccountSteps } from "./account-steps.ts";
 
 export interface RoleOptions {
   readonly session: Session;
-  readonly script: BoundScript;
+  readonly script: Script;
   /**
    * The scripts of all roles. They are used to monitor each peer's events, and to know whose confirmation to wait for
    * at the end. Defaults to this role's script alone.
@@ -54,6 +54,8 @@ export interface RoleOptions {
   readonly waitUntil?: number | undefined;
   /** Epochs that a vetoer stays for an overdue sleeper. The simulator shortens it, since idle epochs cost heartbeats. */
   readonly maxVetoStay?: number;
+  /** @internal Epochs that a simulated role waits for the decision about its `undo`. It then also ends only after that. */
+  readonly maxDoubt?: number;
   /** For a nested session, how its caller called it. */
   readonly call?: CallSite;
 }
@@ -61,4 +63,6 @@ export interface RoleOptions {
 export interface DriverOptions extends RoleOptions {
   /** Absent in a web client, which refuses protocols that need an account. */
   readonly account: AccountSteps | undefined;
+  /** The role has neither actions nor inputs, so it runs no `undo`. */
+  readonly isDeclined?: boolean;
 }

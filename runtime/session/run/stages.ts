@@ -146,7 +146,6 @@ function roleEnv(options: DriverOptions, secret: RoleSecret, caller: RoleEnv | u
         journal,
         onOrphan,
         off,
-        undo: options.script.undo,
       }),
     ledger,
     backlog: isAlone ? undefined : options.backlog,

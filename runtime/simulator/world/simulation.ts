@@ -380,7 +380,8 @@ export class Simulation {
       ledger: ledgers.get(part.session.id) ?? account,
       time,
       maxVetoStay: 600,
-      effects: new Effects({ onOrphan: report }),
+      maxDoubt: 300,
+      effects: new Effects({ onOrphan: report, onError: () => undefined }),
       ...present({ observe }),
     };
     return { ...options, ...roleOptions?.(options) };

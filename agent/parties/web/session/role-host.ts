@@ -174,7 +174,7 @@ export class RoleHost {
     const { context, log, events, onChange } = this.#options;
     const { protocol = context.served, time, opening } = context;
     const participants = castOf(protocol, [{ id: SERVER, roles: head.serverRoles }, ...head.seats]);
-    const ending = head.isDone ? undefined : await role.play(participants, head.digest);
+    const ending = await (head.isDone ? role.finishUndo() : role.play(participants, head.digest));
     if (opening !== undefined) await role.tidy();
     if (this.#isPaused) return;
     void log.secrets.erasable.erase(SEALING_SECRET);

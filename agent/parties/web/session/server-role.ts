@@ -155,7 +155,7 @@ export class ServerRole {
     const { signal } = this.#cancelling;
     await waitUntil(() => !backlog.isUnread(), { watch: (wake) => backlog.watch(wake), signal });
     if (this.#off.signal.aborted || (signal.aborted && !isResumed)) return undefined;
-    if (client !== undefined && isResumed && this.#hasEnded(client)) return undefined;
+    if (client !== undefined && isResumed && this.#hasEnded(client)) return this.finishUndo();
     const invitations = this.#agent.invitations(context.served);
     const invitation = isResumed ? invitations.to(client?.session ?? "") : invitations.now()[0];
     if (invitation === undefined || client === undefined)
@@ -178,7 +178,24 @@ export class ServerRole {
   }
 
   /** Reports the orphans of a role that ended before a restart, and erases its secrets. Never rejects. */
-  async tidy(): Promise<void> {
+  tidy(): Promise<void> {
+    this.effects.endJoining();
+    return this.#erase();
+  }
+
+  /** Joins the session again if a role that has ended still has steps to undo. Never rejects. */
+  async finishUndo(): Promise<undefined> {
+    const { context, client } = this.#options;
+    this.effects.onLeftToUndo = () => undefined;
+    await this.#erase();
+    if (client === undefined || this.effects.joinable.size === 0) return;
+    const invitation = this.#agent.invitations(context.served).to(client.session);
+    if (invitation === undefined || invitation.outdated === true) return;
+    // The session's own error has been reported before. Steps that get no `undo` here go to `onOrphan`.
+    await this.#join(invitation, client).catch(() => undefined);
+  }
+
+  async #erase(): Promise<void> {
     const { device, ledger, client } = this.#options;
     if (this.#off.signal.aborted) return;
     await drive(eraseLeftOver({ device, ledger, effects: this.effects })).catch((error: unknown) =>

@@ -243,14 +243,16 @@ describe.each(STORES)("an optional call that failed on %s", (name, it) => {
     expect([save.calls, gift.undo.mock.calls.length]).toEqual([1, 1]);
   });
 
-  it("is reported again if its undo throws", async () => {
+  it("is tried again until its undo succeeds, also after the session has left memory", async () => {
     const gift = undoable();
-    gift.undo.mockRejectedValue(new Error("refund failed"));
+    for (let failures = 0; failures < 7; failures += 1)
+      gift.undo.mockRejectedValueOnce(new Error("refund failed"));
     const cluster = await open(gift);
     const order = cluster.connect();
-    await cluster.pass(600);
+    await cluster.pass(1200);
     expect(order.value).toEqual(PAID);
-    expect(cluster.orphans).toMatchObject([{ step: "Gift", status: "answered", answer: PAID }]);
+    expect([gift.run.mock.calls.length, gift.undo.mock.calls.length]).toEqual([1, 8]);
+    expect(cluster.orphans).toEqual([]);
   });
 
   it("is reported again if its action answered late, and the handler threw", async () => {

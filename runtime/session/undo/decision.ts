@@ -1,0 +1,103 @@
+/**
+ * Decides from a session's records whether its side effects are kept or undone. Every device computes the same
+ * decision, and no later record changes it. `docs/compensation.md` states the rule.
+ */
+import { allNodes, isEventWrite } from "../../../dsl/projection/script.ts";
+import type { Script } from "../../../dsl/projection/script.ts";
+import { labelOf } from "../../event/addressed.ts";
+import type { SignedEvent } from "../../event/envelope.ts";
+import { abortedStep, completedStep, confirmedStep } from "../../event/record.ts";
+import { membersOf } from "../../event/session.ts";
+import { abortCauseOf } from "../finish/abort-record.ts";
+import type { Finishing } from "../finish/complete.ts";
+import { remainingAfter } from "./remaining.ts";
+
+export type Decision = "keep" | "undo";
+
+/** What the ledger shows of one role on one device. */
+export interface Standing {
+  readonly device: string;
+  readonly role: string;
+  readonly abort: SignedEvent | undefined;
+  readonly completion: SignedEvent | undefined;
+  /** Its script has returned. */
+  readonly hasFinished: boolean;
+  /** It has no message or action left. */
+  readonly isThrough: boolean;
+  /** Its abort shows that the session cannot reach its end. */
+  readonly hasFailed: boolean;
+  readonly lastMessage: SignedEvent | undefined;
+}
+
+export interface Outlook {
+  readonly decision: Decision | undefined;
+  /** The roles whose records decide. */
+  readonly deciders: readonly Standing[];
+}
+
+type Role = Pick<Finishing, "env" | "confirmation">;
+
+/** The single-device roles that no step can do without. */
+export function requiredRoles({ env: { session }, confirmation }: Role): readonly string[] {
+  return Object.keys(session.participants).filter(
+    (role) => typeof session.participants[role] === "string" && !confirmation.isOptional(role),
+  );
+}
+
+export function outlookOf(role: Role): Outlook {
+  const { participants } = role.env.session;
+  const required = requiredRoles(role);
+  const deciders = (required.length > 0 ? required : Object.keys(participants)).flatMap((name) =>
+    membersOf(participants, name).map((device) =>
+      standingOf(role, name, device, required.length > 0 ? role.env.scripts[name] : undefined),
+    ),
+  );
+  return { decision: decisionOf(role, deciders), deciders };
+}
+
+export function hasEnded({ abort, completion }: Standing): boolean {
+  return (abort ?? completion) !== undefined;
+}
+
+function decisionOf({ env: { past } }: Role, deciders: readonly Standing[]): Decision | undefined {
+  if (deciders.some(({ hasFailed }) => hasFailed)) return "undo";
+  if (!deciders.every((each) => each.isThrough || hasEnded(each))) return undefined;
+  // A role that completed early says nothing about the steps after it.
+  const isFinal = ({ hash }: SignedEvent): boolean =>
+    deciders.every(
+      ({ lastMessage, abort, isThrough }) =>
+        (lastMessage === undefined || past.isBefore(lastMessage.hash, hash)) &&
+        (abort === undefined || isThrough || !past.isBefore(hash, abort.hash)),
+    );
+  if (deciders.some(({ completion }) => completion !== undefined && isFinal(completion)))
+    return "keep";
+  return deciders.every(hasEnded) ? "undo" : undefined;
+}
+
+/** @param script absent if the session can do without the role's steps, so that only its end counts */
+function standingOf({ env }: Role, role: string, device: string, script?: Script): Standing {
+  const { ledger, session, past } = env;
+  const own = { session: session.id, authors: [device] };
+  const record = (step: string): SignedEvent | undefined =>
+    ledger.events({ ...own, step }).find((event) => past.isComplete(event));
+  const abort = record(abortedStep(role));
+  const completion = abort === undefined ? record(completedStep(role)) : undefined;
+  const hasFinished = (completion ?? record(confirmedStep(role))) !== undefined;
+  const known = { device, role, abort, completion, hasFinished };
+  if (script === undefined)
+    return { ...known, isThrough: true, hasFailed: false, lastMessage: undefined };
+  const writes = allNodes(script.steps).filter(isEventWrite);
+  const labels = new Set(writes.map(({ label }) => label));
+  const sent = ledger
+    .events(own)
+    .filter((event) => labels.has(labelOf(event.step)) && past.isComplete(event));
+  const { mayAct, mustSend } = remainingAfter(
+    script,
+    sent.map(({ step }) => labelOf(step)),
+  );
+  const isThrough = hasFinished || !mayAct;
+  // The message that it timed out on may be the session's last, and its author may have completed.
+  const isTimeout = abort !== undefined && abortCauseOf(abort)?.code === "Timeout";
+  const hasFailed = abort !== undefined && !isThrough && (mustSend || !isTimeout);
+  return { ...known, isThrough, hasFailed, lastMessage: sent.at(-1) };
+}

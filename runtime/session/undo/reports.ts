@@ -1,0 +1,73 @@
+/** What compensation tells the application, through `onError`. */
+import { ProtocolError } from "../../../dsl/errors.ts";
+import type { Session } from "../../event/session.ts";
+import type { Orphan } from "../journal/orphan.ts";
+
+/** A failed role that cannot tell yet whether its steps must be undone. */
+export interface Doubt {
+  readonly session: Session;
+  readonly role: string;
+  /** The finished steps that wait for the decision. */
+  readonly steps: readonly Orphan[];
+  /** The devices whose records are missing. */
+  readonly missing: readonly string[];
+  /**
+   * Decides for this role alone, for a peer that is gone for good. The choice is journalled, and is ignored once the
+   * ledger has decided. It can contradict the other devices.
+   */
+  readonly settle: (decision: "keep" | "undo") => void;
+}
+
+const doubts = new WeakMap<object, Doubt>();
+
+/** The doubt that an error with the reason `InDoubt` reports; `undefined` for any other value. */
+export function doubtOf(error: unknown): Doubt | undefined {
+  return doubts.get(Object(error));
+}
+
+export function inDoubt(doubt: Doubt): ProtocolError {
+  const { session, role, steps, missing } = doubt;
+  const error = new ProtocolError({
+    code: "Aborted",
+    reason: "InDoubt",
+    what: `session ${session.id} failed here, but ${missing.join(", ")} may have completed it, so ${labelsOf(steps)} cannot be undone yet`,
+    todo: "Keep this device open until they are back online; if one is gone for good, call doubtOf(error).settle",
+    where: { protocol: session.protocol, role },
+    missing,
+  });
+  doubts.set(error, doubt);
+  return error;
+}
+
+export function completedElsewhere(orphan: Orphan): ProtocolError {
+  return about(orphan, {
+    reason: "CompletedElsewhere",
+    what: `session ${orphan.session.id} failed here but counts as completed, so the action with the idempotency key ${orphan.idempotencyKey} was not undone`,
+    todo: "Treat the session as successful, and get its result from another participant",
+  });
+}
+
+export function undoFailed(orphan: Orphan, cause: unknown, isRetried: boolean): ProtocolError {
+  return about(orphan, {
+    reason: "Orphaned",
+    what: `the undo of the action with the idempotency key ${orphan.idempotencyKey} threw, in session ${orphan.session.id}`,
+    todo: isRetried
+      ? "See this error's cause; it will be called again"
+      : "See this error's cause, and undo the side effect another way",
+    cause,
+  });
+}
+
+type Wording = Pick<ProtocolError, "reason" | "what" | "todo"> & { readonly cause?: unknown };
+
+/** The answer may be private, so it is in a property that loggers do not print. */
+function about(orphan: Orphan, { reason, ...wording }: Wording): ProtocolError {
+  const { session, role, step } = orphan;
+  const where = { protocol: session.protocol, role, step };
+  const error = new ProtocolError({ code: "Aborted", reason, ...wording, where });
+  return Object.defineProperty(error, "orphan", { value: orphan });
+}
+
+function labelsOf(steps: readonly Orphan[]): string {
+  return [...new Set(steps.map(({ step }) => step))].join(", ");
+}

@@ -1,0 +1,176 @@
+/**
+ * Journals what a role knew at each step that it may have to undo. A session that has ended is not replayed, so after
+ * a restart this is the only source of an `undo`'s context.
+ */
+import * as v from "valibot";
+import { ProtocolError } from "../../../dsl/errors.ts";
+import { present } from "../../../dsl/present.ts";
+import { recordStep } from "../../event/record.ts";
+import type { Facts, Turn } from "../../interpreter/instruction.ts";
+import { restore, snapshotOf } from "../../value/snapshot.ts";
+import { actionContext } from "../actions/action-context.ts";
+import type { Site } from "../journal/undo.ts";
+import type { RoleEnv } from "../role/role-env.ts";
+
+const [SITE, VALUE, ANSWER] = ["undo at ", "undo value ", "undo answer "];
+
+/** The journal keys of values, by name. A value that is not plain data has no entry. */
+const references = v.record(v.string(), v.string());
+const storedSite = v.object({
+  id: v.string(),
+  role: v.string(),
+  call: v.string(),
+  to: v.optional(v.string()),
+  nonce: v.number(),
+  session: references,
+  facts: references,
+  turns: v.array(
+    v.object({
+      loop: v.string(),
+      turn: v.number(),
+      atMost: v.optional(v.number()),
+      isOnce: v.optional(v.literal(true)),
+      last: v.optional(references),
+    }),
+  ),
+});
+
+interface KnownSite extends Site {
+  /** Of this device's next event in the outermost session, when the action began. */
+  readonly nonce: number;
+  /** The names whose values a restart has lost. */
+  readonly lost: readonly string[];
+}
+
+export class Sites {
+  readonly #env: RoleEnv;
+  /** By the action's journal key, oldest first. */
+  readonly #sites = new Map<string, KnownSite | undefined>();
+  /** Each value is journalled once, however many steps know it. */
+  readonly #keys = new Map<unknown, string>();
+
+  constructor(env: RoleEnv) {
+    this.#env = env;
+    for (const name of env.secret.journal.keys)
+      if (name.startsWith(SITE)) this.#sites.set(name.slice(SITE.length), undefined);
+  }
+
+  has(key: string): boolean {
+    return this.#sites.has(key);
+  }
+
+  /** The one of these actions that began last. */
+  latest(keys: ReadonlyMap<string, unknown>): string | undefined {
+    return [...this.#sites.keys()].findLast((key) => keys.has(key));
+  }
+
+  /** It is durable after the journal's next flush. */
+  add(key: string, site: Site): void {
+    const { ledger, device, session: outermost, secret } = this.#env;
+    const nonce = ledger.nextNonce(device.id, outermost.id);
+    this.#sites.set(key, { ...site, nonce, lost: [] });
+    if (secret.journal.recovered(SITE + key) !== undefined) return;
+    const { session, role, call, to, facts, turns } = site;
+    const { id, params, participants } = session;
+    const refer = (values: Facts, part: string): Record<string, string> =>
+      Object.fromEntries(
+        Object.entries(values).map(([name, value]) => [
+          name,
+          this.#keep(`${VALUE}${key} ${part} ${name}`, value),
+        ]),
+      );
+    const stored: v.InferOutput<typeof storedSite> = {
+      id,
+      role,
+      call,
+      to,
+      nonce,
+      session: id === outermost.id ? {} : refer({ params, participants }, "session"),
+      facts: refer(facts, "facts"),
+      turns: turns.map(({ loop, turn, atMost, isOnce, last }) => ({
+        loop,
+        turn,
+        isOnce,
+        // A context only asks whether the role counts its iterations.
+        atMost: atMost === undefined ? undefined : 1,
+        last: last && refer(last, `last ${loop}`),
+      })),
+    };
+    secret.journal.record(SITE + key, JSON.stringify(stored));
+  }
+
+  /** The journal has a payload in its wire form, but `undo` gets what the action returned. */
+  keepAnswer(key: string, answer: unknown): void {
+    const snapshot = snapshotOf(answer);
+    if (typeof snapshot === "string") this.#env.secret.journal.record(ANSWER + key, snapshot);
+  }
+
+  /** What an earlier run has kept. */
+  answerAt(key: string): { readonly answer: unknown } | undefined {
+    const snapshot = this.#env.secret.journal.recovered(ANSWER + key);
+    return snapshot === undefined ? undefined : { answer: restore(snapshot) };
+  }
+
+  /** Whether this device has sent a message since the action began. Steps of a call count as sent. */
+  isPublished(key: string): boolean {
+    const { ledger, device, session } = this.#env;
+    const site = this.#siteAt(key);
+    const own = ledger.events({ session: session.id, authors: [device.id] });
+    return (
+      site.session.id !== session.id ||
+      own.some(({ nonce, step }) => nonce >= site.nonce && recordStep(step) === undefined)
+    );
+  }
+
+  /** The context that the action had, with this run's private inputs. */
+  contextAt(key: string, signal: () => AbortSignal, extra: Facts): Facts {
+    const { session, role, to, lost, ...known } = this.#siteAt(key);
+    const env = { ...this.#env, session, script: { ...this.#env.script, role } };
+    const context = actionContext(env, known, signal, { ...present({ to }), ...extra });
+    for (const name of lost) Object.defineProperty(context, name, { get: () => throwLost(name) });
+    return context;
+  }
+
+  #keep(key: string, value: unknown): string {
+    const known = this.#keys.get(value);
+    if (known !== undefined) return known;
+    const snapshot = snapshotOf(value);
+    if (typeof snapshot === "string") this.#env.secret.journal.record(key, snapshot);
+    this.#keys.set(value, key);
+    return key;
+  }
+
+  #siteAt(key: string): KnownSite {
+    return this.#sites.get(key) ?? this.#recover(key);
+  }
+
+  #recover(key: string): KnownSite {
+    const { journal } = this.#env.secret;
+    const stored = v.parse(storedSite, JSON.parse(journal.recovered(SITE + key) ?? ""));
+    const lost: string[] = [];
+    const read = (keys: Readonly<Record<string, string>>, as?: string): Facts =>
+      Object.fromEntries(
+        Object.entries(keys).map(([name, at]) => {
+          const snapshot = journal.recovered(at);
+          if (snapshot === undefined) lost.push(as ?? name);
+          return [name, snapshot === undefined ? undefined : restore(snapshot)];
+        }),
+      );
+    const { id, role, call, to, nonce } = stored;
+    const turns = stored.turns.map(({ loop, turn, atMost, isOnce, last }): Turn => ({
+      loop,
+      turn,
+      ...present({ atMost, isOnce, last: last && read(last, "last") }),
+    }));
+    const session = { ...this.#env.session, ...read(stored.session), id };
+    return { session, role, call, to, nonce, turns, facts: read(stored.facts), lost };
+  }
+}
+
+function throwLost(name: string): never {
+  throw new ProtocolError({
+    code: "InvalidState",
+    what: `'${name}' is not plain data, so undo cannot read it after a restart`,
+    todo: "Return what undo needs from the step's own action",
+  });
+}

@@ -1,0 +1,76 @@
+/** Adds compensation to a role whose script has an `undo`. */
+import { ProtocolError } from "../../../dsl/errors.ts";
+import { abortedStep } from "../../event/record.ts";
+import { drive, sideBySide } from "../../task.ts";
+import type { Task } from "../../task.ts";
+import { abortedError } from "../../wait/aborts.ts";
+import { abortCauseOf } from "../finish/abort-record.ts";
+import type { Finishing } from "../finish/complete.ts";
+import { tellError } from "../journal/orphan.ts";
+import { placeOf } from "../role/role-env.ts";
+import { Compensation } from "./compensation.ts";
+import type { CompensationOptions } from "./compensation.ts";
+import { hold } from "./hold.ts";
+import type { NamedScript } from "./steps.ts";
+
+export { nameSteps } from "./steps.ts";
+
+/**
+ * Runs the role with its compensation. On a device, that continues in the background after the role has failed. A
+ * simulated role ends only after it, so that the scheduler sees all of it.
+ *
+ * @param play runs the role, or fails it with the error that it is given
+ */
+export function* withUndo<Result>(
+  role: Finishing,
+  { steps }: NamedScript,
+  options: CompensationOptions,
+  play: (error: ProtocolError | undefined) => Task<Result>,
+): Task<Result> {
+  const { effects } = role.env;
+  const { off, maxDoubt } = options;
+  const compensation = (effects.undoer = new Compensation(role, steps, options));
+  if (!compensation.isHosted) role.hold = (label) => hold(role, label, maxDoubt);
+  if (maxDoubt === undefined) {
+    drive(compensation.work(), off).catch((error: unknown) => {
+      if (off?.aborted !== true) tellError(storageError(role, error), effects.device.options);
+    });
+    return yield* play(earlierAbort(role));
+  }
+  let take = (): Result => {
+    throw new TypeError("a role has ended without an outcome");
+  };
+  const played = function* (): Task<void> {
+    try {
+      const result = yield* play(earlierAbort(role));
+      take = () => result;
+    } catch (error) {
+      take = () => {
+        throw compensation.doubt ?? error;
+      };
+    }
+  };
+  yield* sideBySide([played(), compensation.work()]);
+  return take();
+}
+
+/** A role that has aborted before a restart must not replay: it could reach its end, and complete after all. */
+function earlierAbort({ env, records }: Finishing): ProtocolError | undefined {
+  const { ledger, session, script, device } = env;
+  const step = abortedStep(script.role);
+  const [abort] = ledger.events({ session: session.id, step, authors: [device.id] });
+  if (abort === undefined || records.isCompleted()) return undefined;
+  const aborts = { by: [device.id], left: [], decided: true, cause: abortCauseOf(abort) };
+  return abortedError(aborts, placeOf(env, step), []);
+}
+
+function storageError({ env }: Finishing, cause: unknown): ProtocolError {
+  return new ProtocolError({
+    code: "Storage",
+    reason: "Orphaned",
+    what: `the steps of session ${env.session.id} cannot be undone, because its journal cannot be written`,
+    todo: "See this error's cause, and open the device again to continue",
+    where: placeOf(env, "undo"),
+    cause,
+  });
+}
