@@ -78,7 +78,7 @@ export class SymbolicScripts {
       );
     switch (node.instruction) {
       case "WriteToLedger": {
-        const { accept: _, only, toOnly, within, delay: _delay, ...write } = node;
+        const { accept: _, undo: _undo, only, toOnly, within, delay: _delay, ...write } = node;
         const wait = within === undefined ? {} : { within: amountIn(within) };
         return {
           ...write,
@@ -97,8 +97,10 @@ export class SymbolicScripts {
           ? wait
           : { ...wait, atLeast: amountIn(wait.atLeast) };
       }
-      case "Compute":
-        return { ...node, action: notRun };
+      case "Compute": {
+        const { undo: _, ...compute } = node;
+        return { ...compute, action: notRun };
+      }
       case "WaitEpochs":
         return symbolicWait(node);
       case "CheckForEvent":

@@ -24,6 +24,8 @@ interface Communication<Code> {
   readonly payload: Code;
   /** Not called again after a restart. */
   readonly once?: true;
+  /** Compensates the step if the session fails. It implies `once`. */
+  readonly undo?: Code;
 }
 
 /** What one device writes: that of a role, or one of a family. */
@@ -79,6 +81,8 @@ export interface Local<Code> {
   readonly action: Code;
   /** Not called again after a restart. */
   readonly once?: true;
+  /** Compensates the step if the session fails. It implies `once`. */
+  readonly undo?: Code;
 }
 
 /** A sleep, at one role or at everyone. */

@@ -127,6 +127,7 @@ class ChoreographyReader {
     return [
       ...detail("Event on the ledger", isEventStep(step) ? eventName(step.event) : undefined),
       ...detail("Action", passing(step)),
+      ...detail("If the session fails", "undo" in step ? "the step is undone" : undefined),
       ...detail("Known to", fact?.audience.join(", ")),
       ...detail("Agreement", fact && sameness(fact.view)),
       ...detail("Validated by", isEventStep(step) ? ruleOf(step) : undefined),

@@ -4,7 +4,7 @@ import type { CallExpression, Expression } from "ts-morph";
 import type { SourceLocation } from "../../dsl/errors.ts";
 import type { Abort, Branch, GlobalStep } from "../../dsl/global.ts";
 import { ProtocolError, everyone } from "../../dsl/index.ts";
-import { sharedWithout } from "../../dsl/check/needed.ts";
+import { sharedUndo, sharedWithout } from "../../dsl/check/needed.ts";
 import { present } from "../../dsl/present.ts";
 import { readCallee } from "./callee.ts";
 import {
@@ -94,7 +94,9 @@ function readStep(call: CallExpression, reading: Reading): GlobalStep<SourceCode
       const at = readPlace(options, "at", reading);
       const action = readFunction(call, options, "action", at, reading);
       const [unblinds, once] = [readMark(options, "unblinds"), readMark(options, "once")];
-      const more = present({ combines, unblinds, once });
+      if (options.has("undo") && at === everyone)
+        throw refuse(options.key("undo"), sharedUndo.what, sharedUndo.todo, "AURA1020");
+      const more = { ...present({ combines, unblinds, once }), ...readUndo(options) };
       return { verb, label: labelOf(call), at, action, ...more };
     }
     case "wait": {
@@ -202,7 +204,13 @@ function readEvent(call: CallExpression, options: Options, reading: Reading) {
   const implied = isEmpty ? { text: "() => ({})", names: [], place } : passedCode(place, language);
   const payload = options.has("payload") ? options.code("payload") : implied;
   const once = readMark(options, "once");
-  return { ...readWait(options, reading), event, payload, ...present({ once }) };
+  return {
+    ...readWait(options, reading),
+    event,
+    payload,
+    ...present({ once }),
+    ...readUndo(options),
+  };
 }
 
 /** The function of a step of `owner`, which a role can leave out. */
@@ -221,6 +229,8 @@ function readFunction(
 
 /** The event of a pin is the runtime's, and says which events its role has collected. */
 function readPin(options: Options, reading: Reading) {
+  if (options.has("undo"))
+    throw refuse(options.key("undo"), "a pin has no action to undo", "Leave undo out", "AURA1020");
   const { module } = reading.language;
   const pins = options.text("pins");
   const place = placeOfNode(options.value("pins"));
@@ -259,6 +269,10 @@ function readLast(options: Options): { readonly last?: readonly string[] } {
 
 function readOnly(options: Options): { readonly only?: SourceCode } {
   return options.has("only") ? { only: options.code("only") } : {};
+}
+
+function readUndo(options: Options): { readonly undo?: SourceCode } {
+  return options.has("undo") ? { undo: options.code("undo") } : {};
 }
 
 /** An option that is written as `true` or left out. */

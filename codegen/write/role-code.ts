@@ -13,7 +13,13 @@ import { runsOf } from "./instructions.ts";
 export type Role = ProjectedRole<SourceChoreography>;
 
 /** The fields of an instruction that hold what a role does, or checks. */
-export const actionFields: ReadonlySet<string> = new Set(["payload", "decide", "action", "accept"]);
+export const actionFields: ReadonlySet<string> = new Set([
+  "payload",
+  "decide",
+  "action",
+  "accept",
+  "undo",
+]);
 
 export function sourceFileOf({ global }: SourceChoreography): SourceFile {
   const source = expressionOf(global.abort)?.getSourceFile();

@@ -1,6 +1,12 @@
 /** The chain at run time: plain data that grows by a step a call, checked when it ends. */
 import { checkGlobal } from "../check/check.ts";
-import { eventWithSchema, lacking, pinWithEvent, sharedWithout } from "../check/needed.ts";
+import {
+  eventWithSchema,
+  lacking,
+  pinWithEvent,
+  sharedUndo,
+  sharedWithout,
+} from "../check/needed.ts";
 import { passedAction, standardAbort } from "../contract.ts";
 import { ProtocolError } from "../errors.ts";
 import type { Branch, Callee, GlobalStep, GlobalType } from "../global.ts";
@@ -132,6 +138,7 @@ function completed(verb: string, label: string, given: StepOptions, within: unkn
 function codeFault(verb: string, options: StepOptions) {
   const has = (name: string): boolean => name in options;
   if (has("payload") && !has("event") && !has("schema")) return lacking(verb, "payload");
+  if (has("undo") && options["at"] === everyone) return sharedUndo;
   if (verb === "local" && !has("action")) {
     if (options["at"] === everyone) return sharedWithout("action");
     return has("result") ? undefined : lacking(verb);
@@ -169,7 +176,17 @@ function finish(global: GlobalType<unknown>): GlobalType<unknown> {
 
 type Verb = GlobalStep<unknown>["verb"];
 
-const communication = ["by", "event", "schema", "payload", "within", "onTimeout", "accept", "once"];
+const communication = [
+  "by",
+  "event",
+  "schema",
+  "payload",
+  "within",
+  "onTimeout",
+  "accept",
+  "once",
+  "undo",
+];
 
 const single = [...communication, "only"];
 
@@ -183,7 +200,7 @@ const optionNames: Readonly<Record<Verb, readonly string[]>> = Object.freeze({
   send: [...single, "to", "toOnly", "sealed"],
   collect: [...communication, "atLeast"],
   distribute: [...communication, "to", "atLeast", "sealed"],
-  local: ["at", "action", "result", "combines", "unblinds", "once"],
+  local: ["at", "action", "result", "combines", "unblinds", "once", "undo"],
   wait: ["at", "epochs", "vetoedBy", "atLeast"],
   check: ["at", "of"],
   choice: ["by", "only", "decide", "branches"],

@@ -64,6 +64,12 @@ export const eventWithSchema = Object.freeze({
   todo: "Leave schema out",
 });
 
+/** What is wrong where a step at `everyone` has an `undo`, and what to do. */
+export const sharedUndo = Object.freeze({
+  what: "what everyone computes has no side effect to undo",
+  todo: "Move the action to the role that owns the side effect",
+});
+
 const shared = "what everyone computes stays in the choreography, so that all run the same code";
 
 /** What is wrong where a step of everyone leaves out `option`, its function. */

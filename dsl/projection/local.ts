@@ -44,6 +44,7 @@ interface ProjectedWrite<Code> extends Selecting<Code>, Delayed<Code> {
   readonly payload: Code;
   /** Not called again after a restart. */
   readonly once?: true;
+  readonly undo?: Code;
   /** The collect of which it names the events that count. */
   readonly pins?: string;
   readonly sealedTo?: string;
@@ -72,6 +73,7 @@ interface ProjectedCompute<Code> {
   readonly action: Code;
   /** Not called again after a restart. */
   readonly once?: true;
+  readonly undo?: Code;
   /** What everyone computes alike is given; what one role computes is given all that it knows. */
   readonly given?: readonly string[];
   /** The collect that it is given too, as a quorum. */

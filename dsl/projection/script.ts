@@ -12,6 +12,7 @@ export interface WriteNode<L extends string, E extends AnyEvent, Context> {
   readonly label: L;
   readonly event: E;
   readonly payload: (context: Context) => Awaitable<InputOf<E>>;
+  readonly undo?: (context: Context & Readonly<Record<L, InputOf<E>>>) => unknown;
   /** Not called again after a restart. */
   readonly once?: true;
 }
@@ -95,6 +96,7 @@ export interface ComputeNode<L extends string, Result, Context> {
   readonly instruction: "Compute";
   readonly label: L;
   readonly action: (context: Context) => Awaitable<Result>;
+  readonly undo?: (context: Context & Readonly<Record<L, Result>>) => unknown;
   /** Not called again after a restart. */
   readonly once?: true;
 }

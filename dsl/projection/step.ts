@@ -101,8 +101,13 @@ function projectBroadcast<Code>(step: Broadcast<Code>, env: Env<Code>): Projecte
   return [{ ...write, ...(only === undefined ? lateness(step) : wait) }];
 }
 
-function once(step: { readonly once?: true }): { readonly once?: true } {
-  return present({ once: step.once });
+interface Durable<Code> {
+  readonly once?: true;
+  readonly undo?: Code;
+}
+
+function once<Code>(step: Durable<Code>): Durable<Code> {
+  return step.undo === undefined ? present({ once: step.once }) : { once: true, undo: step.undo };
 }
 
 /** Until when a step that may be missing is still to be written. */
