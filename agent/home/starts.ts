@@ -7,6 +7,7 @@ import { abortedStep, openedStep } from "../../runtime/event/record.ts";
 import { rolesPlayedBy } from "../../runtime/event/session.ts";
 import type { DeviceAgent, PromptingRun } from "../../runtime/index.ts";
 import type { ScriptsByRole } from "../../runtime/monitor/local-types.ts";
+import { hasPassedSteps, hasUndoSteps } from "../../runtime/monitor/local-types.ts";
 import { abortRecord } from "../../runtime/session/finish/abort-record.ts";
 import { hasEnded } from "../../runtime/session/journal/secret.ts";
 import { writeRecordAlone } from "../../runtime/session/send/write.ts";
@@ -114,10 +115,11 @@ export class Starts {
 function abortRoles({ agent, scripts, run }: Started<unknown>, error: ProtocolError): void {
   const [{ device, ledger, time }, { session }] = [agent, run];
   for (const role of rolesPlayedBy(session.participants, device.id)) {
-    const event = scripts[role]?.abort;
-    if (event === undefined || hasEnded({ ledger, device: device.id }, session.id, role)) continue;
+    const script = scripts[role];
+    if (script === undefined || hasEnded({ ledger, device: device.id }, session.id, role)) continue;
     const place = { protocol: session.protocol, role, device: device.id };
-    const record = { step: abortedStep(role), event, payload: abortRecord(error, []), place };
+    const payload = abortRecord(error, [], hasUndoSteps(script) || hasPassedSteps([script]));
+    const record = { step: abortedStep(role), event: script.abort, payload, place };
     writeRecordAlone({ session, device, ledger, time }, record);
   }
 }

@@ -37,6 +37,7 @@ export class Cast {
     const { step } = notice;
     switch (notice.kind) {
       case "computed":
+        if (notice.undone) return { kind: "did", text: `undoes ${step}` };
         return this.#computed.has(step) ? { kind: "did", text: `computes ${step}` } : undefined;
       case "wrote":
         return { kind: "wrote", text: `sends ${step}` };

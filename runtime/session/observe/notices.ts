@@ -6,9 +6,9 @@ import type { RoleEnv } from "../role/role-env.ts";
 
 /** One thing that a role did on this device. Notices contain no payloads. */
 export type Notice = NoticePlace &
-  /** `diverged`: the action answered differently than before a restart, and this is why it was not journalled. */
+  /** `diverged`: the action answered differently than before a restart, and this is why it was not journalled. `undone`: it was the step's `undo` that ran. */
   (
-    | { readonly kind: "computed"; readonly diverged?: string }
+    | { readonly kind: "computed"; readonly diverged?: string; readonly undone?: true }
     | { readonly kind: "wrote"; readonly event: string }
     /** `from` lists the missing devices; `have` of the `need` events have arrived. */
     | {

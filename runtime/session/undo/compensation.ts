@@ -34,8 +34,8 @@ export class Compensation implements Undoer {
   isBusy = false;
   /** An `undo` has failed too often, or a simulated role is still in doubt. */
   isUnfinished = false;
-  /** Set if a simulated role has stopped waiting for the decision. */
-  doubt: ProtocolError | undefined;
+  /** Why steps of a failed role were not undone. A simulated role ends with it. */
+  remark: ProtocolError | undefined;
   readonly #role: Finishing;
   readonly #steps: ReadonlyMap<string, UndoableStep>;
   readonly #options: CompensationOptions;
@@ -122,7 +122,7 @@ export class Compensation implements Undoer {
     const { effects, secret } = this.#role.env;
     const isUndecided = [...this.#queue.values()].every(({ isUnused }) => !isUnused);
     if (isUndecided && !this.isHosted) this.#decision ??= yield* this.#decide();
-    if (this.doubt !== undefined) return false;
+    if (this.remark?.reason === "InDoubt") return false;
     const isOpen = this.#decision === undefined && !this.isHosted;
     const ready = new Map([...this.#queue].filter(([, { isUnused }]) => isUnused || !isOpen));
     const undoable = this.#queue.get(this.#sites.latest(ready) ?? "");
@@ -133,7 +133,7 @@ export class Compensation implements Undoer {
     yield* secret.journal.flush();
     yield* stored(effects.device.stored());
     const { key } = undoable.call;
-    if (this.#isKept(undoable)) this.#tell(completedElsewhere(undoable.orphan));
+    if (this.#isKept(undoable)) this.#tell((this.remark = completedElsewhere(undoable.orphan)));
     else if (!(yield* this.#undo(undoable))) return !this.#giveUp(key);
     if (this.#queue.has(key)) yield* effects.forget(key);
     this.#queue.delete(key);
@@ -173,7 +173,7 @@ export class Compensation implements Undoer {
       },
     });
     this.#tell(error);
-    if (!(yield* this.#wait(isOver, env.time.epoch() + maxDoubt))) this.doubt = error;
+    if (!(yield* this.#wait(isOver, env.time.epoch() + maxDoubt))) this.remark = error;
     return decision();
   }
 
@@ -193,7 +193,10 @@ export class Compensation implements Undoer {
         const context = this.#sites.contextAt(key, signal, { [orphan.step]: orphan.answer });
         return callAuthor(step.undo, context, orphan);
       }, this.#watch(orphan.step));
-      if (end.status !== "threw") break;
+      if (end.status !== "threw") {
+        this.#role.notices.tell(orphan.step, { kind: "computed", undone: true });
+        break;
+      }
       const isLast = !isEndless && attempt >= ATTEMPTS;
       this.#tell(undoFailed(orphan, end.error, !isLast || isVolatile !== true));
       if (isLast) return false;
@@ -268,6 +271,8 @@ export class Compensation implements Undoer {
       deadline,
       atDeadline: () => false,
       listen: this.#changes.watch,
+      // The simulator then lets the promise of a running action settle before time passes.
+      ...(this.#role.env.effects.isActing && { isBusy: () => false }),
     });
   }
 

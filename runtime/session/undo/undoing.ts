@@ -46,7 +46,7 @@ export function* withUndo<Result>(
       take = () => result;
     } catch (error) {
       take = () => {
-        throw compensation.doubt ?? error;
+        throw compensation.remark ?? error;
       };
     }
   };

@@ -27,6 +27,7 @@ export function wordsOf(notice: Notice): string | undefined {
     case "aborted":
       return `aborts at ${step}`;
     case "computed":
+      return notice.undone ? `undoes ${step}` : undefined;
     case "waiting":
       return undefined;
   }

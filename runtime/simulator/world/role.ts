@@ -1,7 +1,7 @@
 /** One role of a session on a simulated device: a task that the scheduler drives. */
 import { ProtocolError } from "../../../dsl/errors.ts";
 import type { ErrorPlace } from "../../../dsl/errors.ts";
-import type { Task, WakeCondition } from "../../task.ts";
+import type { Pause, Task, WakeCondition } from "../../task.ts";
 import type { Outcome } from "../../session/run/outcome-type.ts";
 import type { End } from "../trial.ts";
 
@@ -115,7 +115,9 @@ export class SimulatedRole {
     const goOn = (): void => this.#step(task);
     this.#wake = value.wake;
     const isPassing = this.#world.isSlow && value.acting !== undefined;
-    if (value.wake === undefined && !isPassing) this.#world.busy(value.until, goOn);
+    // As on a device, a cancellation has written its record before the role continues.
+    const until: Pause["until"] = (resume) => value.until(() => queueMicrotask(resume));
+    if (value.wake === undefined && !isPassing) this.#world.busy(until, goOn);
     else value.until(() => this.#world.resume(goOn));
   }
 }
