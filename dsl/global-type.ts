@@ -78,6 +78,8 @@ interface Writers<Ones, Families> {
   readonly sealed: Ones;
   readonly once: Ones;
   readonly only: Families;
+  readonly toOnly: Ones;
+  readonly failover: Ones;
   readonly pins: Ones;
 }
 
@@ -96,6 +98,8 @@ interface Supplied<Defaults> {
   readonly payload: never;
   readonly accept: never;
   readonly only: never;
+  readonly toOnly: never;
+  readonly failover: never;
   readonly once: never;
   readonly pins: "payload";
   readonly sealed: never;
@@ -120,14 +124,21 @@ export interface Head<
   readonly input: SenderType<Input, Params>;
   readonly writers: Writers<Ones, Families>;
   // Without a name of its own, so that the compiler tells the names of the parameters.
-  readonly amount: number | NumberParam<Params> | AmountFunction<Params>;
+  readonly amount:
+    | number
+    | NumberParam<Params>
+    | AmountFunction<Params, Participants<Ones, Families>>;
   // A literal: of an interface, the compiler would look up the member again at each step.
   readonly span: {
     /**
      * How long receivers wait after reaching this step: a duration such as `"30s"`, or a number of epochs. The name of
      * a numeric parameter or a function of the parameters also gives epochs. Defaults to the head's `within`.
      */
-    readonly within?: number | Duration | NumberParam<Params> | AmountFunction<Params>;
+    readonly within?:
+      | number
+      | Duration
+      | NumberParam<Params>
+      | AmountFunction<Params, Participants<Ones, Families>>;
   };
   readonly supplies: Supplied<Defaults>;
   readonly own: ActionContext<Params, Device, Participants<Ones, Families>>;
@@ -323,6 +334,15 @@ export interface ChoiceStep<L extends string, By extends string, Branches> exten
   readonly label: L;
   readonly by: By;
   readonly branches: Branches;
+}
+
+/** A choice that one member of the family `By` makes. */
+export interface MemberChoiceStep<L extends string, By extends string, Branches> extends ChoiceStep<
+  L,
+  By,
+  Branches
+> {
+  readonly only: true;
 }
 
 export interface StepsPart<L extends string, Steps> {

@@ -85,7 +85,14 @@ export type Outlines<Name extends string, Roles extends string> = {
 /** Used by generated outlines: gives the functions that compute a deadline or a count their parameter type. */
 export type AmountsOf<G> =
   G extends ChoreographyType<infer H, unknown, unknown, unknown, string>
-    ? Readonly<Record<string, WithAmounts<number | string | AmountFunction<H["params"]>>>>
+    ? Readonly<
+        Record<
+          string,
+          WithAmounts<
+            number | string | AmountFunction<H["params"], Participants<H["ones"], H["families"]>>
+          >
+        >
+      >
     : never;
 
 interface WithAmounts<Amount> {

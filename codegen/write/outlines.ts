@@ -20,7 +20,7 @@ import { writeRecursions } from "./recursions.ts";
 import { firstLine, printName, versionLines } from "./script.ts";
 
 /** A device calls these functions of its own script only. Of other scripts it reads events, deadlines and counts. */
-const functionFields: ReadonlySet<string> = new Set([...actionFields, "only", "params"]);
+const functionFields: ReadonlySet<string> = new Set([...actionFields, "only", "toOnly", "params"]);
 
 export function printOutlines(choreography: SourceChoreography, roles: readonly Role[]): string {
   const { global, exportName, languageModule, params } = choreography;

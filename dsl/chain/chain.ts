@@ -43,12 +43,15 @@ import type {
   LabelOfResult,
   LabelOfValue,
   LocalContext,
+  MemberFact,
+  MemberViews,
   Nothing,
   Offered,
   OwnValueLabel,
   PinnedEvent,
   PlacedAt,
   SchemaEvent,
+  Unaddressed,
 } from "./facts.ts";
 import type { Halted } from "./halted.ts";
 import type {
@@ -103,7 +106,7 @@ export interface Chain<
    */
   broadcast<
     const By extends H["writers"][Given] & Rest["by"],
-    const Given extends EventOption | "only" | "pins",
+    const Given extends EventOption | "only" | "pins" | "failover",
     const Pins extends string,
     S extends PayloadSchema<unknown> = PayloadSchema<unknown>,
     E extends EventType<Rest["event"], unknown> = "pins" extends Given
@@ -116,15 +119,25 @@ export interface Chain<
       : Lacking<"broadcast">,
     options: WithOptions<Given> & BroadcastOptions<H, Rest, Facts, By, E, S, Pins> & H["span"],
   ): L extends Rest["told"]
-    ? Chain<
-        H,
-        Rest["next"],
-        Facts & EventFact<H["all"], L, E, Rest["absence"]>,
-        Views | Rest["missing"],
-        StepAfter<Steps, BroadcastStep<L, By, ToldOptions<Given>>, Given>,
-        Declared & Known<L, E>,
-        Open
-      >
+    ? "only" extends Given
+      ? Chain<
+          H,
+          Rest["next"],
+          Facts & MemberFact<H["all"], L, E, Rest["absence"], Given>,
+          Views | MemberViews<Rest["missing"], Given>,
+          StepAfter<Steps, BroadcastStep<L, By, ToldOptions<Given>>, Given>,
+          Declared & Known<L, E>,
+          Open
+        >
+      : Chain<
+          H,
+          Rest["next"],
+          Facts & EventFact<H["all"], L, E, Rest["absence"]>,
+          Views | Rest["missing"],
+          StepAfter<Steps, BroadcastStep<L, By, ToldOptions<Given>>, Given>,
+          Declared & Known<L, E>,
+          Open
+        >
     : Halted;
 
   /**
@@ -138,7 +151,7 @@ export interface Chain<
   send<
     const By extends H["writers"][Given] & Rest["by"],
     const To extends H["roles"] | AnyLabel,
-    const Given extends EventOption | "to" | "sealed" | "only",
+    const Given extends EventOption | "to" | "sealed" | "only" | "toOnly",
     S extends PayloadSchema<unknown> = PayloadSchema<unknown>,
     E extends EventType<Rest["event"], unknown> = SchemaEvent<Rest, S, Given>,
     const L = Rest["label"],
@@ -158,14 +171,14 @@ export interface Chain<
         To extends H["families"] ? Addressee : unknown,
         Given
       > &
-      SendOptions<H["roles"] & Rest["to"], By, To> &
+      SendOptions<H, Rest, Facts, By, To> &
       H["span"],
   ): L extends Rest["sent"]
     ? [To] extends [H["families"]]
       ? Chain<
           H,
           Rest["next"],
-          Facts & Fact<To, L, View<PayloadOf<E>> | Rest["absence"]>,
+          Facts & Fact<To, L, View<PayloadOf<E>> | Rest["absence"] | Unaddressed<By, To, Given>>,
           Views | L,
           StepAfter<Steps, SendStep<L, By, To, true, ScriptOptions<Given>>, Given>,
           Declared & Known<L, E>,

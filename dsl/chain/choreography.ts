@@ -96,6 +96,10 @@ type RolesFault<R extends Roles> = [keyof R] extends [never]
             : `the role '${K}' is not a camelCase name`;
     }[RoleName<R>];
 
+type ParticipantsOf<R extends Roles> = {
+  readonly [K in keyof R]: R[K] extends Many ? readonly string[] : string;
+};
+
 type HeadOption = "roles" | "session" | "params" | "within" | "device" | "abort";
 
 interface ChoreographyOptions<
@@ -121,7 +125,7 @@ interface ChoreographyOptions<
     | number
     | Duration
     | NoInfer<NumberParam<Params>>
-    | AmountFunction<NoInfer<Params>>;
+    | AmountFunction<NoInfer<Params>, NoInfer<ParticipantsOf<R>>>;
   /** The type of each device's private inputs, as `type<T>()`. Actions read them as `device`. */
   readonly device?: TypeWitness<Device>;
   /**

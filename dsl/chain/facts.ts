@@ -1,7 +1,7 @@
 /** What a step makes known, to whom, and how far the devices agree on it. */
 import type { Agreed, Collected, View } from "../action.ts";
 import type { AnyEvent, EventType, NoPayload, PayloadOf, PayloadSchema } from "../event.ts";
-import type { AnyFacts, DeclaredAround, HeadType, OfPin } from "../global-type.ts";
+import type { AnyFacts, DeclaredAround, Fact, HeadType, OfPin } from "../global-type.ts";
 import type { Everyone } from "../role.ts";
 import type { ResultLabel } from "../secret.ts";
 import type { Ended, SessionRest } from "../session/expect-type.ts";
@@ -26,6 +26,34 @@ export type AgreedOrView<T, IsView> = [IsView] extends [never] ? Agreed<T> : Vie
 export type EventFact<To extends string, L extends string, E extends AnyEvent, Absence> = {
   readonly [R in To]: { readonly [K in L]: AwaitedValue<PayloadOf<E>, Absence> };
 };
+
+/** What the broadcast of one member makes known. With `failover`, devices agree on its absence too. */
+export type MemberFact<
+  To extends string,
+  L extends string,
+  E extends AnyEvent,
+  Absence,
+  Given,
+> = "failover" extends Given
+  ? Fact<To, L, Agreed<PayloadOf<E>> | Absence>
+  : EventFact<To, L, E, Absence>;
+
+/** The views that such a broadcast adds. `Missing` is its label, if it is optional. */
+export type MemberViews<Missing extends string, Given> = "failover" extends Given
+  ? never
+  : Missing extends unknown
+    ? Missing | LacksFailover
+    : never;
+
+/** Among the views, it marks that `failover` would make one of them agreed. No label looks like it. */
+type LacksFailover = "~failover";
+
+/** The value of a `send` at the members of a family that get no event. */
+export type Unaddressed<By, To, Given> = "toOnly" extends Given
+  ? undefined
+  : By extends To
+    ? undefined
+    : never;
 
 /** The event of a step that pins `Of`, as it is known: the contributions, and not their hashes. */
 export interface PinnedEvent<Name extends string, Facts extends AnyFacts, Of>
@@ -68,7 +96,10 @@ export type AgreedContext<
   Who extends string = Everyone,
 > = [Views] extends [never]
   ? H["common"] & Facts[Who]
-  : NoView<ViewSentence, Omit<H["common"] & Facts[Who], Views>>;
+  : NoView<
+      LacksFailover extends Views ? FailoverSentence : ViewSentence,
+      Omit<H["common"] & Facts[Who], Views>
+    >;
 
 /**
  * `T`, which holds no view. The compiler shows the sentence to whoever looks for one there, and as the
@@ -78,6 +109,9 @@ export type NoView<_Sentence extends string, T> = { readonly [K in keyof T]: T[K
 
 type ViewSentence =
   `a step at everyone reads only Agreed values, and this label is misspelt, private or a View, ${ViewRemedy}`;
+
+type FailoverSentence =
+  "a step at everyone reads only Agreed values, and this label is misspelt, private or a View: give an optional broadcast with only the option failover: true, so that a majority decides whether it counts";
 
 type ViewRemedy =
   "which can differ between devices: let one role compute the value and broadcast it";

@@ -41,7 +41,11 @@ export interface EventOptions<
   /** The role or family that sends the event. */
   readonly by: By;
   /** If `by` is a family: returns the device id of the one member that sends, computed from agreed values. */
-  readonly only?: (context: NamingContext<H, Facts>) => string;
+  readonly only?: (
+    context: NamingContext<H, Facts>,
+  ) => By extends H["ones"]
+    ? `only selects the member that sends, and '${By}' is one device: write toOnly to select the member that receives`
+    : string;
   /** The message type, declared with `event`. */
   readonly event?: E & Carried[Given];
   /** Validates the payload of an event that is named after the step. Without `schema` or `event`, the message is empty. */
@@ -89,6 +93,13 @@ export interface BroadcastOptions<
    */
   readonly pins?: PinnableLabel<Facts[Everyone], E, Pins>;
   /**
+   * With `only` and `onTimeout`: a majority of the family decides whether the event counts or has timed out. The value
+   * is then `Agreed`, so `everyone` can hand the next iteration to another member.
+   */
+  readonly failover?: [By, Rest["late"]] extends [H["families"], "absent"]
+    ? true
+    : "failover is for an optional step of one member of a family: give it only and onTimeout, or leave failover out";
+  /**
    * `"absent"` continues at the deadline instead of aborting, with the value `undefined`. The step needs `?` in the
    * session type.
    */
@@ -112,8 +123,13 @@ type AgreedOf<Facts> = {
 };
 
 /** The role `To`, where `By` can send to it; otherwise what to do. */
-type Receiver<Roles extends string, By extends string, To extends string> = To extends Roles
-  ? [By] extends [To]
+type Receiver<
+  Roles extends string,
+  Families,
+  By extends string,
+  To extends string,
+> = To extends Roles
+  ? [By] extends [Exclude<To, Families>]
     ? `'${By}' cannot send to itself: name another role`
     : To
   : Exclude<Roles, By>;
@@ -127,9 +143,24 @@ type PinnableLabel<Shared, E, Pins> =
     : "the event of a pin is the runtime's: leave event and payload out";
 
 /** Of `send`, beside. */
-export interface SendOptions<Roles extends string, By extends string, To extends string> {
-  /** The receiving role, which must differ from `by`. Each member of a family gets its own event. */
-  readonly to: Receiver<Roles, By, To>;
+export interface SendOptions<
+  H extends HeadType,
+  Rest extends SessionRest,
+  Facts extends AnyFacts,
+  By extends string,
+  To extends string,
+> {
+  /** The receiving role. Each member of a family gets its own event; in the sender's family, each other member. */
+  readonly to: Receiver<H["roles"] & Rest["to"], H["families"], By, To>;
+  /**
+   * If `to` is a family: returns the device id of the one member that receives, computed from agreed values. The other
+   * members do not wait, and their value is `undefined`.
+   */
+  readonly toOnly?: (
+    context: NamingContext<H, Facts>,
+  ) => To extends H["ones"]
+    ? `toOnly selects a member of a family, and '${To}' is one device: leave it out`
+    : string;
   /** Encrypts the payload with HPKE, so that only the receiving device can read it. */
   readonly sealed?: true;
 }
@@ -215,12 +246,12 @@ export type OptionsOf<Verb extends string, Known extends string, Given extends s
 };
 
 /** Those of the options that a local script must repeat. */
-export type ScriptOptions<Given> = Given & ("accept" | "onTimeout" | "sealed" | "only");
+export type ScriptOptions<Given> = Given & ("accept" | "onTimeout" | "sealed" | "only" | "toOnly");
 
 /** The same of what is told to all. */
 export type GatherOptions<Given> = Given & ("accept" | "onTimeout");
 
-export type ToldOptions<Given> = Given & ("accept" | "onTimeout" | "only" | "pins");
+export type ToldOptions<Given> = Given & ("accept" | "onTimeout" | "only" | "pins" | "failover");
 
 type OnlyAtEveryone = "combines is for what everyone computes: leave it out, or write at: everyone";
 
@@ -270,9 +301,21 @@ export interface CheckOptions<At, Of> {
   readonly of: Of;
 }
 
-export interface ChoiceOptions<By, Labels extends string, Context, Branches> {
-  /** The role that decides, or `everyone` to decide from agreed values. */
+export interface ChoiceOptions<
+  H extends HeadType,
+  Facts extends AnyFacts,
+  By,
+  Labels extends string,
+  Context,
+  Branches,
+> {
+  /** The role that decides, or `everyone` to decide from agreed values. A family needs `only`. */
   readonly by: By;
+  /**
+   * If `by` is a family: returns the device id of the one member that decides, computed from agreed values. Each branch
+   * begins with a broadcast that has the same `only`.
+   */
+  readonly only?: (context: NamingContext<H, Facts>) => string;
   /** Returns the first label of the branch to take. A role can pass it in `actions` instead. */
   readonly decide?: (context: Context) => Awaitable<Labels>;
   /** The branches, by their first labels. Each is a function that adds its steps to the chain. */

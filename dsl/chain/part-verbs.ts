@@ -7,6 +7,7 @@ import type {
   FactsInside,
   HeadInTurn,
   HeadType,
+  MemberChoiceStep,
   Nil,
   ParallelStep,
   RecStep,
@@ -174,7 +175,7 @@ export interface ChoiceVerb<
    * @param options the deciding role, its `decide` function, and the branches
    */
   <
-    const By extends Decider<H["ones"]> & Rest["by"],
+    const By extends Decider<"only" extends Given ? H["roles"] : H["ones"]> & Rest["by"],
     const Given extends string,
     const B,
     const L extends string = Rest["label"],
@@ -183,10 +184,14 @@ export interface ChoiceVerb<
     label: "by" | "branches" extends Given
       ? [By, "decide" & Given, IsUnjudged<B>] extends [Everyone, never, false]
         ? SharedWithout<"decide">
-        : ChoiceLabel<H, Rest, By, B, L>
+        : ["only", By, IsUnjudged<B>] extends [Given, Decider<H["ones"]>, false]
+          ? "only selects a member of a family: name a family in by, or leave only out"
+          : ChoiceLabel<H, Rest, By, B, L>
       : Lacking<"choice">,
-    options: OptionsOf<"choice", "by" | "decide" | "branches", Given> &
+    options: OptionsOf<"choice", "by" | "only" | "decide" | "branches", Given> &
       ChoiceOptions<
+        H,
+        Facts,
         By,
         PartLabels<Rest["parts"]>,
         DecideContext<H, Facts, Views, By>,
@@ -213,7 +218,13 @@ export interface ChoiceVerb<
       Rest["next"],
       Facts & ChoiceFacts<Rest["parts"], B>,
       Views | ViewsIn<B[keyof B]>,
-      StepAfter<Steps, ChoiceStep<L, By, PartSteps<Rest["parts"], B>>, Given>,
+      StepAfter<
+        Steps,
+        "only" extends Given
+          ? MemberChoiceStep<L, By, PartSteps<Rest["parts"], B>>
+          : ChoiceStep<L, By, PartSteps<Rest["parts"], B>>,
+        Given
+      >,
       Declared & PartDeclared<Rest["parts"], B, L>,
       OpenAfterChoice<Rest["parts"], B> | IsDeferred<H, PartSteps<Rest["parts"], B>, By, Rest>
     >

@@ -2,7 +2,7 @@
 import { expectError, expectType } from "tsd";
 import { choreography, everyone, many, one, type } from "../../dsl/index.ts";
 import type { LocalScript, Project } from "../../dsl/index.ts";
-import type { AmountFunction, Duration } from "../../dsl/types.ts";
+import type { AmountFunction, Duration, Participants } from "../../dsl/types.ts";
 import { Abort, Ask } from "./events.ts";
 import type { SurveyParams } from "./events.ts";
 
@@ -62,7 +62,9 @@ expectType<"voters">(chair.steps[1].vetoedBy);
 expectType<2>(chair.steps[1].atLeast);
 expectType<"WaitEpochs">(voters.steps[0].instruction);
 expectType<"AwaitEvent">(voters.steps[1].instruction);
-expectType<number | Duration | "quorum" | AmountFunction<SurveyParams>>(voters.steps[1].within);
+expectType<
+  number | Duration | "quorum" | AmountFunction<SurveyParams, Participants<"chair", "voters">>
+>(voters.steps[1].within);
 
 // A span takes a whole number with a unit; a count does not.
 open.wait("Cooldown", { at: everyone, epochs: "3d" });
