@@ -116,7 +116,8 @@ export class SimulatedRole {
     this.#wake = value.wake;
     const isPassing = this.#world.isSlow && value.acting !== undefined;
     // As on a device, a cancellation has written its record before the role continues.
-    const until: Pause["until"] = (resume) => value.until(() => queueMicrotask(resume));
+    const until: Pause["until"] = (resume) =>
+      value.until(() => void Promise.resolve().then(resume));
     if (value.wake === undefined && !isPassing) this.#world.busy(until, goOn);
     else value.until(() => this.#world.resume(goOn));
   }
