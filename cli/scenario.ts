@@ -5,10 +5,10 @@ import { TomlError, parse } from "smol-toml";
 import * as v from "valibot";
 import { lookUp, requireText } from "../codegen/text-file.ts";
 import { ProtocolError } from "../dsl/index.ts";
-import { allNodes } from "../dsl/projection/script.ts";
 import { DEVICE_ID } from "../runtime/event/envelope.ts";
 import { faultKinds, healthyIn, strategyNames } from "../runtime/simulator/index.ts";
 import type { RunScenario, Scenario, Trial } from "../runtime/simulator/index.ts";
+import { writtenSteps } from "../runtime/simulator/runs/aims.ts";
 import { MAX_DEVICES, MAX_RUNS } from "./flags.ts";
 
 const MAX_EPOCH = 100_000_000;
@@ -52,10 +52,26 @@ const fault = v.pipe(
       v.pipe(v.number(), v.safeInteger(), v.minValue(-MAX_EPOCH), v.maxValue(MAX_EPOCH)),
     ),
     step: v.exactOptional(v.string()),
+    aim: v.exactOptional(
+      v.strictObject({
+        step: v.union([v.string(), epoch]),
+        iteration: v.exactOptional(epoch),
+        on: v.exactOptional(v.picklist(["write", "receive"])),
+        deadlines: v.exactOptional(epoch),
+      }),
+    ),
   }),
   v.check(
+    ({ kind, aim }) => kind !== "delay" || aim !== undefined,
+    "aim: a delay needs the step whose events are late",
+  ),
+  v.check(
+    ({ step, aim }) => step === undefined || aim === undefined,
+    "aim: give either step or aim",
+  ),
+  v.check(
     ({ kind, step }) => step === undefined || kind === "mute" || kind === "corrupt",
-    "step: only mute and corrupt faults take a step",
+    "step: only mute and corrupt faults take a step; others take an aim",
   ),
 );
 
@@ -121,17 +137,12 @@ export function readScenario(path: string, cwd: string): ScenarioFile {
  * @throws ProtocolError `InvalidInput` where the scripts of `trial` write no such step
  */
 export function expectSteps({ faults }: ScenarioFile, { scripts }: Trial, path: string): void {
-  const nodes = Object.values(scripts).flatMap(({ steps }) => allNodes(steps));
-  // What a nested choreography writes is not in these scripts.
-  if (nodes.some(({ instruction }) => instruction === "RunSubProtocol")) return;
-  const written = nodes.filter(({ instruction }) => instruction === "WriteToLedger");
-  const labels = [...new Set(written.map(({ label }) => label))];
-  const strange = faults.find(({ step }) => step !== undefined && !labels.includes(step));
+  const labels = writtenSteps(scripts);
+  const strange = faults
+    .map(({ step, aim }) => step ?? aim?.step)
+    .find((step) => typeof step === "string" && !labels.includes(step));
   if (strange === undefined) return;
-  throw malformed(
-    `${path}: step: nobody writes '${strange.step}'`,
-    `Name one of ${labels.join(", ")}`,
-  );
+  throw malformed(`${path}: step: nobody writes '${strange}'`, `Name one of ${labels.join(", ")}`);
 }
 
 /** A scenario for each run of the file: the same world, with another seed. */

@@ -44,6 +44,8 @@ export const addSimulate: AddCommand = (program, host, exit) => {
     .option("--devices <count>", "number of devices (default: 2 to 5)", deviceCount)
     .option("--threshold <count>", "signing threshold", deviceCount)
     .option("--faults <kinds>", `none, or some of ${faultKinds.join(",")}`, faultsNamed)
+    .option("--aim", "aim faults at steps in every run (default: for even seeds)")
+    .option("--no-aim", "begin all faults at random epochs")
     .addOption(new Option("--strategy <name>", "scheduling strategy").choices(strategyNames))
     .option("--replay <run>", "repeat a run by its replay code and print its steps", replayCode)
     .option("--check", "run each scenario twice and report nondeterminism")

@@ -11,7 +11,7 @@ export type { Waiter } from "./world/role.ts";
 export type { Happening, Strategy } from "./world/scheduler.ts";
 export { SimulatedTimeSource, SimulationScheduler } from "./world/scheduler.ts";
 export { faultKinds, healthyIn } from "./runs/scenario.ts";
-export type { DeviceFault, FaultKind, Scenario } from "./runs/scenario.ts";
+export type { Aim, DeviceFault, FaultKind, Scenario } from "./runs/scenario.ts";
 export { runScenario, runTwice } from "./runs/run-scenario.ts";
 export type { Broken, Onlooker, Report, RunScenario } from "./runs/run-scenario.ts";
 export { runSeries } from "./runs/series.ts";

@@ -114,6 +114,11 @@ describe("a wrong scenario", () => {
       /devices: there is no 'dave'/,
     ],
     [
+      "has a delay of no step",
+      `${short}faults = [{ kind = "delay", devices = ["bob"] }]`,
+      /faults.0: aim: a delay needs the step/,
+    ],
+    [
       "has a crash that waits for a step",
       `${short}faults = [{ kind = "crash", devices = ["bob"], step = "Reveal" }]`,
       /faults.0: step: only mute and corrupt/,

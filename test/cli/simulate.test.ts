@@ -78,6 +78,19 @@ it("says which wait is too short where no device has a fault", async () => {
   expect((await simulate("long.ts", ...options)).out.join("\n")).not.toMatch(hint);
 });
 
+it("lists what no run reached, and aims unless it is told not to", async () => {
+  const paxos = [
+    join(root, "test/runtime/simulator/paxos/trial.ts"),
+    "--runs",
+    "8",
+    "--devices",
+    "4",
+  ];
+  const never = "   never  branch Retry of Chosen | Retry";
+  expect((await simulate(...paxos, "--faults", "delay", "--no-aim")).out).toContain(never);
+  expect((await simulate(...paxos, "--faults", "delay", "--aim")).out).not.toContain(never);
+});
+
 it("says where a second run differs from the first", async () => {
   bench.write(
     "scripts.ts",

@@ -85,8 +85,9 @@ function faultsAt(moment: Moment | undefined, devices: readonly string[]): reado
   return [crash, { kind: "mute", devices, at: 0, step }, { kind: "corrupt", devices, at: 0, step }];
 }
 
-function faultText({ kind, devices, at, step }: DeviceFault): string {
+function faultText({ kind, devices, at, step, aim }: DeviceFault): string {
   const who = devices.join(", ");
+  if (aim !== undefined) return `${who}: ${kind} at step ${aim.step}`;
   if (kind === "crash") return `${who} lost power in epoch ${at}`;
   if (step === undefined) return `${who}: ${kind} from epoch ${at}`;
   return kind === "corrupt" ? `${who} lied in ${step}` : `${who} went silent from ${step} on`;

@@ -1,8 +1,10 @@
 /** Makes the world of a scenario: its faults begin and end by themselves. */
 import type { Script } from "../../../dsl/projection/script.ts";
+import type { Notice } from "../../session/observe/notices.ts";
 import { rewritten } from "../edit.ts";
 import { liesAbout } from "../lies.ts";
 import { Chance } from "../world/chance.ts";
+import { Hold, isAimedAt, isTriggered } from "./aims.ts";
 import type { DeviceFault, FaultKind, Scenario } from "./scenario.ts";
 import { Simulation } from "../world/simulation.ts";
 import type { SimulationOptions } from "../world/simulation.ts";
@@ -83,6 +85,11 @@ const effects: Readonly<Record<FaultKind, Effect>> = {
     words: ["starts corrupting payloads", "stops corrupting payloads"],
     begin: () => () => undefined,
   },
+  delay: {
+    words: ["misses the events", "can receive the events"],
+    begin: ({ network }, { devices, aim }) =>
+      network.withhold(devices, (event) => aim !== undefined && isAimedAt(aim, event)),
+  },
 };
 
 function cut(
@@ -95,13 +102,18 @@ function cut(
 }
 
 /** The faults of one world, those that go on and those that are to come. */
-class Faults {
+export class Faults {
   readonly #world: Simulation;
   readonly #scenario: Scenario;
   readonly #say: Say;
   /** Those that go on, and how to end them. */
   readonly #going = new Map<DeviceFault, () => void>();
+  /** Aimed faults that have not begun. */
+  readonly #armed = new Set<DeviceFault>();
+  readonly #holds = new Set<Hold>();
   #isOver = false;
+  /** Whether a fault has been held past deadlines, so that waits may be long for a good reason. */
+  hasHeld = false;
 
   constructor(world: Simulation, scenario: Scenario, say: Say) {
     [this.#world, this.#scenario, this.#say] = [world, scenario, say];
@@ -109,11 +121,43 @@ class Faults {
 
   plan(): void {
     for (const fault of this.#scenario.faults) {
-      const { kind, at, step } = fault;
+      const { kind, at, step, aim } = fault;
+      if (aim !== undefined) this.#armed.add(fault);
       // A liar lies from the start, whoever goes on first.
-      if (kind === "corrupt" && at === 0 && step === undefined) this.#begin(fault);
+      else if (kind === "corrupt" && at === 0 && step === undefined) this.#begin(fault);
       else if (step === undefined) this.#planAt(at, fault, () => this.#begin(fault));
     }
+  }
+
+  /** Begins the faults that are aimed at what a role has just done. */
+  take(notice: Notice): void {
+    for (const hold of this.#holds) hold.review();
+    for (const fault of this.#armed) {
+      if (!isTriggered(fault, notice, this.#world)) continue;
+      this.#armed.delete(fault);
+      if (fault.kind === "crash") this.#crashSoon(fault);
+      else this.#begin(fault);
+    }
+  }
+
+  /** The epoch to run to before a held fault can end; `undefined` if none is held. */
+  get due(): number | undefined {
+    return this.#holds.size === 0 ? undefined : Math.min(...[...this.#holds].map(({ due }) => due));
+  }
+
+  /** A role cannot be stopped within its turn. Until the crash, its device sends nothing and takes no other turn. */
+  #crashSoon(fault: DeviceFault): void {
+    if (!this.#canBegin(fault)) return;
+    const world = this.#world;
+    const ends = [effects.pause, effects.mute].map(({ begin }) => begin(world, fault));
+    world.scheduler.plan({ kind: "fault", actor: fault.devices[0] ?? "" }, () => {
+      this.#begin(fault);
+      for (const end of ends) end();
+    });
+  }
+
+  #canBegin({ aim }: DeviceFault): boolean {
+    return !this.#isOver || aim?.deadlines !== undefined;
   }
 
   /** What an erring device runs in the place of `script`; the script itself, where it does not err. */
@@ -147,18 +191,28 @@ class Faults {
     return fault.step === undefined ? chance.happens(0.5) : fault.step === step;
   }
 
-  /** Ends all that is to end, and lets nothing new begin. */
+  /** Ends all that is to end, and lets only held faults begin. */
   heal(): void {
     this.#isOver = true;
     for (const fault of this.#going.keys()) if (fault.until !== undefined) this.#end(fault);
   }
 
   #begin(fault: DeviceFault): void {
-    if (this.#isOver) return;
+    if (!this.#canBegin(fault)) return;
     const { words, begin } = effects[fault.kind];
     this.#tell(fault, words[0]);
     this.#going.set(fault, begin(this.#world, fault));
     if (fault.until !== undefined) this.#planAt(fault.until, fault, () => this.#end(fault));
+    const deadlines = fault.aim?.deadlines;
+    if (deadlines === undefined) return;
+    const hold: Hold = new Hold(this.#world, deadlines, () => {
+      this.#holds.delete(hold);
+      this.#end(fault);
+      // Replicas no longer compare by themselves.
+      if (this.#isOver) this.#world.perfect();
+    });
+    this.#holds.add(hold);
+    this.hasHeld ||= deadlines > 0;
   }
 
   #end(fault: DeviceFault): void {
@@ -174,8 +228,9 @@ class Faults {
     this.#world.scheduler.plan({ kind: "fault", actor }, run, { epoch, isIdle: true });
   }
 
-  #tell({ devices }: DeviceFault, what: string): void {
-    for (const device of devices) this.#say(device, what);
+  #tell({ kind, devices, aim }: DeviceFault, what: string): void {
+    const words = kind === "delay" ? `${what} of ${aim?.step}` : what;
+    for (const device of devices) this.#say(device, words);
   }
 }
 
@@ -186,11 +241,15 @@ export function faultyWorld(
   scenario: Scenario,
   say: Say,
   options: Watching,
-): { readonly world: Simulation; readonly heal: () => void } {
+): { readonly world: Simulation; readonly faults: Faults; readonly heal: () => void } {
   const { seed, devices, network, faults } = scenario;
   const world: Simulation = new Simulation(seed, {
     ...options,
     network,
+    notice: (notice) => {
+      options.notice?.(notice);
+      all.take(notice);
+    },
     disks: faults.some(({ kind }) => kind === "crash" || kind === "disk" || kind === "full"),
     scriptOf: (script, { id }) => all.scriptOf(id, script),
   });
@@ -201,5 +260,5 @@ export function faultyWorld(
     all.heal();
     world.perfect();
   };
-  return { world, heal };
+  return { world, faults: all, heal };
 }

@@ -22,6 +22,8 @@ interface Combination {
   readonly action: Action;
   readonly context: Readonly<Record<string, unknown>>;
   readonly value: unknown;
+  /** Absent if all contributions count. */
+  readonly judge: Judge | undefined;
 }
 
 /** Whether a device counts what another one has contributed. */
@@ -29,7 +31,7 @@ type Judge = (event: SignedEvent) => Awaitable<Verdict>;
 
 export class QuorumWitness {
   readonly #combinations: Combination[] = [];
-  /** By collect and device. */
+  /** By session and collect: in each iteration, and the latest. */
   readonly #judges = new Map<string, Judge>();
   /** The event types of collects, by label and name. */
   readonly #types = new Map<string, AnyEvent>();
@@ -45,14 +47,19 @@ export class QuorumWitness {
   async differing(events: readonly SignedEvent[]): Promise<readonly string[]> {
     const parsed = events.map((event) => this.#parsed(event));
     const wrong = new Map<string, string>();
+    const tried = new Set<string>();
     for (const combination of this.#combinations) {
-      const { label, of, action, context, value } = combination;
-      const judge = this.#judges.get(`${of} ${String(context["self"])}`);
-      const other = await otherQuorum(combination, parsed, judge);
-      if (wrong.has(label) || other === undefined) continue;
-      const again = await callAuthor(action, given(context, of, other));
-      if (sameValue(again, await value)) continue;
-      wrong.set(label, `two quorums of ${of} give different values of ${label}`);
+      const { label, of, context, value } = combination;
+      // An action that failed in the run is reported as that.
+      if ((await Promise.allSettled([value]))[0].status === "rejected") continue;
+      for (const quorum of await otherQuorums(combination, parsed)) {
+        // Devices that combine the same quorum compute the same, and `agreement` compares their values.
+        const key = [label, of, context["turn"], ...quorum.map(({ hash }) => hash)].join();
+        if (wrong.has(label) || tried.has(key)) continue;
+        tried.add(key);
+        const difference = await differenceOf(combination, quorum);
+        if (difference !== undefined) wrong.set(label, difference);
+      }
     }
     return [...wrong.values()];
   }
@@ -86,7 +93,8 @@ export class QuorumWitness {
     const { label, combines: of, action } = node;
     const watched = (context: Combination["context"]): unknown => {
       const value = callAuthor(action, context);
-      this.#combinations.push({ label, of, action, context, value });
+      const judge = judgeKeys(of, context).flatMap((key) => this.#judges.get(key) ?? [])[0];
+      this.#combinations.push({ label, of, action, context, value, judge });
       return value;
     };
     return { ...node, action: watched };
@@ -94,12 +102,16 @@ export class QuorumWitness {
 
   #judging(label: string, accept: AnyAccept) {
     return (payload: unknown, context: Combination["context"]): Awaitable<Verdict> => {
-      this.#judges.set(`${label} ${String(context["self"])}`, (event) =>
-        callAuthor(accept, detached(event.payload), given(context, "author", event.author)),
-      );
+      const judge: Judge = (event) =>
+        callAuthor(accept, detached(event.payload), given(context, "author", event.author));
+      for (const key of judgeKeys(label, context)) this.#judges.set(key, judge);
       return callAuthor(accept, payload, context);
     };
   }
+}
+
+function judgeKeys(collect: string, { session, turn }: Combination["context"]): readonly string[] {
+  return [[session, collect, turn].join(), [session, collect].join()];
 }
 
 function combinesIn({ steps }: Script): boolean {
@@ -116,36 +128,55 @@ function given(context: object, label: string, value: unknown): object {
   return Object.defineProperties({}, { ...fields, [label]: { value, enumerable: true } });
 }
 
-/**
- * As many contributions as were combined, and not the same; `undefined` where there are no others.
- *
- * @param judge without it, all count
- */
-async function otherQuorum(
-  { context, of }: Combination,
+/** Enough for every quorum among five devices. */
+const MOST_QUORUMS = 10;
+
+/** Other sets of as many contributions as were combined, beginning with the one that shares the fewest. */
+async function otherQuorums(
+  { context, of, judge = () => accepted }: Combination,
   events: readonly SignedEvent[],
-  judge: Judge = () => accepted,
-): Promise<readonly Contribution<unknown>[] | undefined> {
-  const used = context[of];
-  if (!Array.isArray(used)) return undefined;
+): Promise<readonly (readonly Contribution<unknown>[])[]> {
+  const used: unknown = context[of];
+  if (!Array.isArray(used)) return [];
   const hashes = new Set(used.map(({ hash }: Contribution<unknown>) => hash));
-  const one = events.find(({ hash }) => hashes.has(hash));
-  const all = events
-    .filter(
-      ({ session, step, iteration }) =>
-        session === one?.session && step === one.step && iteration === one.iteration,
-    )
-    .toSorted((a, b) => (a.author < b.author ? 1 : -1));
-  // The others first: the two have as little in common as can be.
+  const own = events.filter(({ hash }) => hashes.has(hash));
+  const [one] = own;
   const others: SignedEvent[] = [];
-  for (const event of all.filter(({ hash }) => !hashes.has(hash))) {
-    if ((await judge(event)).accepted) others.push(event);
+  for (const event of events) {
+    const { session, step, iteration, hash } = event;
+    const isPeer = session === one?.session && step === one.step && iteration === one.iteration;
+    if (isPeer && !hashes.has(hash) && (await judge(event)).accepted) others.push(event);
   }
-  if (others.length === 0) return undefined;
-  const chosen = [...others, ...all.filter(({ hash }) => hashes.has(hash))].slice(0, used.length);
-  return detached(
-    chosen
-      .toSorted((a, b) => (a.author < b.author ? -1 : 1))
-      .map(({ author, payload, hash }) => ({ author, payload, hash })),
+  const quorums: (readonly SignedEvent[])[] = [];
+  for (const quorum of subsets([...others, ...own], used.length)) {
+    if (quorum.every(({ hash }) => hashes.has(hash))) continue;
+    if (quorums.push(quorum) === MOST_QUORUMS) break;
+  }
+  return quorums.map((quorum) =>
+    detached(
+      quorum
+        .toSorted((a, b) => (a.author < b.author ? -1 : 1))
+        .map(({ author, payload, hash }) => ({ author, payload, hash })),
+    ),
   );
+}
+
+function* subsets<T>(items: readonly T[], size: number): Generator<readonly T[]> {
+  if (size === 0) return yield [];
+  for (const [index, first] of items.slice(0, Math.max(0, items.length - size + 1)).entries())
+    for (const rest of subsets(items.slice(index + 1), size - 1)) yield [first, ...rest];
+}
+
+/** How combining `quorum` differs from the run, if it does. */
+async function differenceOf(
+  { label, of, action, context, value }: Combination,
+  quorum: readonly Contribution<unknown>[],
+): Promise<string | undefined> {
+  try {
+    if (sameValue(await callAuthor(action, given(context, of, quorum)), await value))
+      return undefined;
+    return `two quorums of ${of} give different values of ${label}`;
+  } catch {
+    return `${label} throws for the quorum ${quorum.map(({ author }) => author).join(", ")} of ${of}`;
+  }
 }

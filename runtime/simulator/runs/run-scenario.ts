@@ -1,7 +1,10 @@
 /** Runs a scenario to its end, and judges it. */
 import type { Notice } from "../../session/observe/notices.ts";
 import type { SignedEvent } from "../../event/envelope.ts";
+import { withLabel, writtenSteps } from "./aims.ts";
+import { Coverage } from "./coverage.ts";
 import { faultyWorld } from "./faults.ts";
+import type { Faults } from "./faults.ts";
 import { properties } from "./properties.ts";
 import type { Run } from "./properties.ts";
 import { QuorumWitness } from "./quorums.ts";
@@ -29,6 +32,8 @@ export interface Report {
   /** Devices that somebody honest blamed. */
   readonly blamed: readonly string[];
   readonly trace: readonly TraceStep[];
+  /** The branches that were taken and the waits that timed out, named as in `Series.notReached`. */
+  readonly reached: readonly string[];
   /** The same for the same run. */
   readonly fingerprint: string;
   /** What was decided at each choice of the schedule. */
@@ -74,19 +79,25 @@ export async function runScenario(
   const { seed, strategy, schedule, threshold } = scenario;
   const decisions: number[] = [];
   const decide = schedule === undefined ? strategies[strategy](seed) : replayed(schedule);
-  const witness = new Witness(scenario, onlooker);
-  const { world, heal } = faultyWorld(scenario, (device, text) => witness.fault(device, text), {
-    strategy: recorded(decide, decisions),
-    notice: (notice) => witness.take(notice),
-    drawn: (device, bytes) => void witness.secrets.push({ device, bytes }),
-  });
+  const witness = new Witness(trial, scenario, onlooker);
+  const steps = writtenSteps(trial.scripts);
+  const aimed = { ...scenario, faults: scenario.faults.map((fault) => withLabel(fault, steps)) };
+  const { world, faults, heal } = faultyWorld(
+    aimed,
+    (device, text) => witness.fault(device, text),
+    {
+      strategy: recorded(decide, decisions),
+      notice: (notice) => witness.take(notice),
+      drawn: (device, bytes) => void witness.secrets.push({ device, bytes }),
+    },
+  );
   witness.world = world;
   const roles = await world.start(witness.watch(trial), threshold);
   const well = healthyIn(scenario);
   const core = roles.filter(({ place }) => well.includes(place.device));
   await world.run(core, scenario.healed);
   heal();
-  const stuck = await finish(world, core);
+  const stuck = await finish(world, core, faults);
   const { trace, blames, secrets, honest, replays } = witness;
   const ends = roles.flatMap(({ end }) => end ?? []);
   const healthy = world.devices.filter(({ id }) => well.includes(id));
@@ -111,6 +122,7 @@ export async function runScenario(
     ends,
     trace,
     decisions,
+    reached: [...witness.coverage.reached],
     broken: judge(run),
     fingerprint: fingerprintOf(trace),
     blamed: [...new Set(blames.map(({ device }) => device))].toSorted(),
@@ -128,23 +140,26 @@ function judge(run: Run): readonly Broken[] {
 async function finish(
   world: Simulation,
   roles: readonly SimulatedRole[],
+  faults: Faults,
 ): Promise<readonly Waiter[]> {
   const isOver = () => roles.every(({ end }) => end !== undefined);
   for (;;) {
     // What is under way arrives, whoever has ended.
     await world.advanceTime(0);
+    while (faults.due !== undefined) await world.advanceTime(faults.due - world.scheduler.epoch);
     if (isOver()) return [];
     const { epoch } = world.scheduler;
     const waiting = roles.flatMap((role) => role.waiting());
-    const stuck = waiting.filter(
-      ({ kind, since }) => kind !== "EpochReached" && since + PATIENCE <= epoch,
-    );
+    // After a fault has made one wait time out, others may have to.
+    const isExpected = ({ kind, epoch: end }: Waiter): boolean =>
+      kind === "EpochReached" ||
+      (faults.hasHeld && end >= epoch - PATIENCE && Number.isFinite(end));
+    const stuck = waiting.filter((each) => !isExpected(each) && each.since + PATIENCE <= epoch);
     if (stuck.length > 0) return stuck;
     if (waiting.length === 0) throw new TypeError("a role neither waits nor ends");
     // Whoever sleeps may sleep for long; by its own clock, which may be behind.
     const next = Math.max(epoch + 1, Math.min(...waiting.map((each) => each.epoch)));
-    const isAsleep = waiting.every(({ kind }) => kind === "EpochReached");
-    const until = isAsleep ? next : epoch + PATIENCE;
+    const until = waiting.every(isExpected) ? next : epoch + PATIENCE;
     await world.run(roles, until);
     if (!isOver()) world.scheduler.advanceTo(until);
   }
@@ -164,11 +179,13 @@ class Witness {
   readonly secrets: Run["secrets"][number][] = [];
   readonly replays: string[] = [];
   readonly quorums = new QuorumWitness();
+  readonly coverage: Coverage;
   readonly honest: ReadonlySet<string>;
   world: Simulation | undefined;
   readonly #onlooker: Onlooker | undefined;
 
-  constructor(scenario: Scenario, onlooker?: Onlooker) {
+  constructor({ scripts }: Trial, scenario: Scenario, onlooker?: Onlooker) {
+    this.coverage = new Coverage(scripts);
     this.#onlooker = onlooker;
     const liars = liarsIn(scenario);
     this.honest = new Set(scenario.devices.filter((device) => !liars.has(device)));
@@ -188,6 +205,7 @@ class Witness {
     const { kind, device, session, step } = notice;
     // Without power, it does nothing that anybody will know of.
     if (this.world?.device(device).disk?.hasPower === false) return;
+    this.coverage.take(notice);
     if (kind === "blamed" && this.honest.has(device)) {
       this.blames.push({ by: device, ...notice.blame });
     }
@@ -221,7 +239,10 @@ class Witness {
       };
       return { ...begun, inputs };
     };
-    return { ...trial, begin, scripts: this.quorums.watch(trial.scripts) };
+    const scripts = Object.entries(this.quorums.watch(trial.scripts)).map(
+      ([role, script]) => [role, this.coverage.watch(script)] as const,
+    );
+    return { ...trial, begin, scripts: Object.fromEntries(scripts) };
   }
 }
 

@@ -22,9 +22,23 @@ export const faultKinds = [
   "full",
   /** They write something else than their scripts say, now and then. Only this is a device's own fault. */
   "corrupt",
+  /** The events of the step in `aim` do not reach these devices. Other events do. */
+  "delay",
 ] as const;
 
 export type FaultKind = (typeof faultKinds)[number];
+
+/** Makes a fault begin at a step, instead of at an epoch. */
+export interface Aim {
+  /** The label of a step that sends an event; or its index among the sorted labels, which wraps around. */
+  readonly step: string | number;
+  /** Which of the step's events in a loop, from 0. Defaults to the first. */
+  readonly iteration?: number;
+  /** The fault begins when one of its devices writes the event, or has received it. Defaults to either. */
+  readonly on?: "write" | "receive";
+  /** The fault ends in the epoch after this many deadlines have passed on any device, even after `healed`. */
+  readonly deadlines?: number;
+}
 
 export interface DeviceFault {
   readonly kind: FaultKind;
@@ -37,6 +51,8 @@ export interface DeviceFault {
   readonly by?: number;
   /** Of `mute` and `corrupt`: it begins with what the device writes in this step; `corrupt` ends there, too. */
   readonly step?: string;
+  /** Replaces `at`. */
+  readonly aim?: Aim;
 }
 
 export interface Scenario {
@@ -47,7 +63,7 @@ export interface Scenario {
   readonly strategy: StrategyName;
   readonly network: NetworkOptions;
   readonly faults: readonly DeviceFault[];
-  /** From this epoch on the network is perfect, and whatever is to end has ended. */
+  /** From this epoch on the network is perfect, and each fault with `until` has ended. */
   readonly healed: number;
   /** What was decided at each choice of the schedule; then the strategy is not asked. */
   readonly schedule?: readonly number[];
@@ -61,7 +77,8 @@ export function liarsIn({ faults }: Scenario): ReadonlySet<string> {
 /** Devices that are well in the end: each of their roles has to end, too. */
 export function healthyIn(scenario: Scenario): readonly string[] {
   const lasting = scenario.faults.filter(
-    ({ kind, until }) => kind === "corrupt" || (until === undefined && kind !== "clock"),
+    ({ kind, until, aim }) =>
+      kind === "corrupt" || ((until ?? aim?.deadlines) === undefined && kind !== "clock"),
   );
   const ill = new Set(lasting.flatMap(({ devices }) => devices));
   return scenario.devices.filter((device) => !ill.has(device));

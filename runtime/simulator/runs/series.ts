@@ -1,7 +1,6 @@
 /** Many runs of a protocol, and what they came to. */
 import type { ProtocolError } from "../../../dsl/errors.ts";
-import { allNodes, isEventWait } from "../../../dsl/projection/script.ts";
-import type { ScriptNode } from "../../../dsl/projection/script.ts";
+import { pathsOf } from "./coverage.ts";
 import type { Broken, Report, RunScenario } from "./run-scenario.ts";
 import type { Scenario } from "./scenario.ts";
 import type { Trial } from "../trial.ts";
@@ -12,7 +11,7 @@ export interface Series {
   readonly ends: ReadonlyMap<string, number>;
   /** How many of them were timeouts though no device had a fault: the wait may be too short. */
   readonly hasty: ReadonlyMap<string, number>;
-  /** Ways to give up that the scripts have, and that no run took. */
+  /** The branches, timeouts and aborts that no run reached: `branch No of Yes | No`, `Timeout at Vote`, `absent at Bid`. */
   readonly notReached: readonly string[];
   /** For each property that was broken, in how many runs, and the first of them. */
   readonly broken: readonly BrokenRuns[];
@@ -33,8 +32,10 @@ export async function runSeries(
   const ends = new Map<string, number>();
   const hasty = new Map<string, number>();
   const broken = new Map<string, BrokenRuns>();
+  const reached = new Set<string>();
   for (const [index, scenario] of scenarios.entries()) {
     const report = await run(scenario);
+    for (const path of report.reached) reached.add(path);
     for (const { error } of report.ends) {
       const end = error === undefined ? "a result" : wayOf(error);
       ends.set(end, (ends.get(end) ?? 0) + 1);
@@ -47,7 +48,7 @@ export async function runSeries(
     }
     done(index + 1);
   }
-  const notReached = waysToGiveUp(trial).filter((way) => !ends.has(way));
+  const notReached = pathsOf(trial.scripts).filter((path) => !ends.has(path) && !reached.has(path));
   return { runs: scenarios.length, ends, hasty, notReached, broken: [...broken.values()] };
 }
 
@@ -61,28 +62,4 @@ function wayOf({ code, what, where }: ProtocolError): string {
   // Only the reason of the script itself is short: what others gave up for is quoted.
   const isOwn = code === "Aborted" && where.step === "abort";
   return isOwn ? `aborted: ${what}` : `${code} at ${where.step ?? "the start"}`;
-}
-
-/** As the scripts have them: each wait that time can end, and each `abort`. */
-function waysToGiveUp({ scripts }: Trial): readonly string[] {
-  const nodes = Object.values(scripts).flatMap(({ steps }) => allNodes(steps));
-  // Who waits for a choice has its first event then.
-  const there = new Set(nodes.flatMap((node) => (isOffer(node) ? firstsIn(node) : [])));
-  return [...new Set(nodes.filter((node) => !there.has(node)).flatMap(wayIn))];
-}
-
-type Offer = Extract<ScriptNode, { readonly instruction: "Branch"; readonly from: string }>;
-
-function isOffer(node: ScriptNode): node is Offer {
-  return node.instruction === "Branch" && node.from !== undefined;
-}
-
-function firstsIn({ branches }: Offer): readonly ScriptNode[] {
-  return Object.values(branches).flatMap(([first]) => first ?? []);
-}
-
-function wayIn(node: ScriptNode): readonly string[] {
-  if (node.instruction === "Abort") return [`aborted: ${node.reason}`];
-  const canFail = isOffer(node) || (isEventWait(node) && node.onTimeout === undefined);
-  return canFail ? [`Timeout at ${node.label}`] : [];
 }

@@ -31,10 +31,12 @@ export async function shrink(
   const fewerFaults = () =>
     minimal(best.scenario.faults, (faults) => fails({ ...best.scenario, faults }));
   await fewerFaults();
-  for (const fault of best.scenario.faults) {
-    if (fault.at === 0) continue;
-    const sooner = best.scenario.faults.map((each) => (each === fault ? { ...each, at: 0 } : each));
-    await fails({ ...best.scenario, faults: sooner });
+  for (const index of best.scenario.faults.keys()) {
+    for (const simplify of simplifications) {
+      const { faults } = best.scenario;
+      for (const fault of faults.slice(index, index + 1).flatMap(simplify))
+        if (await fails({ ...best.scenario, faults: faults.with(index, fault) })) break;
+    }
   }
   for (const network of calmer(best.scenario.network)) {
     if (await fails({ ...best.scenario, network })) break;
@@ -48,6 +50,24 @@ export async function shrink(
     return fails({ ...scenario, strategy: "in-order", schedule: kept });
   });
   return best;
+}
+
+/** Each gives simpler forms of a fault, the simplest first. */
+const simplifications: readonly ((fault: DeviceFault) => readonly DeviceFault[])[] = [
+  (fault) => (fault.at === 0 ? [] : [{ ...fault, at: 0 }]),
+  (fault) => lowered(fault, "iteration"),
+  (fault) => lowered(fault, "deadlines"),
+  ({ devices, ...fault }) =>
+    fault.aim === undefined || devices.length === 1
+      ? []
+      : devices.map((device) => ({ ...fault, devices: [device] })),
+];
+
+function lowered(fault: DeviceFault, field: "iteration" | "deadlines"): readonly DeviceFault[] {
+  const { aim } = fault;
+  if (aim === undefined) return [];
+  const length = aim[field] ?? 0;
+  return Array.from({ length }, (_, value) => ({ ...fault, aim: { ...aim, [field]: value } }));
 }
 
 /** From two devices on, each size without any fault first. */

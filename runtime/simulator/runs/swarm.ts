@@ -9,12 +9,17 @@ import type { StrategyName } from "../world/strategies.ts";
 
 const SOON = 4;
 
+/** Divisible by 1 to 10, so that an index hits each step of a protocol about equally often. */
+const STEP_INDICES = 2520;
+
 /** What is not left to chance. */
 export interface SwarmLimits {
   readonly devices?: number;
   readonly threshold?: number;
   readonly faults?: readonly FaultKind[];
   readonly strategy?: StrategyName;
+  /** Whether faults are aimed at steps, or begin at random epochs. By default the even seeds aim. */
+  readonly aim?: boolean;
 }
 
 /**
@@ -33,6 +38,8 @@ export function swarm(seed: number, limits: SwarmLimits = {}): Scenario {
   const kinds = limits.faults ?? faultKinds;
   // Where everything happens at once, one fault hides another. Who names some wants to see them.
   const share = limits.faults === undefined ? 0.3 : 0.7;
+  const ground = { share, devices, healed, ill, liars: ill.slice(0, threshold - 1) };
+  const aims = limits.aim ?? seed % 2 === 0;
   return {
     seed,
     devices,
@@ -41,7 +48,7 @@ export function swarm(seed: number, limits: SwarmLimits = {}): Scenario {
     strategy: limits.strategy ?? strategy,
     network: kinds.length === 0 ? {} : networkOf(new Chance(seed, "swarm", "network")),
     faults: kinds.flatMap((kind) =>
-      faultsOf(kind, { share, devices, healed, ill, liars: ill.slice(0, threshold - 1) }, seed),
+      aims && kind !== "corrupt" ? aimedFaults(kind, ground, seed) : faultsOf(kind, ground, seed),
     ),
   };
 }
@@ -66,7 +73,7 @@ interface Ground {
 function faultsOf(kind: FaultKind, ground: Ground, seed: number): readonly DeviceFault[] {
   const { share, devices, healed, ill, liars } = ground;
   const chance = new Chance(seed, "swarm", kind);
-  if (!chance.happens(share)) return [];
+  if (kind === "delay" || !chance.happens(share)) return [];
   if (kind === "corrupt") return liars.length === 0 ? [] : [{ kind, devices: liars, at: 0 }];
   return Array.from({ length: chance.between(1, 2) }, () => {
     const most = kind === "partition" ? devices.length - 1 : 1;
@@ -85,6 +92,37 @@ function faultsOf(kind: FaultKind, ground: Ground, seed: number): readonly Devic
       ...(lasts ? {} : { until }),
     };
   });
+}
+
+/** These would mostly end the session before the step is reached. */
+const notAimed: ReadonlySet<FaultKind> = new Set(["clock", "full"]);
+
+function aimedFaults(
+  kind: FaultKind,
+  { share, devices, ill }: Ground,
+  seed: number,
+): readonly DeviceFault[] {
+  if (notAimed.has(kind)) return [];
+  const chance = new Chance(seed, "swarm", "aimed", kind);
+  // A held fault nearly always changes the run, so fewer are drawn. Late messages are the mildest.
+  if (!chance.happens(kind === "delay" ? 0.85 : share * share)) return [];
+  return Array.from({ length: chance.between(1, kind === "delay" ? 3 : 2) }, () => {
+    const most = kind === "delay" ? devices.length : kind === "partition" ? devices.length - 1 : 1;
+    const hit = drawn(devices, chance.happens(0.5) ? most : chance.between(1, most), chance);
+    const lasts = hit.every((device) => ill.includes(device)) && chance.happens(0.5);
+    const aim = {
+      step: chance.below(STEP_INDICES),
+      iteration: oneOf([0, 0, 0, 0, 0, 0, 1, 1, 2, 3], chance),
+      ...(!lasts && {
+        deadlines: oneOf(kind === "delay" ? [1, 1, 1, 2] : [0, 1, 1, 2, 3], chance),
+      }),
+    };
+    return { kind, devices: hit, at: 0, aim };
+  });
+}
+
+function oneOf(values: readonly number[], chance: Chance): number {
+  return values[chance.below(values.length)] ?? 0;
 }
 
 /** So many of a list, in no order. */

@@ -1,6 +1,9 @@
 /** The network between simulated devices: each pair has a link, over which its two ledgers are replicated. */
+import { EVENT_LIMITS, readEvent } from "../../event/envelope.ts";
+import type { SignedEvent } from "../../event/envelope.ts";
 import type { Channel } from "../../sync/channel.ts";
 import { Inbox } from "../../sync/inbox.ts";
+import { encodeFrame, readFrame } from "../../sync/sync-frames.ts";
 import { Chance } from "./chance.ts";
 import type { SimulationScheduler } from "./scheduler.ts";
 
@@ -30,6 +33,12 @@ interface Cut {
   readonly to: readonly string[];
 }
 
+/** Some events do not arrive at these devices. */
+interface Filter {
+  readonly to: readonly string[];
+  readonly isHeld: (event: SignedEvent) => boolean;
+}
+
 interface Direction {
   readonly from: string;
   readonly to: string;
@@ -44,6 +53,7 @@ export class SimulatedNetwork {
   readonly #scheduler: SimulationScheduler;
   readonly #chances = new Map<string, Chance>();
   readonly #cuts = new Set<Cut>();
+  readonly #filters = new Set<Filter>();
   readonly #stats = { sent: 0, delivered: 0, lost: 0, duplicated: 0, bytes: 0 };
   readonly #copies: boolean;
   #options: NetworkOptions;
@@ -75,9 +85,17 @@ export class SimulatedNetwork {
     return () => void this.#cuts.delete(cut);
   }
 
+  /** Keeps some events from these devices, until they next compare replicas after its end. Returns how to end that. */
+  withhold(to: readonly string[], isHeld: (event: SignedEvent) => boolean): () => void {
+    const filter = { to, isHeld };
+    this.#filters.add(filter);
+    return () => void this.#filters.delete(filter);
+  }
+
   /** Lets everything through again, between all. */
   heal(): void {
     this.#cuts.clear();
+    this.#filters.clear();
   }
 
   /** The two ends of a new connection. */
@@ -88,7 +106,7 @@ export class SimulatedNetwork {
     };
     const end = (from: string, to: string, own: Inbox, other: Inbox): Channel => {
       const direction = { from, to, chance: this.#chanceOf(from, to), underWay: 0 };
-      const deliver = (bytes: Uint8Array): void => other.receive(bytes);
+      const deliver = (bytes: Uint8Array): void => other.receive(this.#filtered(bytes, to));
       return own.channel({ send: (bytes) => this.#send(direction, bytes, deliver), close });
     };
     return [end(left, right, ...inboxes), end(right, left, inboxes[1], inboxes[0])];
@@ -131,6 +149,17 @@ export class SimulatedNetwork {
     };
     const happening = { kind: "deliver", actor: nameOf(from, to) } as const;
     this.#scheduler.plan(happening, arrive, { epoch: this.#scheduler.epoch + latency });
+  }
+
+  #filtered(bytes: Uint8Array, to: string): Uint8Array {
+    const filters = [...this.#filters].filter((each) => each.to.includes(to));
+    const reading = filters.length === 0 ? undefined : readFrame(bytes);
+    if (reading?.ok !== true || reading.frame.kind !== "events") return bytes;
+    const events = reading.frame.events.filter((each) => {
+      const read = readEvent(each, EVENT_LIMITS);
+      return !read.ok || !filters.some(({ isHeld }) => isHeld(read.event));
+    });
+    return encodeFrame({ ...reading.frame, events });
   }
 
   #isCut({ from, to }: Direction): boolean {

@@ -3,7 +3,8 @@
  * is not given by its type, it does not find, and what it changes, nobody else sees.
  */
 import { describe, expect, it } from "vitest";
-import type { Contribution } from "../../../dsl/action.ts";
+import { accepted, uncounted } from "../../../dsl/action.ts";
+import type { AnyAccept, Contribution } from "../../../dsl/action.ts";
 import { event } from "../../../dsl/event.ts";
 import type { ScriptNode } from "../../../dsl/projection/script.ts";
 import { anything } from "../../../runtime/schema.ts";
@@ -83,6 +84,36 @@ describe("what everyone combines", () => {
     const report = await everyone(size, [], more);
     expect(brokenIn(report)).toEqual([]);
     expect(resultsOf(report)).toEqual([2, 2, 2]);
+  });
+
+  /** Five members vote, and everyone combines two votes. */
+  async function combining(action: (authors: string) => unknown, accept?: AnyAccept) {
+    const own = ({ self }: { readonly self: string }) => ({ text: self });
+    const combine = ({ Two }: { readonly Two: Votes }) =>
+      action(Two.map(({ author }) => author).join());
+    const count = { ...compute("Count", combine), given: [], ...more };
+    const member = scriptOf("member", say("Two", own), gather("Two", "member", 2, accept), count);
+    const devices = [...calm.devices, "dave", "erin"];
+    return brokenIn(await runScenario({ scripts: { member } }, { ...calm, devices }));
+  }
+
+  it.each(["bob,dave", "carol,erin", "dave,erin"])("is tried with the quorum %s", async (odd) => {
+    expect(await combining((authors) => authors === odd)).toEqual([
+      "quorums: two quorums of Two give different values of Count",
+    ]);
+  });
+
+  it("must not throw for another quorum", async () => {
+    const action = (authors: string) => authors !== "dave,erin" || JSON.parse("");
+    expect(await combining(action)).toEqual([
+      "quorums: Count throws for the quorum dave, erin of Two",
+    ]);
+  });
+
+  it("is not tried with contributions that do not count", async () => {
+    const accept = ({ text }: { readonly text: string }) =>
+      text === "erin" ? uncounted : accepted;
+    expect(await combining((authors) => authors.includes("erin"), accept)).toEqual([]);
   });
 });
 

@@ -1,0 +1,111 @@
+/** The branches and timeouts of a protocol, and which of them a run has reached. */
+import { allNodes, changedBody, isEventWait } from "../../../dsl/projection/script.ts";
+import type { Script, ScriptNode } from "../../../dsl/projection/script.ts";
+import type { ScriptsByRole } from "../../monitor/local-types.ts";
+import type { Notice } from "../../session/observe/notices.ts";
+import { isPromise } from "../../task.ts";
+
+type Waiting = Extract<Notice, { readonly kind: "waiting" }>;
+
+/** Every branch, every wait that time can end, and the aborts of the outermost choreography. */
+export function pathsOf(scripts: ScriptsByRole): readonly string[] {
+  const pathsIn = ({ protocol, steps }: Script): readonly string[] => {
+    const nodes = allNodes(steps);
+    // A role that has waited for a choice already holds the branch's first event.
+    const told = new Set(nodes.flatMap((node) => (isOffer(node) ? firstsOf(node) : [])));
+    return nodes.flatMap((node) => {
+      if (node.instruction === "RunSubProtocol") return pathsIn(node.script);
+      if (node.instruction === "Abort")
+        return isCalled(protocol, scripts) ? [] : `aborted: ${node.reason}`;
+      return told.has(node) ? [] : pathsAt(node).map((path) => placed(path, protocol, scripts));
+    });
+  };
+  return [...new Set(Object.values(scripts).flatMap(pathsIn))];
+}
+
+function pathsAt(node: ScriptNode): readonly string[] {
+  if (isOffer(node)) return [timeout(node.label)];
+  if (node.instruction === "Branch")
+    return Object.keys(node.branches).map((name) => branch(name, node.label));
+  if (!isEventWait(node)) return [];
+  return [node.onTimeout === undefined ? timeout(node.label) : absence(node.label)];
+}
+
+const timeout = (step: string): string => `Timeout at ${step}`;
+const absence = (step: string): string => `absent at ${step}`;
+const branch = (name: string, choice: string): string => `branch ${name} of ${choice}`;
+
+function placed(path: string, protocol: string, scripts: ScriptsByRole): string {
+  return isCalled(protocol, scripts) ? `${path} in ${protocol}` : path;
+}
+
+function isCalled(protocol: string, scripts: ScriptsByRole): boolean {
+  return Object.values(scripts).every((script) => script.protocol !== protocol);
+}
+
+type Offer = Extract<ScriptNode, { readonly instruction: "Branch"; readonly from: string }>;
+
+function isOffer(node: ScriptNode): node is Offer {
+  return node.instruction === "Branch" && node.from !== undefined;
+}
+
+function firstsOf({ branches }: Offer): readonly ScriptNode[] {
+  return Object.values(branches).flatMap(([first]) => first ?? []);
+}
+
+/** Records the branches and timeouts of one run, named as by {@link pathsOf}. */
+export class Coverage {
+  readonly reached = new Set<string>();
+  readonly #scripts: ScriptsByRole;
+  /** The open waits, by role and step. */
+  readonly #waits = new Map<string, Waiting>();
+
+  constructor(scripts: ScriptsByRole) {
+    this.#scripts = scripts;
+  }
+
+  /** The same script, whose decisions are recorded. */
+  watch(script: Script): Script {
+    if (!decides(script)) return script;
+    const watched = (node: ScriptNode): ScriptNode => {
+      if (node.instruction === "RunSubProtocol")
+        return { ...node, script: this.watch(node.script) };
+      if (node.instruction !== "Branch" || node.decide === undefined) return node;
+      const note = (name: string): void => this.#add(branch(name, node.label), script.protocol);
+      const decide: typeof node.decide = (context) => {
+        const answer = node.decide(context);
+        // Not chained, so that the role resumes at the same moment.
+        if (isPromise(answer)) void answer.then(note, () => undefined);
+        else note(answer);
+        return answer;
+      };
+      // A passed action has fields.
+      return { ...node, decide: Object.assign(decide, node.decide) };
+    };
+    return { ...script, steps: changedBody(script.steps, (body) => body.map(watched)) };
+  }
+
+  take(notice: Notice): void {
+    const { session, device, role, step, protocol, epoch } = notice;
+    const key = `${session} ${device} ${role} ${step}`;
+    if (notice.kind === "waiting") this.#waits.set(key, notice);
+    if (notice.kind !== "received" && notice.kind !== "aborted") return;
+    const wait = this.#waits.get(key);
+    this.#waits.delete(key);
+    if (wait === undefined) return;
+    if (notice.kind === "received" ? notice.from.length < wait.need : epoch >= wait.deadline)
+      this.#add(notice.kind === "received" ? absence(step) : timeout(step), protocol);
+  }
+
+  #add(path: string, protocol: string): void {
+    this.reached.add(placed(path, protocol, this.#scripts));
+  }
+}
+
+function decides({ steps }: Script): boolean {
+  return allNodes(steps).some((node) =>
+    node.instruction === "RunSubProtocol"
+      ? decides(node.script)
+      : node.instruction === "Branch" && node.decide !== undefined,
+  );
+}
