@@ -193,10 +193,11 @@ function passing(step: Step): string | undefined {
 
 type EventStep = Extract<Step, { readonly event: SourceCode }>;
 
-function quorumShown(step: EventStep): Pick<ShownStep, "need" | "isOptional"> {
+function quorumShown(step: EventStep): Pick<ShownStep, "need" | "isOptional" | "hasOneReceiver"> {
   const need = "only" in step ? 1 : "atLeast" in step ? step.atLeast : "all";
   return {
     isOptional: canBeMissing(step),
+    ...("toOnly" in step && { hasOneReceiver: true }),
     ...((typeof need === "number" || need === "all") && { need }),
   };
 }
@@ -209,6 +210,7 @@ function ruleOf({ accept }: EventStep): string | undefined {
 
 function patience(step: EventStep): string {
   const after = `after ${epochs(step.within)}`;
+  if ("failover" in step) return `${after}; a majority can then continue without it`;
   return canBeMissing(step)
     ? `${after}; the session continues without it`
     : `${after}; the session aborts`;

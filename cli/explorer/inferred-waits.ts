@@ -16,15 +16,29 @@ interface Visit extends ShownStep {
 
 export function inferredWaits(run: Written, steps: readonly ShownStep[]): readonly ShownWait[] {
   const path = withEnds(pathOf(run, steps), run);
-  return run.lanes.flatMap(({ role }, lane) => {
+  return run.lanes.flatMap(({ device: self, role }, lane) => {
     const last = run.moments.findIndex(
       (moment) => moment.lane === lane && ["returned", "gave up", "fault"].includes(moment.kind),
     );
     const waits: ShownWait[] = [];
     let now = 0;
-    for (const { label, kind, from, to, writes, authors, need, end, fails } of path) {
+    for (const {
+      label,
+      kind,
+      from,
+      to,
+      writes,
+      authors,
+      need,
+      end,
+      fails,
+      hasOneReceiver,
+    } of path) {
       if (from.includes(role)) now = Math.max(now, writes.get(lane) ?? end);
       if (!to.includes(role) || kind !== "tells") continue;
+      // Only its event shows which member was selected.
+      if (hasOneReceiver && ![...writes.values()].some((at) => run.moments[at]?.addressee === self))
+        continue;
       const stop = Math.min(end, last < 0 ? Infinity : last);
       while (now < stop) {
         const late = authors.filter(({ at }) => at > now);
@@ -72,7 +86,10 @@ function withEnds(path: readonly Visit[], { lanes, moments }: Written) {
       { authors: authors.map(({ device }) => device), need, isOptional },
       authors,
     );
-    const continued = first(visit.kind === "tells" ? visit.to : visit.from);
+    // The members that are not selected continue at once.
+    const continued = visit.hasOneReceiver
+      ? Infinity
+      : first(visit.kind === "tells" ? visit.to : visit.from);
     const end = Math.min(over.at, continued);
     const fails = over.isShort && !isOptional && continued === Infinity;
     for (const { role, at } of authors) wentOn.set(role, Math.min(at, first([role])));

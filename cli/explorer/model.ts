@@ -53,6 +53,8 @@ export interface ShownStep {
   readonly need?: number | "all";
   /** Its receivers can continue without those events. */
   readonly isOptional?: boolean;
+  /** Only one member of the receiving family waits. */
+  readonly hasOneReceiver?: boolean;
   /** What happens, in a sentence without its full stop. */
   readonly says: string;
   /** What for, in the words of its author. */
@@ -121,6 +123,8 @@ export interface Moment {
   readonly more: string;
   /** Of a write: its own label, also in a nested choreography, and the turn of its loop, from 0. */
   readonly slot?: { readonly label: string; readonly turn: number };
+  /** Of a write on a ledger: the one device that it is for. */
+  readonly addressee?: string;
   /** Of a blame: numbers of the moments in which its evidence was signed. */
   readonly evidence?: readonly number[];
 }

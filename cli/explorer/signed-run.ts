@@ -2,6 +2,7 @@
 import { membersOf } from "../../runtime/event/session.ts";
 import { addresseeOf } from "../../runtime/event/addressed.ts";
 import { recordStep } from "../../runtime/event/record.ts";
+import { votedLabel } from "../../runtime/event/vote.ts";
 import type { Receipt, ReceiptEvent } from "../../runtime/index.ts";
 import { warningsOf } from "../../runtime/receipt/warnings.ts";
 import { inferredWaits } from "./inferred-waits.ts";
@@ -76,8 +77,19 @@ function momentOf(event: ReceiptEvent, lanes: Lane[], steps: readonly ShownStep[
   if (record === undefined && step !== undefined) {
     const to = addresseeOf(event.step);
     const text = to === undefined ? `sends ${label}` : `sends ${label} to ${to}`;
-    return { epoch, lane, kind: "wrote", step: label, text, more: says, slot: { label, turn } };
+    const written = { slot: { label, turn }, ...(to !== undefined && { addressee: to }) };
+    return { epoch, lane, kind: "wrote", step: label, text, more: says, ...written };
   }
+  const voted = votedLabel(event.step);
+  if (voted !== undefined)
+    return {
+      epoch,
+      lane,
+      kind: "wrote",
+      step: voted,
+      text: `votes on whether ${voted} counts`,
+      more: says,
+    };
   const kind = record === undefined ? "wrote" : record.kind === "aborted" ? "gave up" : "returned";
   return { epoch, lane, kind, step: "", text: says, more: "" };
 }

@@ -17,6 +17,7 @@ export function isBlurred(global: Global): boolean {
   return allSteps(global.steps).some((step) => {
     const isCommon =
       "only" in step ||
+      "toOnly" in step ||
       (step.verb === "local" && step.at === everyone) ||
       (step.verb === "choice" && step.by === everyone);
     const known = before.get(step);

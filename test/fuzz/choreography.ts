@@ -13,7 +13,7 @@ const simple = {
   gather: 1,
   pin: 1,
   deal: 1,
-  name: 1,
+  name: 2,
   compute: 1,
   sleep: 1,
 } as const;
@@ -90,11 +90,8 @@ class Maker {
         return this.#quorum === ""
           ? this.#tell(this.#one(), 1)
           : make.pin(this.#label("A"), this.#one(), this.#quorum);
-      case "name": {
-        if (!("f" in this.#roles)) return this.#tell(this.#one(), 0.5);
-        if (this.#chance.happens(0.6)) return make.tellAsNamed(this.#label("A"));
-        return make.tellAsNamed(this.#label("P"), this.#one());
-      }
+      case "name":
+        return "f" in this.#roles ? this.#ofMember() : this.#tell(this.#one(), 0.5);
       case "compute": {
         const at = this.#chance.happens(0.5) ? everyone : this.#role();
         return make.compute(this.#label(at === everyone ? "A" : "P"), at);
@@ -136,6 +133,28 @@ class Maker {
     return { ...step, ...make.said(step.label.replace("A", "P"), step.by), onTimeout: "absent" };
   }
 
+  /** A step that selects the member of the family that writes it, or that receives it. */
+  #ofMember(): Step {
+    switch (this.#chance.below(7)) {
+      case 0:
+        return {
+          ...make.tellAsNamed(this.#label("A")),
+          onTimeout: "absent",
+          failover: true,
+        } as Step;
+      case 1:
+        return make.tellAsNamed(this.#label("P"), this.#one());
+      case 2:
+        return this.#missing(make.tellAsNamed(this.#label("P"), "f"));
+      case 3:
+        return this.#missing(make.toOneMember(make.tellAsNamed(this.#label("P"), "f")));
+      case 4:
+        return this.#missing(make.toOneMember(make.tell(this.#label("P"), this.#one(), "f")));
+      default:
+        return make.tellAsNamed(this.#label("A"));
+    }
+  }
+
   #ofFamily(kind: "gather" | "deal"): Step {
     if (kind === "deal") {
       const sent = make.said(this.#label("P"), "f");
@@ -149,13 +168,18 @@ class Maker {
   }
 
   #choice(depth: number, loops: readonly string[], isTurn: boolean): Step {
-    const by = this.#chance.happens(0.2) ? everyone : this.#one();
+    const isMember = "f" in this.#roles && this.#chance.happens(0.15);
+    const by = isMember ? "f" : this.#chance.happens(0.2) ? everyone : this.#one();
+    const selection = `choice ${this.#labels}`;
     const count = this.#chance.happens(0.8) ? 2 : 3;
     const branches: List[] = [];
     for (let index = 0; index < count; index += 1) {
-      if (by !== everyone) this.#speaker = by;
-      const teller = by === everyone ? this.#one() : by;
-      const first = this.#tell(teller, 0.5);
+      const isSingle = this.#roles[by] === "one";
+      if (isSingle) this.#speaker = by;
+      const teller = isSingle ? by : this.#one();
+      const first = isMember
+        ? make.tellAsNamed(this.#label("A"), everyone, selection)
+        : this.#tell(teller, 0.5);
       const copied = branches[0]?.slice(1).map((step) => this.#copied(step)) ?? [];
       const rest = this.#chance.happens(0.3)
         ? copied

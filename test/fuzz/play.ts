@@ -8,6 +8,7 @@ import { recursionsOf } from "../../dsl/projection/turns.ts";
 import type { Recursion, Script, ScriptBody } from "../../dsl/projection/script.ts";
 import { isComputedStep } from "../../runtime/event/computed.ts";
 import { recordStep } from "../../runtime/event/record.ts";
+import { VOTE } from "../../runtime/event/vote.ts";
 import { Simulation, trialOf } from "../../runtime/simulator/index.ts";
 import type { End } from "../../runtime/simulator/index.ts";
 import { Chance } from "../../runtime/simulator/world/chance.ts";
@@ -80,6 +81,7 @@ function eventsDiffer({ devices }: Simulation, reference: Reference): string | u
     ledger.sessions().flatMap((session) => ledger.events({ session })),
   );
   const written = all
+    .filter(({ type }) => type !== VOTE)
     .filter(
       ({ step }) => recordStep(step) === undefined && !isComputedStep(step) && step !== "opened",
     )

@@ -96,7 +96,7 @@ export class Reference {
       case "check":
         return undefined;
       case "choice": {
-        const [device = ""] = this.#devices(step.by);
+        const [device = ""] = this.#selected(step.by, step.only, step.label);
         const chosen = (step.decide as Act)(this.#given(device, step.label));
         return this.#walk(step.branches.find(({ label }) => label === chosen)?.steps ?? []);
       }
@@ -151,9 +151,15 @@ export class Reference {
     const { label, verb, by } = step;
     const isEach =
       verb === "distribute" || (verb === "send" && this.#global.roles[step.to] === "many");
-    const receivers = receiversOf(step, Object.keys(this.#global.roles)).flatMap((role) =>
-      this.#devices(role),
-    );
+    const authors = this.#selected(by, "only" in step ? step.only : undefined, label);
+    const toOnly = "toOnly" in step ? step.toOnly : undefined;
+    const isToOthers = verb === "send" && step.to === by && toOnly === undefined;
+    const receivers = receiversOf(step, Object.keys(this.#global.roles))
+      .flatMap((role) => this.#selected(role, toOnly, label))
+      .filter((device) => !isToOthers || !authors.includes(device));
+    // Every member counts the turns of a step, whoever is selected in each.
+    const isSelective = "only" in step || toOnly !== undefined;
+    const turn = isSelective ? this.#turnOf(by, label) : undefined;
     const before = this.#known;
     if (verb === "broadcast" && step.pins !== undefined) {
       const [author = ""] = this.#devices(by);
@@ -168,12 +174,9 @@ export class Reference {
         ...(to === undefined ? {} : { to }),
       });
       const path = to === undefined ? label : addressedStep(label, to);
-      // Whoever of a family is named, its turns are counted together.
-      const isNamed = "only" in step && step.only !== undefined;
-      this.events.push(wordsOf(author, path, this.#turnOf(isNamed ? by : author, path), payload));
+      this.events.push(wordsOf(author, path, turn ?? this.#turnOf(author, path), payload));
       return payload;
     };
-    const authors = this.#authorsOf(step);
     // Of a family, only one knows what it has sent: so it is nothing that the family knows.
     const isForgotten = isEach || (verb === "send" && step.only !== undefined);
     const all = authors.map((author) => ({ author, payload: isEach ? undefined : say(author) }));
@@ -194,13 +197,12 @@ export class Reference {
     return turn;
   }
 
-  /** All of the role; or the one of a family who is named. */
-  #authorsOf(step: EventStep<unknown>): readonly string[] {
-    const devices = this.#devices(step.by);
-    const only = "only" in step ? step.only : undefined;
+  /** All of the role; or the member that `only` selects. */
+  #selected(role: string, only: unknown, label: string): readonly string[] {
+    const devices = this.#devices(role);
     if (only === undefined) return devices;
     const [any = ""] = devices;
-    const named = (only as Act)(this.#given(any, step.label));
+    const named = (only as Act)(this.#given(any, label));
     return devices.filter((device) => device === named);
   }
 

@@ -55,10 +55,20 @@ export function pin(label: string, by: string, pins: string): Step {
 /** The members of the family `f`. */
 const family = ["dave", "erin"] as const;
 
-/** One of the family writes: who, is worked out from what all agree on. */
-export function tellAsNamed(label: string, to = everyone as string): Step {
-  const only = once(`only ${label}`, (known) => oneOf(family, `only ${label}`, everyone, known));
-  return { ...tell(label, "f", to), only } as Step;
+/** Selects a member of the family from what all agree on. The function has `name`, by which its source is written. */
+function selector(name: string): Act {
+  const select: Act = (known) => oneOf(family, name, everyone, known);
+  return once(name, Object.defineProperty(select, "name", { value: name }));
+}
+
+/** One of the family writes. Steps with the same `selection` select the same member. */
+export function tellAsNamed(label: string, to = everyone as string, selection = label): Step {
+  return { ...tell(label, "f", to), only: selector(`only ${selection}`) } as Step;
+}
+
+/** The same `send` to the family, for one member alone. */
+export function toOneMember(step: Step): Step {
+  return { ...step, toOnly: selector(`toOnly ${step.label}`) } as Step;
 }
 
 export function compute(label: string, at: string): Step {
@@ -78,13 +88,15 @@ export function rec(label: string, ...steps: List): Step {
   return { verb: "rec", label, atMost: 30, last, steps };
 }
 
-/** Any of the branches, by what is known. */
+/** Any of the branches, by what is known. In the family, the member that writes the first branch decides. */
 export function choice(by: string, ...branches: readonly List[]): Step {
   const named = branches.map(branchOf);
   const names = named.map(({ label }) => label);
   const label = names.join(" | ");
   const decide = once(`decide ${by} ${label}`, (known) => oneOf(names, label, by, known));
-  return { verb: "choice", label, by, decide, branches: named };
+  const first = branches[0]?.[0];
+  const member = by === "f" && first !== undefined && "only" in first ? { only: first.only } : {};
+  return { verb: "choice", label, by, ...member, decide, branches: named };
 }
 
 /** Everybody plays the role of the same name. */

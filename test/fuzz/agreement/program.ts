@@ -176,6 +176,9 @@ export class Program {
       ...(isSaid && { event: event("Said", schema, "device") }),
       ...(isSaid && "within" in original && !("pins" in original) && { accept }),
       ...("only" in original && { only: (context: Facts) => players.f[shared(context) % 2] }),
+      ...("toOnly" in original && {
+        toOnly: (context: Facts) => players.f[(shared(context) >>> 1) % 2],
+      }),
     } as ScriptNode;
     switch (node.instruction) {
       case "WriteToLedger":

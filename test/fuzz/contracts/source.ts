@@ -2,7 +2,7 @@
 import type { Branch, EventStep } from "../../../dsl/global.ts";
 import { everyone } from "../../../dsl/role.ts";
 import { Chance } from "../../../runtime/simulator/world/chance.ts";
-import type { Global, List, Step } from "../steps.ts";
+import type { Act, Global, List, Step } from "../steps.ts";
 
 /** How a program is written. Each choice goes by the label, so that the copies of a step are alike. */
 export class Style {
@@ -40,6 +40,15 @@ export function contractSource(global: Global, style: Style): string {
 
 const quoted = (value: unknown): string => JSON.stringify(value);
 const place = (at: string): string => (at === everyone ? "everyone" : quoted(at));
+
+function selections(step: Step): readonly string[] {
+  return Object.entries(step)
+    .filter(([option]) => option === "only" || option === "toOnly")
+    .map(
+      ([option, select]) =>
+        `${option}: (known) => oneOf(["dave", "erin"], ${quoted((select as Act).name)}, "everyone", known)`,
+    );
+}
 
 class Writer {
   /** Each callee comes before its callers. */
@@ -95,7 +104,12 @@ class Writer {
         const names = quoted(step.branches.map((branch) => branch.label));
         const decide = `decide: (known) => oneOf(${names}, ${label}, ${quoted(step.by)}, known)`;
         const inline = this.#style.passes(step.label, step.by) ? [] : [decide];
-        return [`by: ${place(step.by)}`, ...inline, `branches: ${this.#parts(step.branches)}`];
+        return [
+          `by: ${place(step.by)}`,
+          ...selections(step),
+          ...inline,
+          `branches: ${this.#parts(step.branches)}`,
+        ];
       }
       case "rec": {
         const last = (step.last ?? []).map((name) => `${name}: unknown`).join("; ");
@@ -122,15 +136,14 @@ class Writer {
     const { label, by } = step;
     const style = this.#style;
     const plain = Object.entries(step)
-      .filter(([name]) => ["by", "to", "atLeast", "onTimeout", "pins"].includes(name))
+      .filter(([name]) => ["by", "to", "atLeast", "onTimeout", "pins", "failover"].includes(name))
       .map(([name, value]) => `${name}: ${quoted(value)}`);
     if (style.keeps("within", label)) plain.push("within: 1000");
     if ("pins" in step) return plain;
-    const only = `only: (known) => oneOf(["dave", "erin"], "only ${label}", "everyone", known)`;
     const payload = `payload: (known) => ({ text: digest("${label}", "${by}")(known) })`;
     return [
       ...plain,
-      ...("only" in step ? [only] : []),
+      ...selections(step),
       style.keeps("event", label) ? "event: Said" : "schema: z.object({ text: z.string() })",
       ...(style.passes(label, by) ? [] : [payload]),
     ];
