@@ -115,7 +115,10 @@ class Ballot {
 
   /** The pause grows with the rounds, until all members that are online hear the same votes and so vote alike. */
   #pauseBefore(round: number): number {
-    const until = this.#pauses.get(round) ?? nowOf(this.#stages.env.time) + round;
+    const { time, keepDeadline } = this.#stages.env;
+    const { label, iteration } = this.#wait.wanted;
+    const slot = `${voteStep(label, round)} ${iteration}`;
+    const until = this.#pauses.get(round) ?? keepDeadline(slot, nowOf(time) + round);
     this.#pauses.set(round, until);
     return until;
   }

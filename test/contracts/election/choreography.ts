@@ -43,15 +43,13 @@ export const election = choreography("election", {
     only: ({ Leader }) => Leader,
     branches: {
       Open: (b) =>
-        b
-          .broadcast("Open", { by: "member", only: ({ Leader }) => Leader })
-          .send("Key", {
-            by: "registrar",
-            to: "member",
-            toOnly: ({ Leader }) => Leader,
-            schema: z.string(),
-            sealed: true,
-          }),
+        b.broadcast("Open", { by: "member", only: ({ Leader }) => Leader }).send("Key", {
+          by: "registrar",
+          to: "member",
+          toOnly: ({ Leader }) => Leader,
+          schema: z.string(),
+          sealed: true,
+        }),
       Close: (b) => b.broadcast("Close", { by: "member", only: ({ Leader }) => Leader }),
     },
   })

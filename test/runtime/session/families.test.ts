@@ -144,7 +144,7 @@ describe("a ring", () => {
     const names = deviceNames(size);
     const hops: string[] = [];
     const holds: Trial["holds"] = (ends, events) => {
-      const steps = events.filter(({ step }) => /^[A-Z]/.test(step));
+      const steps = events.filter(({ step }) => step.startsWith("Pass"));
       hops.push(...steps.map(({ iteration, author, step }) => `${iteration} ${author} ${step}`));
       return ring.holds?.(ends, events);
     };
