@@ -2,7 +2,7 @@
 
 import { ProtocolError } from "./errors.ts";
 import type { Blame } from "./errors.ts";
-import type { EventMark } from "./secret.ts";
+import type { HasSecret, SecretEvent } from "./secret.ts";
 import type { SenderType } from "./sendable.ts";
 
 /**
@@ -94,6 +94,17 @@ export function isEventName(name: string): boolean {
   return !accountEvents.has(name) && /^[A-Za-z][A-Za-z0-9_.-]{0,63}$/.test(name);
 }
 
+/** Declares a message type whose payload holds a secret, and which only sealed steps can carry. */
+export function event<
+  const Name extends string,
+  Payload,
+  By extends Authorization,
+  Input = unknown,
+>(
+  name: Name,
+  schema: PayloadSchema<Payload, Input> & (true extends HasSecret<Payload> ? unknown : never),
+  authorization: By,
+): EventType<Name, Payload, Input> & Marks[By] & SecretEvent;
 /**
  * Declares a message type.
  *
@@ -112,7 +123,7 @@ export function event<
   name: Name,
   schema: PayloadSchema<Payload, Input>,
   authorization: By,
-): EventType<Name, Payload, Input> & Marks[By] & EventMark<Payload>;
+): EventType<Name, Payload, Input> & Marks[By];
 export function event(
   name: string,
   schema: PayloadSchema<unknown>,

@@ -79,8 +79,6 @@ export interface SecretEvent {
   readonly "~secret"?: Unsealed["secret"];
 }
 
-export type EventMark<Payload> = true extends HasSecret<Payload> ? SecretEvent : unknown;
-
 /** An event without that mark. */
 export interface ClearEvent {
   readonly kind?: unknown;

@@ -6,14 +6,20 @@ import type { HasSecret, WithPlainSecrets } from "./secret.ts";
  * is the compiler's message.
  */
 export type SenderType<Input, Output> = unknown extends Input
-  ? true extends HasSecret<Output>
-    ? WithPlainSecrets<Output>
-    : true extends CanSend<Output>
-      ? Output
-      : Refusal<Output>
-  : true extends CanSend<Input> | CanSend<Output>
-    ? Accepted<Input, Output>
-    : Refusal<Input>;
+  ? Given<Output, Output, Output>[true extends HasSecret<Output>
+      ? "secret"
+      : true extends CanSend<Output>
+        ? string
+        : "refused"]
+  : Given<Accepted<Input, Output>, Input, Output>[true extends CanSend<Input> | CanSend<Output>
+      ? string
+      : "refused"];
+
+/** For a type parameter the key falls back to `string`, so that a generic fragment can send a value of that type. */
+type Given<Sendable, Input, Output> = Readonly<Record<string, Sendable>> & {
+  readonly secret: WithPlainSecrets<Output>;
+  readonly refused: Refusal<Input>;
+};
 
 /** A received value can be forwarded, even if its schema has made it read-only. */
 type Accepted<Input, Output> = [Output] extends [Input]

@@ -42,6 +42,10 @@ const sources = all.filter(({ path }) => folders.includes(tree.folderOf(path)));
 const written = sources.filter(({ path }) => !tree.isGenerated(path));
 /** The tests of types and messages show the compiler what it must refuse. */
 const compiled = all.filter(({ path }) => !/^test\/(?:types|messages)\//.test(path));
+/** The generator's copies of a fragment's values lack its type arguments. The originals are checked. */
+const typed = compiled.filter(
+  ({ path }) => !/\/generated\/.*\.(?:shared-values|value-\d+)\.ts$/.test(path),
+);
 const inFolder = (folder: string) => all.filter(({ path }) => tree.folderOf(path) === folder);
 const textOf = (path: string) => readFileSync(join(tree.root, path), "utf8");
 
@@ -138,11 +142,11 @@ describe("sources", () => {
   });
 
   it("have no any", () => {
-    expectNone(compiled.flatMap(anyTypes));
+    expectNone(typed.flatMap(anyTypes));
   });
 
   it("silence no check", () => {
-    expectNone(compiled.flatMap(silencedChecks));
+    expectNone(typed.flatMap(silencedChecks));
   });
 
   it("hold no notes to self", () => {
