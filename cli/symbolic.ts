@@ -119,8 +119,13 @@ export class SymbolicScripts {
       case "Fork":
         return { ...node, blocks: each(node.blocks) };
       case "RunSubProtocol": {
-        const { choreography, as, delays: _, ...call } = node;
-        return { ...call, script: this.#called(choreography, as, folder), params: notRun };
+        const { choreography, as, delays: _, inputs: _inputs, atLeast, within, ...call } = node;
+        const quorum =
+          atLeast === undefined
+            ? {}
+            : { atLeast: amountIn(atLeast), within: amountIn(within ?? 0) };
+        const script = this.#called(choreography, as, folder);
+        return { ...call, ...quorum, script, params: notRun };
       }
       case "AwaitAbort": {
         const { delay: _, ...wait } = node;

@@ -107,6 +107,7 @@ function givenTo(
     ...agreedBy("callee" in step ? Object.values(step.roles) : roles, known),
     ...[combined].flat(),
     ...(unblinds ? own : []),
+    ...("each" in step ? ["member"] : []),
   ]);
 }
 

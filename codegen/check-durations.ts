@@ -1,7 +1,7 @@
 /** Finds waits that look like milliseconds, though a number counts epochs. A long wait is legal, so these are warnings. */
 import { SyntaxKind, ts } from "ts-morph";
 import type { SourceLocation } from "../dsl/errors.ts";
-import { allSteps, isEventStep } from "../dsl/global.ts";
+import { allSteps } from "../dsl/global.ts";
 import { graphOf } from "./reach/graph.ts";
 import type { ModuleGraph } from "./reach/graph.ts";
 import { isBuiltIn } from "./reach/resolve.ts";
@@ -21,7 +21,7 @@ export function durationWarnings(
   const source = expressionOf(global.abort)?.getSourceFile();
   if (source === undefined || isBuiltIn(file)) return [];
   const spans = allSteps(global.steps).flatMap((step) => {
-    if (step.verb !== "wait" && step.verb !== "abort" && !isEventStep(step)) return [];
+    if (step.verb !== "wait" && !("within" in step)) return [];
     return { name: step.verb === "wait" ? "epochs" : "within", place: places.get(step) };
   });
   return [{ name: "within", place: sessionPlace }, ...spans].flatMap(({ name, place }) => {

@@ -170,6 +170,27 @@ export interface Call<Code> extends Nested<Code> {
   readonly verb: "call";
   /** Whether an abort of the callee is an absent value, and not an abort here. */
   readonly onAbort?: "absent";
+  /** By role here, what computes its `device` in the callee. */
+  readonly inputs?: Readonly<Record<string, Code>>;
+  /** The family whose members each get a session of their own. The other players wait for `atLeast` of those. */
+  readonly each?: string;
+  readonly atLeast?: AmountCode<Code>;
+  readonly within?: AmountCode<Code>;
+  readonly onTimeout?: "absent";
+}
+
+/** The roles that learn the value of a call. With `each`, those that take part in all of its sessions. */
+export function collectorsOf({
+  roles,
+  each,
+}: Pick<Call<unknown>, "roles" | "each">): readonly string[] {
+  return Object.values(roles).filter((role) => role !== each);
+}
+
+/** The author's functions, events and amounts in a step. */
+export function optionsIn(step: GlobalStep<unknown>): readonly unknown[] {
+  const inputs = step.verb === "call" ? Object.values(step.inputs ?? {}) : [];
+  return [...Object.values<unknown>({ ...step }), ...inputs];
 }
 
 /** A nested choreography that takes an operation lock. */
@@ -335,7 +356,7 @@ export function canBeMissing<Code>(step: GlobalStep<Code>): boolean {
     case "distribute":
       return step.onTimeout === "absent";
     case "call":
-      return step.onAbort === "absent";
+      return (step.each === undefined ? step.onAbort : step.onTimeout) === "absent";
     default:
       return false;
   }

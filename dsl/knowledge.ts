@@ -5,6 +5,7 @@
 import {
   allSteps,
   canBeMissing,
+  collectorsOf,
   goesOn,
   isEventStep,
   partsOf,
@@ -154,6 +155,7 @@ class KnowledgeWalk<Code> {
       case "call":
       case "acquire":
       case "release":
+        if ("each" in step) return { ...plain, audience: collectorsOf(step), view: true };
         return {
           ...plain,
           audience: step.callee.result === undefined ? [] : Object.values(step.roles),

@@ -148,6 +148,10 @@ function called(
   const { on, over } = waysThrough(steps, compared);
   const ofCallee = (sum: Sum): Sum =>
     new Map([...sum].map(([key, count]) => [key === "" ? key : `${key} of ${name}`, count]));
+  if (step.verb === "call" && step.within !== undefined) {
+    const longest = larger(amountOf(step.within, `within of '${step.label}'`), ofCallee(over));
+    return { ...nowhere, on: longest, over: longest };
+  }
   const canBeAbsent = step.verb === "call" && step.onAbort !== undefined;
   const after = canBeAbsent ? larger(on ?? none, over) : on;
   return { ...nowhere, on: after && ofCallee(after), over: ofCallee(over) };

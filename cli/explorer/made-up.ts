@@ -31,8 +31,12 @@ function emptied(node: ScriptNode): ScriptNode {
       return { ...node, epochs: fixed(node.epochs, 5) };
     case "Loop":
       return { ...node, atMost: fixed(node.atMost, 2) };
-    case "RunSubProtocol":
-      return { ...node, script: madeUp(node.script), params: () => ({}) };
+    case "RunSubProtocol": {
+      const { inputs: _, atLeast, within = 10, ...call } = node;
+      const quorum =
+        atLeast === undefined ? {} : { atLeast: fixed(atLeast, 2), within: fixed(within, 10) };
+      return { ...call, ...quorum, script: madeUp(node.script), params: () => ({}) };
+    }
     default:
       return node;
   }

@@ -34,7 +34,13 @@ export function sentenceOf(step: GlobalStep<unknown>, kinds: Kinds): string {
       return `back to the start of ${step.label}`;
     case "parallel":
       return "these blocks run in parallel";
-    case "call":
+    case "call": {
+      const each =
+        step.each === undefined
+          ? ""
+          : `, once for each ${step.each}; the quorum is ${amountText(step.atLeast)}`;
+      return `calls ${step.callee.name}, ${players(step.roles)}${each}`;
+    }
     case "acquire":
     case "release":
       return `calls ${step.callee.name}, ${players(step.roles)}`;

@@ -47,7 +47,9 @@ function isAfterFormat1(global: GlobalType<SourceCode>): boolean {
   return (
     impliedEvents(global).length > 0 ||
     calleesIn(global.steps).some((callee) => "declaredName" in callee) ||
-    allSteps(global.steps).some((step) => "isHeadWithin" in step)
+    allSteps(global.steps).some(
+      (step) => "isHeadWithin" in step || "each" in step || "inputs" in step,
+    )
   );
 }
 

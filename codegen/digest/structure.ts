@@ -1,6 +1,6 @@
 /** The steps of a choreography as data to hash. A new option may only add to it where the option is used. */
 import { createHash } from "node:crypto";
-import type { EventStep, GlobalStep, GlobalType, Wait } from "../../dsl/global.ts";
+import type { Call, EventStep, GlobalStep, GlobalType, Wait } from "../../dsl/global.ts";
 import { everyone } from "../../dsl/role.ts";
 import type { SourceCode } from "../read/source.ts";
 import type { Tree } from "./canonical.ts";
@@ -80,7 +80,7 @@ function structureOfStep(step: GlobalStep<SourceCode>, code: CodeForms): Tree {
         Object.entries(roles),
         code.action(params),
       ];
-      return [...called, ...(onAbort ? [onAbort] : [])];
+      return [...called, ...(onAbort ? [onAbort] : []), ...eachOf(step, code)];
     }
     case "acquire":
     case "release":
@@ -133,6 +133,13 @@ function marksOf(step: EventStep<SourceCode>, code: CodeForms): readonly Tree[] 
     ...(step.verb === "send" && step.toOnly ? ["toOnly", code.option(step.toOnly)] : []),
     ...("failover" in step ? ["failover"] : []),
   ];
+}
+
+/** `inputs` is one role's code, and so is left out. */
+function eachOf(step: Call<SourceCode>, code: CodeForms): readonly Tree[] {
+  const { each, atLeast = 0, within = 0, onTimeout = "" } = step;
+  if (each === undefined) return [];
+  return ["each", each, code.option(atLeast), code.option(within), onTimeout];
 }
 
 function vetoOf({ vetoedBy, atLeast = 1 }: Wait<SourceCode>, code: CodeForms): readonly Tree[] {

@@ -1,6 +1,6 @@
 /** The global type as a Mermaid sequence diagram: who tells whom what, and in which order. */
 import { amountText } from "../../dsl/code.ts";
-import type { Branch, GlobalStep, GlobalType } from "../../dsl/global.ts";
+import type { Branch, Call, GlobalStep, GlobalType } from "../../dsl/global.ts";
 import { everyone } from "../../dsl/index.ts";
 import { unlessVetoed } from "../write/describe.ts";
 
@@ -56,9 +56,7 @@ function drawStep<Code>(step: GlobalStep<Code>, kinds: Kinds): readonly string[]
     case "parallel":
       return drawParts("par", "and", step.blocks, "", kinds);
     case "call":
-      return [
-        noteOver(playing(step, roles), `${step.label}${mark(step.onAbort)} = ${running(step)}`),
-      ];
+      return drawCall(step, roles);
     case "acquire":
       return [
         noteOver(playing(step, roles), `${step.label} = acquire ${step.lock} by ${running(step)}`),
@@ -123,6 +121,14 @@ interface Nested {
 function playing({ roles }: Nested, all: readonly string[]): readonly string[] {
   const ours = new Set(Object.values(roles));
   return all.filter((role) => ours.has(role));
+}
+
+function drawCall<Code>(step: Call<Code>, roles: readonly string[]): readonly string[] {
+  const { label, each, atLeast, onAbort, onTimeout } = step;
+  const name = `${label}${each === undefined ? mark(onAbort) : `*${mark(onTimeout)}`}`;
+  const note = noteOver(playing(step, roles), `${name} = ${running(step)}`);
+  if (each === undefined) return [note];
+  return [`par ${escaped(`for each of ${each} ${quorum({ atLeast })}`)}`, ...nested([note]), "end"];
 }
 
 function running({ callee, roles }: Nested): string {

@@ -2,7 +2,7 @@
 import { existsSync, realpathSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { posix, relative, resolve, sep } from "node:path";
 import { isPassed } from "../../dsl/contract.ts";
-import { allSteps } from "../../dsl/global.ts";
+import { allSteps, optionsIn } from "../../dsl/global.ts";
 import type { Steps } from "../../dsl/global.ts";
 import { ProtocolError } from "../../dsl/index.ts";
 import { compile, openProject } from "../compile.ts";
@@ -113,8 +113,9 @@ function roleProtocolsOf({ file, global: { name, roles } }: SourceChoreography):
 }
 
 function hasOpenStep(steps: Steps<unknown>): boolean {
-  return allSteps(steps).some((step) =>
-    "callee" in step ? hasOpenStep(step.callee.steps) : Object.values(step).some(isPassed),
+  return allSteps(steps).some(
+    (step) =>
+      optionsIn(step).some(isPassed) || ("callee" in step && hasOpenStep(step.callee.steps)),
   );
 }
 

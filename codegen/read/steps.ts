@@ -129,7 +129,8 @@ function readStep(call: CallExpression, reading: Reading): GlobalStep<SourceCode
     case "call": {
       const options = stepOptions(call);
       const absent = present({ onAbort: options.absent("onAbort") });
-      return { verb, label: labelOf(call), ...readNested(options, reading), ...absent };
+      const more = { ...absent, ...readEach(options), ...readInputs(options, reading) };
+      return { verb, label: labelOf(call), ...readNested(options, reading), ...more };
     }
     case "acquire":
     case "release": {
@@ -297,6 +298,27 @@ function readParts(expression: Expression, reading: Reading): readonly Branch<So
     reading.places.set(part, placeOfNode(parts.key(label)));
     return part;
   });
+}
+
+function readEach(options: Options) {
+  const [atLeast, within] = ["atLeast", "within"].map((name) =>
+    options.has(name) ? options.amount(name) : undefined,
+  );
+  const each = options.has("each") ? options.text("each") : undefined;
+  return present({ each, atLeast, within, onTimeout: options.absent("onTimeout") });
+}
+
+function readInputs(options: Options, { language }: Reading) {
+  if (!options.has("inputs")) return {};
+  const byRole = new Options(options.value("inputs"));
+  const codeOf = (role: string): SourceCode => {
+    const value = byRole.value(role);
+    if (!Node.isStringLiteral(value)) return byRole.code(role);
+    if (value.getLiteralValue() === "passed") return passedCode(placeOfNode(value), language);
+    const todo = 'Write a function, or "passed" if the role passes it in actions';
+    throw refuse(value, `the inputs of '${role}' are a string`, todo, "AURA1020");
+  };
+  return { inputs: Object.fromEntries(byRole.names.map((role) => [role, codeOf(role)])) };
 }
 
 function readNested(options: Options, { openings }: Reading) {

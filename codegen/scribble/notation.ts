@@ -49,7 +49,9 @@ function pieceOf<Code>(step: GlobalStep<Code>): Piece {
     case "parallel":
       return { opens: "(", closes: ")", between: " ||", parts: partsOf(step.blocks) };
     case "call":
-      return `${step.label}${mark(step.onAbort)}`;
+      return (
+        step.label + (step.each === undefined ? mark(step.onAbort) : `*${mark(step.onTimeout)}`)
+      );
     case "acquire":
     case "release":
       return step.label;

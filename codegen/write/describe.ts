@@ -3,7 +3,7 @@ import { amountText } from "../../dsl/code.ts";
 import { allSteps } from "../../dsl/global.ts";
 import type { GlobalStep } from "../../dsl/global.ts";
 import { everyone } from "../../dsl/index.ts";
-import type { ProjectedNode } from "../../dsl/projection/local.ts";
+import type { ProjectedCall, ProjectedNode } from "../../dsl/projection/local.ts";
 import type { SourceCode } from "../read/source.ts";
 
 /** The steps of a choreography by their labels; a label stands for one event. */
@@ -45,7 +45,7 @@ export function describeNode(node: ProjectedNode<SourceCode>, steps: StepsByLabe
     case "Fork":
       return `${node.label}: side by side.`;
     case "RunSubProtocol":
-      return `${node.label}: ${running(node.label, steps)} as ${node.as}${orGoOn(node.onAbort)}.`;
+      return `${node.label}: ${running(node.label, steps)} as ${node.as}${forEach(node)}${orGoOn(node.onAbort ?? node.onTimeout)}.`;
     case "Abort":
       return "Give the session up.";
     case "AwaitAbort":
@@ -88,6 +88,12 @@ function combined(label: string, steps: StepsByLabel): string {
   const step = steps.get(label);
   const combines = step?.verb === "local" ? step.combines : undefined;
   return combines === undefined ? "" : `, the same from every quorum of ${combines}`;
+}
+
+function forEach({ each, atLeast }: ProjectedCall<SourceCode>): string {
+  if (each === undefined) return "";
+  if (atLeast === undefined) return ", in a session of this member's own";
+  return ` with each of ${each}, and wait for ${amountText(atLeast)} of them`;
 }
 
 function orGoOn(absent: "absent" | undefined): string {

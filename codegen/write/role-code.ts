@@ -19,6 +19,7 @@ export const actionFields: ReadonlySet<string> = new Set([
   "action",
   "accept",
   "undo",
+  "inputs",
 ]);
 
 export function sourceFileOf({ global }: SourceChoreography): SourceFile {
@@ -93,7 +94,7 @@ export function hasPrivateCode(roles: readonly Role[]): boolean {
       Object.entries<unknown>({ ...node }).some(
         ([field, value]) =>
           actionFields.has(field) &&
-          (field === "accept" || !("given" in node)) &&
+          (field === "accept" || field === "inputs" || !("given" in node)) &&
           isCode(value) &&
           expressionOf(value) !== undefined,
       ),

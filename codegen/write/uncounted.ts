@@ -3,7 +3,7 @@
  * (AURA1808); a passed one is not in the source, so the protocol's type leaves `turn` out of its context.
  */
 import { isPassed } from "../../dsl/contract.ts";
-import { allSteps, calleesIn } from "../../dsl/global.ts";
+import { allSteps, calleesIn, optionsIn } from "../../dsl/global.ts";
 import type { GlobalType } from "../../dsl/global.ts";
 import { projection } from "../../dsl/projection/project.ts";
 import { recursionsOf } from "../../dsl/projection/turns.ts";
@@ -19,7 +19,7 @@ export function uncountedLoops({ global, instance }: SourceChoreography): readon
 /** Whether a role passes an action to `global`, or to a choreography that it calls. */
 export function isContract(global: GlobalType<unknown>): boolean {
   return withCallees(global).some(({ steps }) =>
-    allSteps(steps).some((step) => Object.values(step).some(isPassed)),
+    allSteps(steps).some((step) => optionsIn(step).some(isPassed)),
   );
 }
 

@@ -207,7 +207,7 @@ const optionNames: Readonly<Record<Verb, readonly string[]>> = Object.freeze({
   rec: ["atMost", "last"],
   again: [],
   parallel: [],
-  call: [...nested, "onAbort"],
+  call: [...nested, "inputs", "each", "atLeast", "within", "onTimeout", "onAbort"],
   acquire: [...nested, "lock"],
   release: [...nested, "lock"],
   abort: ["by", "reason", "within"],

@@ -9,11 +9,13 @@ import type {
   Known,
   StepAfter,
 } from "../global-type.ts";
+import type { CallMarks, WithMember } from "../call-marks.ts";
 import type { Lacking } from "../check/needed.ts";
 import type { IfContract } from "../projection/actions-type.ts";
 import type { Brought } from "../protocol.ts";
 import type { Everyone } from "../role.ts";
 import type { SessionRest } from "../session/expect-type.ts";
+import type { EachOptions, InputsOption, MemberResults } from "./call-options.ts";
 import type { Chain, ExpectedLabel } from "./chain.ts";
 import type { AgreedContext, Audience, Nothing } from "./facts.ts";
 import type { Halted } from "./halted.ts";
@@ -31,6 +33,8 @@ import type {
 
 /** The options that every verb here needs. */
 type CalleeOption = "choreography" | "roles" | "params";
+
+type CallOption = "onAbort" | "inputs" | "each" | "atLeast" | "within" | "onTimeout";
 
 /** Any finished choreography. */
 type AnyChoreography = Choreography<HeadType, unknown, unknown, unknown, string>;
@@ -69,14 +73,14 @@ type ParamsOf<G> = HeadOf<G>["input"];
  * Which role here plays each role of a callee: of the right kind, and each once; or what to do. Where
  * what is called is no choreography, that is the one message.
  */
-type Players<G, H extends HeadType, M, InSession> = string extends HeadOf<G>["roles"]
+type Players<G, H extends HeadType, M, InSession, Each = never> = string extends HeadOf<G>["roles"]
   ? M
   : [Exclude<HeadOf<G>["roles"], keyof M>] extends [never]
-    ? [PlayerFault<G, H, M, keyof M>] extends [never]
+    ? [PlayerFault<G, H, M, keyof M, Each>] extends [never]
       ? unknown extends InSession
         ? M
         : PlayersInSession<M, InSession>
-      : { readonly [K in keyof M]: FaultOr<PlayerFault<G, H, M, K>, M[K]> }
+      : { readonly [K in keyof M]: FaultOr<PlayerFault<G, H, M, K, Each>, M[K]> }
     : `nobody plays '${Exclude<HeadOf<G>["roles"], keyof M>}' of ${HeadOf<G>["name"]}: add it to roles`;
 
 /** The roles as the session says who plays them. */
@@ -102,15 +106,15 @@ type Single<Role, All = Role> = Role extends unknown
 
 type FaultOr<Fault, T> = [Fault] extends [never] ? T : Fault;
 
-type PlayerFault<G, H extends HeadType, M, K extends keyof M> = K extends HeadOf<G>["roles"]
+type PlayerFault<G, H extends HeadType, M, K extends keyof M, Each> = K extends HeadOf<G>["roles"]
   ? M[K] extends H["roles"]
     ? M[K] extends M[Exclude<keyof M, K>]
       ? `'${M[K]}' plays two roles of ${HeadOf<G>["name"]}: pass it for one`
       : K extends HeadOf<G>["families"]
         ? never
-        : M[K] extends H["ones"]
+        : M[K] extends H["ones"] | Each
           ? never
-          : `'${M[K]}' is a family, and one device plays '${K}': pass a role of one device`
+          : `'${M[K]}' is a family, and one device plays '${K}': pass a role of one device, or add each to a call`
     : `'${M[K] & string}' is not a role of ${H["name"]}: pass one of its roles`
   : `${HeadOf<G>["name"]} has no role '${K & string}': take it out`;
 
@@ -121,7 +125,7 @@ type DeclaredOf<G> =
 /** What a callee finds on each device, and this choreography does not declare; `never` where nothing. */
 type DeviceFault<Here, There, Name extends string> = Here extends There
   ? never
-  : `${Name} needs '${Undeclared<Here, There> & string}' on each device: declare it in device`;
+  : `${Name} needs '${Undeclared<Here, There> & string}' on each device: declare it in device, or give a call inputs`;
 
 type Undeclared<Here, There> = {
   readonly [K in keyof There]-?: K extends keyof Here
@@ -134,9 +138,23 @@ type Undeclared<Here, There> = {
 }[keyof There];
 
 /** The label of a call, where what is called finds its locks free and its devices fit; otherwise what to do. */
-type CallLabel<H extends HeadType, Expected extends string, Open, Declared, G, L> =
+type CallLabel<
+  H extends HeadType,
+  Expected extends string,
+  Open,
+  Declared,
+  G,
+  L,
+  WithoutInputs = string,
+> =
   | CalledLocksFault<Open, Declared, DeclaredOf<G>, HeadOf<G>["name"]>
-  | DeviceFault<Brought<H["own"]>, Brought<HeadOf<G>["own"]>, HeadOf<G>["name"]> extends infer Fault
+  | ([WithoutInputs] extends [never]
+      ? never
+      : DeviceFault<
+          Brought<H["own"]>,
+          Brought<HeadOf<G>["own"]>,
+          HeadOf<G>["name"]
+        >) extends infer Fault
   ? [Fault] extends [never]
     ? ExpectedLabel<Expected, L>
     : Fault
@@ -163,26 +181,50 @@ export interface CallVerb<
     const M extends Readonly<Record<string, string>>,
     const Given extends string,
     const L = Rest["label"],
+    const Each extends string = never,
+    Fed extends string = never,
+    const Inputs = unknown,
   >(
-    label: CalleeOption | Rest["orAbort"] extends Given
-      ? CallLabel<H, Rest["called"], Open, Declared, G, L>
-      : Lacking<"call">,
-    options: OptionsOf<"call", CalleeOption | "onAbort", Given> &
+    label: [Exclude<Fed, M[keyof M]>] extends [never]
+      ? [Each] extends [never]
+        ? Rest["form"] extends "star" | "star?"
+          ? `'${Rest["label"]}*' is a step of every member of a family: add each with the family's name, atLeast and within`
+          : CalleeOption | Rest["orAbort"] extends Given
+            ? CallLabel<H, Rest["called"], Open, Declared, G, L, Exclude<M[keyof M], Fed>>
+            : Lacking<"call">
+        : CalleeOption | "atLeast" | "within" | Rest["option"] extends Given
+          ? CallLabel<H, Rest["star"], Open, Declared, G, L, Exclude<M[keyof M], Fed>>
+          : "an option is missing: give a call with each its choreography, roles, params, atLeast and within, and onTimeout to a step with '?'"
+      : `inputs lists '${Exclude<Fed, M[keyof M]>}', which takes no part in this call: list the roles here that do`,
+    options: OptionsOf<"call", CalleeOption | CallOption, Given> &
       CallOptions<
         G,
-        Players<G, H, M, Rest["roles"]>,
+        Players<G, H, M, Rest["roles"], Each>,
         ParamsOf<G>,
-        PlayersContext<H, Facts, Views, M>,
-        Rest["late"]
-      >,
-  ): L extends Rest["called"]
+        PlayersContext<H, Facts, Views, M> & WithMember<Each>,
+        [Each] extends [never]
+          ? Rest["late"]
+          : "a call with each already continues without a session that fails: leave onAbort out"
+      > &
+      EachOptions<H, Rest, M[keyof M], Each> &
+      InputsOption<H, Facts, M[keyof M], Brought<HeadOf<G>["own"]>, Each, Fed, Inputs>,
+  ): L extends Rest[[Each] extends [never] ? "called" : "star"]
     ? Chain<
         H,
         Rest["next"],
-        Facts & Fact<Audience<H, M[keyof M]>, LabelOfCall<G, L>, ResultOf<G> | Rest["absence"]>,
-        Views | Rest["missing"],
-        StepAfter<Steps, CallStep<L, HeadOf<G>, M, Rest["option"]>, IfContract<G>>,
-        Declared & Known<L, ResultOf<G>> & LocksCalled<Open, DeclaredOf<G>>,
+        Facts &
+          ([Each] extends [never]
+            ? Fact<Audience<H, M[keyof M]>, LabelOfCall<G, L>, ResultOf<G> | Rest["absence"]>
+            : Fact<Exclude<M[keyof M], Each>, L, MemberResults<ResultOf<G>>>),
+        Views | ([Each] extends [never] ? Rest["missing"] : L),
+        StepAfter<
+          Steps,
+          CallStep<L, HeadOf<G>, M, Rest["option"] | CallMarks<Each, Fed, Inputs>>,
+          IfContract<G>
+        >,
+        Declared &
+          Known<L, [Each] extends [never] ? ResultOf<G> : MemberResults<ResultOf<G>>> &
+          LocksCalled<Open, DeclaredOf<G>>,
         Open
       >
     : Halted;

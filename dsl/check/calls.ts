@@ -1,6 +1,7 @@
 /** Whether a nested choreography gets the roles that it needs, and comes to an end. */
 import { calleesIn, roleKind } from "../global.ts";
 import type { Acquire, Call, Release, RolesOf } from "../global.ts";
+import { callOptionFaults, callOptionRules } from "./call-options.ts";
 import { nearest } from "./problem.ts";
 import type { Fault } from "./problem.ts";
 
@@ -21,7 +22,7 @@ export const callRules = Object.freeze({
     rule: "C16",
     title: "A callee's single role is played by a single device.",
     explanation:
-      "Pass a role declared with one. A family of the callee can be played by either kind of " +
+      "Pass a role declared with one, or use each. A family of the callee can be played by either kind of " +
       "role.",
   },
   AURA1504: {
@@ -36,6 +37,7 @@ export const callRules = Object.freeze({
     explanation:
       "Direct or indirect recursive calls would nest without a bound. Use rec with atMost.",
   },
+  ...callOptionRules,
 } as const);
 
 type Nested<Code> = Call<Code> | Acquire<Code> | Release<Code>;
@@ -48,6 +50,7 @@ export function callFaults<Code>(step: Nested<Code>, global: RolesOf): readonly 
     ),
     ...twicePassed(step),
     ...cycleFaults(step, global),
+    ...(step.verb === "call" ? callOptionFaults(step, global) : []),
   ];
 }
 
@@ -62,11 +65,12 @@ function missingRoles<Code>({ callee, roles }: Nested<Code>): readonly Fault<Cod
 }
 
 function passedFaults<Code>(
-  { callee }: Nested<Code>,
+  step: Nested<Code>,
   theirs: string,
   ours: string,
   global: RolesOf,
 ): readonly Fault<Code>[] {
+  const { callee } = step;
   const needed = roleKind(theirs, callee);
   if (needed === undefined) {
     const names = Object.keys(callee.roles);
@@ -82,9 +86,11 @@ function passedFaults<Code>(
     return [{ code: "AURA1104", what, todo, role: ours }];
   }
   // A device alone can play a family of one; a family cannot play a single device.
-  if (needed === "many" || kind === "one") return [];
+  if (needed === "many" || kind === "one" || ("each" in step && step.each === ours)) return [];
   const what = `one device plays '${theirs}' of ${callee.name}, and '${ours}' is a family`;
-  return [{ code: "AURA1503", what, todo: "Pass a role that one device plays", role: ours }];
+  const each = `, or add each: "${ours}", atLeast and within for a session with each member`;
+  const todo = `Pass a role that one device plays${step.verb === "call" && !("each" in step) ? each : ""}`;
+  return [{ code: "AURA1503", what, todo, role: ours }];
 }
 
 function twicePassed<Code>({ roles, callee }: Nested<Code>): readonly Fault<Code>[] {

@@ -2,7 +2,7 @@
 import { numberOf } from "../code.ts";
 import { delaysIn } from "../delay/delays.ts";
 import type { Delays } from "../delay/delays.ts";
-import { partsOf, receiversOf, rolesAt } from "../global.ts";
+import { collectorsOf, ownerOf, partsOf, receiversOf, rolesAt } from "../global.ts";
 import type {
   Abort,
   Acquire,
@@ -138,7 +138,24 @@ class TimeWalk<Code> {
       if (late <= (this.found.get(step)?.late ?? 0)) continue;
       this.found.set(step, { late, problem: problemAt(step, { ...problem, also: [] }) });
     }
+    if (step.verb === "call" && step.each !== undefined)
+      return this.#collected({ step, by: step.each }, lags, played).or(end);
     return end ?? ("onAbort" in step ? lags : undefined);
+  }
+
+  /** A call with `each` is a wait for its family. */
+  #collected(
+    { step, by }: { readonly step: Call<Code>; readonly by: string },
+    lags: Lags,
+    played: Played,
+  ): Lags {
+    const collectors = collectorsOf(step);
+    if (step.onTimeout === undefined) {
+      for (const role of collectors) this.#judge(step, role, lags, played, by);
+      return lags;
+    }
+    const waiting = collectors.map((role) => playerOf(role, played));
+    return lags.sleep(waiting, numberOf(step.within) ?? 0);
   }
 
   #received(step: EventStep<Code>, lags: Lags, played: Played): Lags {
@@ -158,10 +175,16 @@ class TimeWalk<Code> {
     return received(lags);
   }
 
-  #judge(step: EventStep<Code> | Abort<Code>, receiver: string, lags: Lags, played: Played): void {
+  #judge(
+    step: EventStep<Code> | Abort<Code> | Call<Code>,
+    receiver: string,
+    lags: Lags,
+    played: Played,
+    author = ownerOf(step) ?? "",
+  ): void {
     if ("isHeadWithin" in step) return;
     const within = numberOf(step.within);
-    const [by, role] = [playerOf(step.by, played), playerOf(receiver, played)];
+    const [by, role] = [playerOf(author, played), playerOf(receiver, played)];
     const late = lags.behind(by, role);
     if (within === undefined || late <= Math.max(within, this.found.get(step)?.late ?? 0)) return;
     const whose = by === role ? `another '${by}'` : `'${by}'`;

@@ -113,7 +113,7 @@ class OutsiderWalk<Code> {
     const end = inner.sequence(step.callee.steps, entering);
     const [early] = inner.early.values();
     if (early !== undefined) return this.#act(step, step.roles[early.role] ?? "", before);
-    if (step.onAbort !== undefined) return before;
+    if ((step.onAbort ?? step.each) !== undefined) return before;
     return before.filter((each) => inCallee(each).every((inside) => has(end, inside)));
   }
 }

@@ -146,7 +146,8 @@ class LockWalk<Code> {
         return this.#parallel(step, held);
       case "call":
         this.#called(step, held);
-        if (step.onAbort === undefined && givesUp(step.callee.steps)) this.#keep(step, held);
+        if ((step.onAbort ?? step.each) === undefined && givesUp(step.callee.steps))
+          this.#keep(step, held);
         return held;
       case "acquire":
         this.#called(step, held);
@@ -379,7 +380,11 @@ function holderOf<Code>({ callee, roles }: Nested<Code>): string | undefined {
 function givesUp(steps: Steps<unknown>): boolean {
   return allSteps(steps).some((step) => {
     if (step.verb === "abort") return true;
-    return step.verb === "call" && step.onAbort === undefined && givesUp(step.callee.steps);
+    return (
+      step.verb === "call" &&
+      (step.onAbort ?? step.each) === undefined &&
+      givesUp(step.callee.steps)
+    );
   });
 }
 

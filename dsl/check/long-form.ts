@@ -43,7 +43,13 @@ export function longFormFaults<Code>(
   item: SessionStep | SessionAbort,
 ): readonly Fault<Code>[] {
   const { label } = item;
-  const roles = difference<Code>("AURA1008", "role", item.role, ownerOf(step), label);
+  const roles = difference<Code>(
+    "AURA1008",
+    "role",
+    item.role,
+    "each" in step ? step.each : ownerOf(step),
+    label,
+  );
   if (item.kind === "abort") return roles;
   const event = isEventStep(step) ? eventName(step.event) : undefined;
   return [
@@ -73,8 +79,8 @@ function quorumFaults<Code>(
   { quorum, label }: SessionStep,
 ): readonly Fault<Code>[] {
   // A step of another verb has its own message.
-  if (step.verb !== "collect" && step.verb !== "distribute") return [];
-  if (quorum === undefined && step.atLeast === 1) return [fastest(step)];
+  if (step.verb !== "collect" && step.verb !== "distribute" && !("each" in step)) return [];
+  if (quorum === undefined && step.atLeast === 1 && step.verb !== "call") return [fastest(step)];
   const wanted = quorum === "any" ? 1 : quorum;
   if (wanted === undefined || wanted === step.atLeast) return [];
   const says = quorum === "any" ? "any one" : "all";

@@ -237,12 +237,15 @@ function verbFault<Code>(step: GlobalStep<Code>, item: SessionStep): Fault<Code>
       todo: "Write it with the verb of a step, or change the session",
     };
   }
-  const ofFamily = step.verb === "collect" || step.verb === "distribute";
+  const ofFamily = step.verb === "collect" || step.verb === "distribute" || "each" in step;
   if (item.star && !ofFamily) {
-    return { code: "AURA1004", ...wrongVerb("star", step.label) };
+    const each = `Add each with the family's name, atLeast and within, for a session with each member`;
+    const fault = { code: "AURA1004", ...wrongVerb("star", step.label) } as const;
+    return step.verb === "call" ? { ...fault, todo: each } : fault;
   }
   if (item.star || !ofFamily) return undefined;
-  return { code: "AURA1005", ...wrongVerb("step", step.label) };
+  const fault = { code: "AURA1005", ...wrongVerb("step", step.label) } as const;
+  return step.verb === "call" ? { ...fault, todo: `Write '${step.label}*' in the session` } : fault;
 }
 
 function kindFault<Code>(
@@ -266,7 +269,7 @@ function markFault<Code>(step: GlobalStep<Code>, item: SessionStep): readonly Fa
       },
     ];
   }
-  const option = step.verb === "call" ? "onAbort" : "onTimeout";
+  const option = step.verb === "call" && step.each === undefined ? "onAbort" : "onTimeout";
   const can = step.verb === "call" || isEventStep(step);
   return [
     {

@@ -80,7 +80,8 @@ const LIKE_DURATION = /^-?[\d.][\d._]* ?(?:[a-zSMHDW]\w*)?$/;
 export function timeFaults<Code>(step: GlobalStep<Code>): readonly Fault<Code>[] {
   // A program that was not type-checked can leave an option out.
   const isWait = isEventStep(step) || step.verb === "abort";
-  const span = isWait ? step.within : step.verb === "wait" ? step.epochs : 1;
+  const other = step.verb === "call" ? (step.within ?? 1) : 1;
+  const span = isWait ? step.within : step.verb === "wait" ? step.epochs : other;
   if (span === undefined) {
     return [{ code: "AURA1601", ...lacking(step.verb, "within") }, ...reasonFaults(step)];
   }
@@ -108,7 +109,7 @@ export function countFaults<Code>(step: GlobalStep<Code>): readonly Fault<Code>[
     const what = "atLeast counts vetoes, and nobody has one";
     return [{ code: "AURA1605", what, todo: "Name their family in vetoedBy" }];
   }
-  if (step.verb !== "collect" && step.verb !== "distribute" && step.verb !== "wait") return [];
+  if (!("atLeast" in step)) return [];
   const { atLeast = 1 } = step;
   if (canBeAmount(atLeast, 1)) return [];
   const what = `atLeast is ${amountText(atLeast)}, and a wait needs at least one author`;

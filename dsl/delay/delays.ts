@@ -2,7 +2,15 @@
  * The head's `within` counts from when a step's author can act, but a receiver can only count from when it begins to
  * wait. So its wait is longer by a delay: a bound on how much later than itself the author can reach the step.
  */
-import { allSteps, calleesIn, isEventStep, partsOf, receiversOf, rolesAt } from "../global.ts";
+import {
+  allSteps,
+  calleesIn,
+  collectorsOf,
+  isEventStep,
+  partsOf,
+  receiversOf,
+  rolesAt,
+} from "../global.ts";
 import type { AmountCode, Callee, Choice, GlobalStep, GlobalType, Rec, Steps } from "../global.ts";
 import { Drift } from "./drift.ts";
 import { afterEvent, afterFailure } from "./event.ts";
@@ -66,10 +74,12 @@ class DelayWalk<Code> {
   run({ roles, steps }: Pick<Callee, "roles" | "steps">, scope: Scope<Code>): Delays<Code> {
     const timed = [steps, ...calleesIn(steps).map((callee) => callee.steps)]
       .flatMap((each) => allSteps(each))
-      .filter((step) => "isHeadWithin" in step || "onAbort" in step);
+      .filter((step) => "isHeadWithin" in step || "onAbort" in step || "each" in step);
     const players = new Map(Object.keys(roles).map((role) => [role, role]));
     const inherited = (): Time<Code> => Span.of(0);
-    const hasFeedback = timed.some((step) => "onTimeout" in step || "onAbort" in step);
+    const hasFeedback = timed.some(
+      (step) => "onTimeout" in step || "onAbort" in step || "each" in step,
+    );
     let isOpen = timed.some((step) => "isHeadWithin" in step);
     for (let round = 0; isOpen; round += 1) {
       const found = new Map(this.#known);
@@ -217,7 +227,7 @@ class DelayWalk<Code> {
     );
     const roleOf = (player: string): string =>
       [...players].find(([, each]) => each === player)?.[0] ?? player;
-    const isOptional = "onAbort" in step;
+    const isOptional = "onAbort" in step || "each" in step;
     const inner: Frame<Code> = {
       ...frame,
       scope,
@@ -235,7 +245,18 @@ class DelayWalk<Code> {
     const failed = inner.exits.get(FAILED);
     if (failed !== undefined && !isOptional) leave(frame, FAILED, failed);
     const after = isOptional ? (end?.or(failed) ?? failed) : end;
-    return after?.elsewhere();
+    if (step.verb !== "call" || step.within === undefined) return after?.elsewhere();
+    // A collector continues at any time up to its deadline, and only then ends the other members' sessions.
+    const [collectors, within] = [
+      playing(collectorsOf(step), frame),
+      spanOf(step.within, frame.scope),
+    ];
+    const collected = drift.map((a, b, span) =>
+      [...players.values()].includes(a)
+        ? collectors.reduce((most, each) => most.max(drift.behind(each, b).plus(within)), span)
+        : span,
+    );
+    return collected.or(after?.elsewhere());
   }
 }
 

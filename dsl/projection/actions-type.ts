@@ -5,6 +5,7 @@
  * every step. It is cut from the facts at the end of the step's own chain, by the labels that came before.
  */
 import type { Accept, Addressee, Awaitable } from "../action.ts";
+import type { EachIn, PassingInputs, WithMember } from "../call-marks.ts";
 import type { AnyEvent, ByGroup, InputOf, PayloadOf } from "../event.ts";
 import type {
   ChoreographyType,
@@ -82,7 +83,7 @@ type PassingInside<Step, Beside> = Step extends { readonly branches: infer Parts
     : Step extends { readonly steps: infer Body }
       ? PassingRoles<Body, never>
       : Step extends { readonly roles: infer Players }
-        ? Players[PassingIn<Beside> & keyof Players]
+        ? Players[PassingIn<Beside> & keyof Players] | PassingInputs<At<Step, "given">>
         : never;
 
 type PassingInParts<Parts> =
@@ -352,7 +353,20 @@ type IsReceiver<Step extends AnyStep, Role> = Step extends { readonly to: infer 
       : false;
 
 /** The actions of the callee's role that this role plays. */
-type CalleeEntry<S extends AnySite, P extends AnyPasser> = unknown extends S["beside"]
+type CalleeEntry<S extends AnySite, P extends AnyPasser> =
+  P["role"] extends PassingInputs<At<S["step"], "given">>
+    ? InputsEntry<S, P> & (unknown extends S["beside"] ? unknown : CalleeActions<S, P>)
+    : CalleeActions<S, P>;
+
+/** A role's entry for a call whose `inputs` it passes. */
+interface InputsEntry<S extends AnySite, P extends AnyPasser> {
+  /** Computes this role's `device` in the callee. */
+  readonly inputs: (
+    context: ContextAt<S, P> & WithMember<EachIn<At<S["step"], "given">>>,
+  ) => Awaitable<At<At<At<S["step"], "callee">, "own">, "device">>;
+}
+
+type CalleeActions<S extends AnySite, P extends AnyPasser> = unknown extends S["beside"]
   ? `'${S["step"]["label"]}' calls a choreography that has all its code: remove it from the actions`
   : [PlayedBy<S["step"], P["role"]>] extends [never]
     ? `${P["role"]} takes no part in the call '${S["step"]["label"]}': remove it from its actions`

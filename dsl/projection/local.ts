@@ -127,6 +127,13 @@ export interface ProjectedCall<Code> {
   /** Added to the waits of the callee, by their labels. */
   readonly delays?: Readonly<Record<string, Delay<AmountCode<Code>>>>;
   readonly onAbort?: "absent";
+  /** Computes this role's `device` in the callee. */
+  readonly inputs?: Code;
+  /** The family whose members each have a session. A role that takes part in all of them has the quorum. */
+  readonly each?: string;
+  readonly atLeast?: AmountCode<Code>;
+  readonly within?: AmountCode<Code>;
+  readonly onTimeout?: "absent";
 }
 
 /** One instruction of a role. */

@@ -2,7 +2,7 @@
  * Type level: the script that follows a local type, instruction for instruction, each name of the
  * local type with the event, the context and the value that it stands for.
  */
-import type { Accept, Addressee } from "../action.ts";
+import type { Accept, Addressee, Awaitable } from "../action.ts";
 import type { AnyAmount, Delay } from "../amount.ts";
 import type { AbortEvent, AnyEvent, PayloadOf } from "../event.ts";
 import type {
@@ -37,6 +37,7 @@ import type {
   LocalWrite,
   Then,
 } from "./local-type.ts";
+import type { EachIn, WithMember } from "../call-marks.ts";
 import type {
   AbortNode,
   AgainNode,
@@ -156,9 +157,22 @@ interface NodeCases<Node, C extends AnyContexts> {
     CallStep<infer L, infer Callee extends HeadType, infer Players, infer Given>,
     infer As
   >
-    ? CallNode<L, ScriptIn<Callee["name"], As>, Players, Callee["input"], C["own"], C["amount"]> &
+    ? CallNode<
+        L,
+        ScriptIn<Callee["name"], As>,
+        Players,
+        Callee["input"],
+        C["own"] & WithMember<EachIn<Given>>,
+        C["amount"]
+      > &
         WithGiven &
-        Absent<Given, "onTimeout", "onAbort">
+        Collecting<Given, EachIn<Given>, Players[As & keyof Players], C> &
+        Feeding<
+          Given,
+          Players[As & keyof Players] & string,
+          Callee["own"]["device" & keyof Callee["own"]],
+          C
+        >
     : never;
   Abort: Node extends LocalAbort ? AbortNode : never;
   AwaitAbort: Node extends LocalAwaitAbort<infer From> ? AwaitAbortNode<From, C["amount"]> : never;
@@ -168,6 +182,22 @@ interface NodeCases<Node, C extends AnyContexts> {
       : ReturnNode<L>
     : never;
 }
+
+type Collecting<Given, Each, Role, C extends AnyContexts> = [Each] extends [never]
+  ? Absent<Given, "onTimeout", "onAbort"> & { readonly each?: never }
+  : Role extends Each
+    ? { readonly each: Each; readonly onAbort: "absent" }
+    : {
+        readonly each: Each;
+        readonly atLeast: C["amount"] | "all";
+        readonly within: C["amount"];
+      } & Absent<Given, "onTimeout", "onTimeout">;
+
+type Feeding<Given, Role extends string, Device, C extends AnyContexts> = [
+  Given & `${"inputs" | "passed"} ${Role}`,
+] extends [never]
+  ? { readonly inputs?: never }
+  : { readonly inputs: (context: C["own"] & WithMember<EachIn<Given>>) => Awaitable<Device> };
 
 /** What everyone computes, perhaps from a quorum. */
 interface Combining<Unblinds> extends WithGiven {

@@ -260,6 +260,25 @@ interface Naming extends Selection {
   readonly failover?: true;
 }
 
+/** Any call in a script. */
+export type CallingNode = CallNode<
+  string,
+  Script,
+  Readonly<Record<string, string>>,
+  unknown,
+  never
+> &
+  Shared & {
+    readonly onAbort?: "absent";
+    /** Computes this role's `device` in the callee. */
+    readonly inputs?: (context: never) => unknown;
+    /** The family whose members each have a session. A role that takes part in all of them has the quorum. */
+    readonly each?: string;
+    readonly atLeast?: AnyAmount;
+    readonly within?: AnyAmount;
+    readonly onTimeout?: "absent";
+  };
+
 /** Any instruction of a script. */
 export type ScriptNode =
   | (WriteNode<string, AnyEvent, never> &
@@ -304,10 +323,7 @@ export type ScriptNode =
   | LoopNode<string, AnyAmount, ScriptBody>
   | AgainNode<string>
   | ForkNode<string, ScriptBranches>
-  | (CallNode<string, Script, Readonly<Record<string, string>>, unknown, never> &
-      Shared & {
-        readonly onAbort?: "absent";
-      })
+  | CallingNode
   | AbortNode
   | AwaitAbortNode<string, AnyAmount>
   | ReturnNode<string>

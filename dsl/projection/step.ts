@@ -74,10 +74,10 @@ export function projectStep<Code>(step: PlainStep<Code>, env: Env<Code>): Projec
     case "check":
       return role === step.at || step.at === everyone ? [look(step, global)] : [];
     case "call":
-      return run(step, env, step.onAbort);
+      return run(step, env).map((node) => ({ ...node, ...callOptions(step, role) }));
     case "acquire":
     case "release":
-      return run(step, env, undefined);
+      return run(step, env);
   }
 }
 
@@ -180,10 +180,19 @@ function look<Code>({ label, of }: Check, global: GlobalType<Code>) {
   }
 }
 
+function callOptions<Code>(step: Call<Code>, role: string): Partial<ProjectedCall<Code>> {
+  const { onAbort, each, atLeast, within, onTimeout, inputs = {} } = step;
+  const [own] = Object.entries(inputs).flatMap(([name, code]) => (name === role ? [code] : []));
+  const options = { ...present({ onAbort, each }), ...(own === undefined ? {} : { inputs: own }) };
+  // A member continues whether or not its session completes.
+  if (each === role) return { ...options, onAbort: "absent" };
+  if (atLeast === undefined || within === undefined) return options;
+  return { ...options, atLeast, within, ...present({ onTimeout }) };
+}
+
 function run<Code>(
   step: Call<Code> | Acquire<Code> | Release<Code>,
   env: Env<Code>,
-  onAbort: "absent" | undefined,
 ): readonly ProjectedCall<Code>[] {
   const { label, choreography, callee, roles, params } = step;
   const as = Object.keys(roles).find((name) => roles[name] === env.role);
@@ -199,7 +208,6 @@ function run<Code>(
       params,
       ...agreedAt(step, env),
       ...(families.length === 0 ? {} : { families }),
-      ...present({ onAbort }),
     },
   ];
 }

@@ -86,6 +86,7 @@ function amountsIn(delay: unknown): readonly unknown[] {
 
 /** The family whose members `atLeast` counts. */
 function familyOf(node: ScriptNode): string | undefined {
+  if ("each" in node) return node.each;
   return node.instruction === "WaitEpochs" ? node.vetoedBy : "from" in node ? node.from : undefined;
 }
 

@@ -130,7 +130,14 @@ export type Instruction =
       readonly kind: "Compute";
       readonly label: string;
       readonly action: Action;
-      readonly purpose: "value" | "branch" | "payload" | "writer" | "receiver" | "params";
+      readonly purpose:
+        | "value"
+        | "branch"
+        | "payload"
+        | "writer"
+        | "receiver"
+        | "params"
+        | "inputs";
       /** Not called again after a restart. */
       readonly once?: true;
       /** Every device of the session must come to the same value. */
@@ -313,7 +320,7 @@ export type InstructionResult =
   /** To `GetCurrentEpoch`. */
   | { readonly kind: "CurrentEpoch"; readonly epoch: number }
   /** To `RunSubProtocol`. */
-  | { readonly kind: "SubProtocol"; readonly result: unknown }
+  | { readonly kind: "SubProtocol"; readonly result: unknown; readonly isAbsent?: true }
   /** To `AwaitBranch`. */
   | { readonly kind: "Chosen"; readonly branch: string }
   /** To `Fork`: how each block ended. */

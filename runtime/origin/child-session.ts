@@ -19,6 +19,8 @@ export interface Calling {
   /** The callee's roles that are families. By default, the same as in the parent. */
   readonly families?: readonly string[];
   readonly params: unknown;
+  /** The one member of a family that plays in this session. @internal */
+  readonly member?: { readonly family: string; readonly id: string };
 }
 
 /**
@@ -27,14 +29,19 @@ export interface Calling {
  * @throws ProtocolError `InvalidState` if a role has no device, or a family plays a single-device role
  */
 export function childSession(parent: Session, calling: Calling): Session {
-  const { label, iteration, script, families } = calling;
+  const { label, iteration, script, families, member } = calling;
   const wire = paramsToWire(script, calling.params, true);
   const params = parsedParams(script, fromWire(wire));
   const { protocol, digest } = script;
   const participants = Object.fromEntries(
     Object.entries(calling.roles).map(([role, from]) => [
       role,
-      asKind(role, playersOf(parent, from), families, protocol),
+      asKind(
+        role,
+        from === member?.family ? member.id : playersOf(parent, from),
+        families,
+        protocol,
+      ),
     ]),
   );
   const { account, pace, epochMs, sealingKeys, groupKey } = parent;

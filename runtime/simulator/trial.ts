@@ -141,7 +141,10 @@ function severalIn(node: ScriptNode, own: string): readonly string[] {
     case "WriteToLedger":
       return [node.toEach ?? [], node.only === undefined ? [] : own].flat();
     case "RunSubProtocol":
-      return (node.families ?? []).flatMap((role) => node.roles[role] ?? []);
+      return [
+        node.each ?? [],
+        ...(node.families ?? []).map((role) => node.roles[role] ?? []),
+      ].flat();
     default:
       return [];
   }

@@ -7,6 +7,7 @@ import { membersOf } from "../event/session.ts";
 import type { InstructionResult, Wanted } from "../interpreter/instruction.ts";
 import { authorsOf, majorityOf, quorumOf } from "../interpreter/wait-rule.ts";
 import type { Condition } from "./condition.ts";
+import { callQuorum } from "./each.ts";
 import { activePlaces, allPlaces } from "./place.ts";
 import type { Pending, Place, PlacePath, Standing } from "./place.ts";
 import { shortConditions } from "./short-wait.ts";
@@ -102,7 +103,20 @@ export class Planner {
       const kind = state.pending?.kind;
       return inner.length === 0 && (kind === "WriteToLedger" || kind === "Compute");
     });
-    return pending?.kind === "RunSubProtocol" && !isBusy ? this.#ended(standing) : [];
+    if (pending?.kind !== "RunSubProtocol" || isBusy) return [];
+    return [...this.#ended(standing), ...this.#late(this.#overdue(standing, pending.label))];
+  }
+
+  /** The deadline of a call with `each` passes. */
+  #overdue(standing: Standing, label: string): readonly PlannedMove[] {
+    const { path, place } = standing;
+    const quorum = callQuorum(place.state);
+    if (quorum === undefined) return [];
+    const at = place.session + label;
+    if (!quorum.isOptional) return [this.#fails(standing, [], "Timeout", `times out at ${at}`)];
+    const act = { kind: "does", label: at, text: `continues without a quorum of ${at}` } as const;
+    const result = { kind: "SubProtocol", result: 0 } as const;
+    return [{ when: [], act, go: (stride, all) => stride.answer(all, path, result) }];
   }
 
   /** Ways to go on from a collect that is over before this device has its own part of it. */

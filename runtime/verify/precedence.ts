@@ -100,7 +100,9 @@ export class Precedence {
 
 function writtenIn(body: ScriptBody): readonly string[] {
   return allNodes(body).flatMap((node) => {
-    if (node.instruction === "RunSubProtocol") return writtenIn(node.script.steps);
+    // A call with `each` aborts the sessions that it no longer needs.
+    if (node.instruction === "RunSubProtocol")
+      return [...writtenIn(node.script.steps), ...("each" in node ? [abortSlot("")] : [])];
     // A loop that takes one turn too many gives the session up.
     if (node.instruction === "Abort" || node.instruction === "Again") return [abortSlot("")];
     return node.instruction === "WriteToLedger" ? [node.label] : [];

@@ -1,5 +1,6 @@
 /** One stride of a device: what it does until it needs the others, by the interpreter that devices run. */
 import type { ProtocolError } from "../../dsl/errors.ts";
+import { present } from "../../dsl/present.ts";
 import type { Participants } from "../../dsl/role.ts";
 import { addressedStep } from "../event/addressed.ts";
 import { membersOf } from "../event/session.ts";
@@ -12,6 +13,9 @@ import type {
 } from "../interpreter/instruction.ts";
 import { proceed, start } from "../interpreter/interpreter.ts";
 import { shortPin } from "../interpreter/short-pin.ts";
+import type { Calling } from "../origin/child-session.ts";
+import { callQuorum, membersCalled } from "./each.ts";
+import type { CallQuorum } from "./each.ts";
 import type { PlacePath, Pending, Place } from "./place.ts";
 import { badWorld } from "./world.ts";
 import type { WorldSetting } from "./world.ts";
@@ -27,8 +31,6 @@ export interface Act {
   /** Whose events it may have read; where not given, the text says all. */
   readonly heard?: { readonly slot: string; readonly among: readonly string[] };
 }
-
-const endedEarly: ReadonlySet<string> = new Set(["Timeout", "Rejected", "Aborted"]);
 
 export class Stride {
   /** Slots that hold an event of this device, and what else the others may ask about it. */
@@ -191,22 +193,33 @@ export class Stride {
       return instruction.blocks.map((block) => this.settle(block, session));
     }
     if (instruction.kind !== "RunSubProtocol") return [];
+    const called = membersCalled(state, this.#self);
+    if (called !== undefined) {
+      const { family, members } = called;
+      return members.map((id) => this.#called(instruction, state, session, { family, id }));
+    }
     const { takes } = this.#setting.meaning(state.script.protocol, instruction.label);
     return takes === undefined ? [this.#called(instruction, state, session)] : [];
   }
 
-  #called(call: Pending<"RunSubProtocol">, state: InterpreterState, session: string): Place {
+  #called(
+    call: Pending<"RunSubProtocol">,
+    state: InterpreterState,
+    session: string,
+    member?: Calling["member"],
+  ): Place {
     const { label, iteration, roles, families = [] } = call;
     const script = this.#setting.bounded(call.script);
     const participants: Participants = Object.fromEntries(
       Object.entries(roles).map(([role, ours]) => {
-        const members = membersOf(state.session.participants, ours);
+        const members =
+          ours === member?.family ? [member.id] : membersOf(state.session.participants, ours);
         const [only] = members;
         return [role, families.includes(role) || only === undefined ? members : only] as const;
       }),
     );
     const params = this.#setting.paramsOf(script, participants);
-    const own = `${session}${label}${iteration === 0 ? "" : `#${iteration}`}/`;
+    const own = `${eventSlot(session, { label, iteration, ...present({ to: member?.id }) })}/`;
     return this.settle(start(script, { params, participants }), own);
   }
 
@@ -223,17 +236,32 @@ export class Stride {
       return this.settle(proceed(state, { kind: "Joined", blocks }), session);
     }
     if (pending?.kind !== "RunSubProtocol") return place;
+    const quorum = callQuorum(state);
+    if (quorum !== undefined) return this.#collect(place, quorum);
     const [end] = ends;
     if (end?.kind === "Return") {
       this.#give(state.script.protocol, pending.label);
       return this.settle(proceed(state, { kind: "SubProtocol", result: end.result }), session);
     }
     if (failed === undefined) return place;
-    if (pending.onAbort === undefined || !endedEarly.has(failed.error.code)) {
-      return this.#fail(place, failed.error);
-    }
+    if (pending.onAbort === undefined) return this.#fail(place, failed.error);
     inner.forEach((each) => this.#abandon(each));
     return this.settle(proceed(state, { kind: "SubProtocol", result: undefined }), session);
+  }
+
+  /** The sessions of a call with `each` are over when enough have completed, or too few are left. */
+  #collect(place: Place, { need, isOptional }: CallQuorum): Place {
+    const ended = (kind: string) => place.inner.filter((each) => each.state.pending?.kind === kind);
+    const [have, failed] = [ended("Return").length, ended("Abort")];
+    failed.forEach((each) => this.#abandon(each));
+    const left = place.inner.length - failed.length;
+    const failure = failed[0]?.state.pending;
+    if (!isOptional && left < need && failure?.kind === "Abort")
+      return this.#fail(place, failure.error);
+    if (have < need && have < left) return place;
+    place.inner.forEach((each) => this.#abandon(each));
+    // No agreed value is made from a View.
+    return this.settle(proceed(place.state, { kind: "SubProtocol", result: 0 }), place.session);
   }
 
   #fail({ state, session, inner }: Place, error: ProtocolError): Place {
@@ -243,6 +271,7 @@ export class Stride {
 
   /** Nested sessions are given up with the one around them, and each says so. */
   #abandon({ session, inner, state }: Place): void {
+    if (state.pending?.kind === "Return") return;
     if (state.outer.length === 0 && session !== "") this.written.add(abortSlot(session));
     inner.forEach((each) => this.#abandon(each));
   }

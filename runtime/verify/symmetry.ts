@@ -1,5 +1,5 @@
 /** The members of a family are alike: states that differ only in who is who are one. */
-import type { Facts } from "../interpreter/instruction.ts";
+import type { Facts, ScriptSession } from "../interpreter/instruction.ts";
 import type { Automaton, DeviceEnd, DeviceState } from "./automaton.ts";
 import type { Place } from "./place.ts";
 import type { WorldSetting } from "./world.ts";
@@ -94,8 +94,13 @@ export class Symmetry {
   #place(place: Place, names: Names): Place {
     const { facts, pending, selected } = place.state;
     const inner = place.inner.map((each) => this.#place(each, names));
+    // The sessions of a call with `each` are named after their members.
+    const session = this.#text(place.session, names);
+    if (pending?.kind === "RunSubProtocol") inner.sort((a, b) => (a.session < b.session ? -1 : 1));
     const state = {
       ...place.state,
+      session:
+        session === place.session ? place.state.session : this.#session(place.state.session, names),
       facts: this.#facts(facts, names),
       pending: this.#pending(pending, names, selected?.receivers !== undefined),
       selected: selected && {
@@ -105,7 +110,18 @@ export class Symmetry {
         ...(selected.writer !== undefined && { writer: this.#text(selected.writer, names) }),
       },
     };
-    return { ...place, state, inner };
+    return { session, state, inner };
+  }
+
+  #session(session: ScriptSession, names: Names): ScriptSession {
+    const roles = Object.entries(session.participants).map(([role, players]) => {
+      const rename = (name: string): string => this.#text(name, names);
+      return [
+        role,
+        typeof players === "string" ? rename(players) : players.map(rename).sort(),
+      ] as const;
+    });
+    return { ...session, participants: Object.fromEntries(roles) };
   }
 
   #facts(facts: Facts, names: Names): Facts {

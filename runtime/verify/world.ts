@@ -114,6 +114,10 @@ export class WorldSetting {
           const half = Math.floor(membersOf(participants, node.from).length / 2);
           return typeof node.atLeast === "string" ? [[node.atLeast, half + 1]] : [];
         }
+        case "RunSubProtocol": {
+          const half = Math.floor(membersOf(participants, node.each ?? "").length / 2);
+          return typeof node.atLeast === "string" ? [[node.atLeast, half + 1]] : [];
+        }
         case "WaitEpochs":
           return typeof node.atLeast === "string" ? [[node.atLeast, 1]] : [];
         default:
@@ -125,10 +129,11 @@ export class WorldSetting {
     );
     const params = { ...Object.fromEntries([...named, ...turns]), ...this.#options.params };
     for (const node of allNodes(steps)) {
-      if (node.instruction !== "AwaitThreshold" || node.atLeast === "all") continue;
+      if (node.instruction !== "AwaitThreshold" && node.instruction !== "RunSubProtocol") continue;
+      if (node.atLeast === undefined || node.atLeast === "all") continue;
       const count =
         typeof node.atLeast === "string" ? (params[node.atLeast] ?? 0) : Number(node.atLeast);
-      const { length } = membersOf(participants, node.from);
+      const { length } = membersOf(participants, "from" in node ? node.from : (node.each ?? ""));
       if (count >= 1 && count <= length) continue;
       const what = `'${node.label}' waits for ${count} of ${length} devices`;
       throw badWorld(what, "Raise --devices, or lower the quorum with --param");
@@ -168,6 +173,13 @@ function simplified(steps: ScriptBody, turns: number): ScriptBody {
           const { atLeast, label } = node;
           return { ...node, within: 0, atLeast: typeof atLeast === "function" ? label : atLeast };
         }
+        case "RunSubProtocol":
+          if (node.atLeast === undefined) return node;
+          return {
+            ...node,
+            within: 0,
+            atLeast: typeof node.atLeast === "function" ? node.label : node.atLeast,
+          };
         case "WriteToLedger":
           return node.within === undefined ? node : { ...node, within: 0 };
         case "AwaitEvent":

@@ -1,4 +1,5 @@
 /** What breaks the rules of choices, recursions, blocks and nested choreographies. */
+import type { GlobalStep } from "../../dsl/global.ts";
 import type { DiagnosticCase } from "./diagnostic-cases.ts";
 import * as s from "./poll-steps.ts";
 
@@ -14,6 +15,42 @@ const asking = [ask, s.choice("chair", { More: more, Done: [s.broadcast("Done")]
 function decided(session: string, branches: Parameters<typeof s.choice>[1], by = "chair") {
   return s.poll(session, [s.choice(by, branches)]);
 }
+
+const quorum = { atLeast: 2, within: 9 };
+const eachCases = [
+  [
+    "each without a quorum",
+    {},
+    "a call with each needs a quorum and a deadline of its own. Add atLeast, the number of sessions that must complete, and within",
+  ],
+  [
+    "each of one device",
+    { ...quorum, each: "chair" },
+    "each names 'chair', which is not a family in roles. Name the family whose members each get a session",
+  ],
+  [
+    "each with onAbort",
+    { ...quorum, onAbort: "absent" },
+    'a call with each already continues without a session that fails. Leave onAbort out, and write onTimeout: "absent" to do without a quorum',
+  ],
+  [
+    "each without a collector",
+    {
+      ...quorum,
+      roles: { helper: "voter" },
+      callee: { ...s.sub, roles: { helper: "many" }, steps: [] },
+    },
+    "no other role collects the sessions of 'voter'. Give sub such a role, or leave each out",
+  ],
+  [
+    "each of a callee with a lock",
+    {
+      ...quorum,
+      callee: { ...s.sub, steps: [{ ...s.call("Take"), verb: "acquire", lock: "account" }] },
+    },
+    "sub takes a lock, and its sessions would run concurrently. Take the lock before this call, and release it after",
+  ],
+] as const;
 
 export const blockCases: readonly DiagnosticCase[] = [
   {
@@ -234,13 +271,33 @@ export const blockCases: readonly DiagnosticCase[] = [
     code: "AURA1503",
     name: "a family in the place of one device",
     global: s.poll("Sub", [s.call("Sub", { roles: { leader: "voter", helper: "chair" } })]),
-    says: "Sub, role voter: one device plays 'leader' of sub, and 'voter' is a family. Pass a role that one device plays.",
+    says: "Sub, role voter: one device plays 'leader' of sub, and 'voter' is a family. Pass a role that one device plays, or add each: \"voter\", atLeast and within for a session with each member.",
   },
   {
     code: "AURA1504",
     name: "a role that plays two",
     global: s.poll("Sub", [s.call("Sub", { roles: { leader: "chair", helper: "chair" } })]),
     says: "Sub, role chair: 'chair' plays both 'leader' and 'helper' of sub. Pass a role of this choreography for one role only.",
+  },
+  ...eachCases.map(([name, more, says]) => ({
+    code: "AURA1520" as const,
+    name,
+    global: s.poll("Sub*", [{ ...s.call("Sub"), each: "voter", ...more } as GlobalStep<unknown>]),
+    says: `Sub: ${says}.`,
+  })),
+  {
+    code: "AURA1520",
+    name: "a quorum of one call",
+    global: s.poll("Sub", [{ ...s.call("Sub"), atLeast: 2 } as GlobalStep<unknown>]),
+    says: "Sub: atLeast is for a call with each. Add each, or leave it out.",
+  },
+  {
+    code: "AURA1521",
+    name: "inputs by the callee's role",
+    global: s.poll("Sub", [
+      { ...s.call("Sub"), inputs: { leader: () => 1 } } as GlobalStep<unknown>,
+    ]),
+    says: "Sub: inputs lists 'leader', which takes no part in this call. Name one of: chair, voter.",
   },
   {
     code: "AURA1505",

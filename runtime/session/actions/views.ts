@@ -73,7 +73,7 @@ function givesView({ instruction, state }: Step): boolean {
       return node?.instruction === "WriteToLedger" && node.onTimeout !== undefined;
     }
     case "RunSubProtocol":
-      return instruction.onAbort !== undefined;
+      return instruction.onAbort !== undefined || "each" in (nodeOf(state.frames) ?? {});
     default:
       return instruction.kind === "CheckForEvent";
   }

@@ -1,6 +1,9 @@
 /** What a role tracks about its calls: the locks that they took, and the params that derive from sealed values. */
+import type { ProtocolError } from "../../../dsl/errors.ts";
+import { addressedStep } from "../../event/addressed.ts";
 import { WITHHELD_PARAMS } from "../../event/session.ts";
 import type { Session } from "../../event/session.ts";
+import type { Instruction, InstructionResult } from "../../interpreter/instruction.ts";
 import { childSession } from "../../origin/child-session.ts";
 import type { Calling } from "../../origin/child-session.ts";
 import type { Task } from "../../task.ts";
@@ -15,6 +18,22 @@ interface LockSteps {
   readonly lockGate: typeof lockGate;
   readonly SessionLocks: typeof SessionLocks;
 }
+
+/** A nested session to run. */
+export interface CallPlan
+  extends Extract<Instruction, { readonly kind: "RunSubProtocol" }>, Pick<Calling, "member"> {
+  /** Replaces the caller's inputs. */
+  readonly inputs?: { readonly value: unknown };
+  /** Called before the callee's first step. */
+  readonly onOpen?: (callee: OpenCallee) => void;
+}
+
+export interface OpenCallee {
+  readonly env: RoleEnv;
+  abort(error: ProtocolError): unknown;
+}
+
+export type RunCallee = (plan: CallPlan) => Task<InstructionResult>;
 
 export class Calls {
   /** Absent without an account. */
@@ -46,9 +65,12 @@ export class Calls {
    */
   *callee(calling: Calling, published: Session): Task<{ session: Session; call: CallSite }> {
     const env = this.#env;
-    const { label, roles } = calling;
+    const { label, roles, member } = calling;
     this.locks?.requireMatch(published, label, env);
-    const call = { roles, hasSealedParams: this.sealedParams.has(label) };
+    const call = {
+      roles,
+      hasSealedParams: this.sealedParams.has(member ? addressedStep(label, member.id) : label),
+    };
     if (!call.hasSealedParams) return { session: published, call };
     const script = { protocol: published.protocol, digest: published.digest };
     const { id, origin } = childSession(env.session, {

@@ -55,7 +55,11 @@ export class Confirmation {
     const hasAllScripts = Object.keys(session.participants).every((role) => nodes.has(role));
     this.#required = new Set(
       hasAllScripts
-        ? [...nodes.keys()].filter((role) => !partial.some(({ from }) => from === role))
+        ? [...nodes.keys()].filter(
+            (role) =>
+              !partial.some(({ from }) => from === role) &&
+              !all.some((node) => "each" in node && node.each === role),
+          )
         : [],
     );
     this.#peers = [...nodes].flatMap(([role, steps]) => {

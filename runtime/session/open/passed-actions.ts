@@ -14,7 +14,7 @@ import { isAsk } from "../actions/asking.ts";
 import type { Orphan } from "../journal/orphan.ts";
 import type { Versions } from "../../../dsl/protocol.ts";
 
-type Part = "run" | "accept" | "undo";
+type Part = "run" | "accept" | "undo" | "inputs";
 
 /** The field of each instruction that holds the role's function. */
 const FIELDS = ["payload", "action", "decide"] as const;
@@ -118,8 +118,14 @@ function bind(script: Script, entries: unknown, keys: readonly string[]): Script
     const name = label.includes(" ") ? `${path}["${label}"]` : `${path}.${label}`;
     if (node.instruction === "RunSubProtocol") {
       used.add(label);
+      const inputs = take(label, "inputs");
+      if (isPassed(node.inputs) !== (inputs !== undefined)) {
+        const [what, todo] = inputs ? ["no use for", "Remove"] : ["no", "Pass a function as"];
+        refuse(script, `${role} has ${what} inputs at '${label}'`, `${todo} ${name}.inputs`, label);
+      }
       return {
         ...node,
+        ...(inputs && { inputs }),
         script: bind(node.script, fieldOf(entries, label), [...keys, label]),
       };
     }

@@ -1,4 +1,5 @@
 /** Cuts the actions that serve several versions of a contract down to those of one. */
+import { isPassed } from "../../../dsl/contract.ts";
 import { allNodes } from "../../../dsl/projection/script.ts";
 import type { Script } from "../../../dsl/projection/script.ts";
 import type { ScriptsByRole } from "../../monitor/local-types.ts";
@@ -46,7 +47,16 @@ function entriesOf(
     const entry = fieldOf(entries, label);
     const [callee, callees] = [calleesAt([script], label)[0], calleesAt(all, label)];
     // A callee has params of its own.
-    if (callee !== undefined) return entriesOf(callee, callees, entry, undefined);
+    if (callee !== undefined) {
+      const inputs = fieldOf(entry, "inputs");
+      const isTaken = nodesAt([script], label).some(
+        (node) => "inputs" in node && isPassed(node.inputs),
+      );
+      const own =
+        isTaken && typeof inputs === "function" ? given(inputs, entry, "run", params) : undefined;
+      const inner = entriesOf(callee, callees, entry, undefined);
+      return own === undefined ? inner : Object.assign({}, inner, { inputs: own });
+    }
     const partAt = (part: string, code: unknown, owner: unknown): unknown => {
       if (!takes([script], label, part)) return takes(all, label, part) ? undefined : code;
       return typeof code === "function" ? given(code, owner, part, params) : code;

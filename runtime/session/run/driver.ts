@@ -1,21 +1,21 @@
 /** Runs one role's script on one device: takes each instruction from the interpreter, and returns its result. */
 import { ProtocolError } from "../../../dsl/errors.ts";
-import type { ProtocolErrorCode } from "../../../dsl/errors.ts";
 import type { Script } from "../../../dsl/projection/script.ts";
 import { scriptUnder, scriptsUnder } from "../../compat/scripts.ts";
 import type {
   Ending,
-  Instruction,
   InstructionResult,
   InterpreterState,
   Step,
 } from "../../interpreter/instruction.ts";
+import { nodeOf } from "../../interpreter/frames.ts";
 import { isEnding, learnt, proceed, start } from "../../interpreter/interpreter.ts";
 import { calledScripts, hasUndoSteps } from "../../monitor/local-types.ts";
 import { childSession } from "../../origin/child-session.ts";
 import { withParsedParams } from "../../origin/params.ts";
 import { settled, sideBySide } from "../../task.ts";
 import type { Task } from "../../task.ts";
+import type { CallPlan } from "../calls/calls.ts";
 import { explainTimeout } from "../calls/params-mismatch.ts";
 import { Effects } from "../journal/effects.ts";
 import { eraseRole } from "../journal/erase.ts";
@@ -29,6 +29,7 @@ import { clockMismatch } from "./epoch-length.ts";
 import { abortAtExpiry } from "./expiry.ts";
 import { guard } from "./guards.ts";
 import type { Request } from "./guards.ts";
+import { loadCallOptions } from "./load-calls.ts";
 import type { DriverOptions, RoleOptions } from "./options.ts";
 import type { Outcome } from "./outcome-type.ts";
 import { perform, performReturn } from "./perform.ts";
@@ -92,7 +93,7 @@ function* playUndoable(options: DriverOptions, secret: RoleSecret): Task<unknown
 }
 
 /** @param error ends the role before its first step */
-function* play(stages: Stages, error?: ProtocolError): Task<unknown> {
+function* play(stages: Stages, error?: ProtocolError): Task<Outcome> {
   try {
     if (error !== undefined) throw stages.abort.abort(error);
     yield* prepare(stages);
@@ -117,7 +118,7 @@ function* prepare({ options, env, abort, caller, stops }: Stages): Task<void> {
   if (options.account !== undefined) yield* options.account.renewKey(options, session);
 }
 
-function* runToEnd(stages: Stages): Task<unknown> {
+function* runToEnd(stages: Stages): Task<Outcome> {
   const { script, session, device } = stages.env;
   const first = start(script, { ...session, self: device.id });
   const { state, instruction } = yield* runSteps(stages, first);
@@ -146,7 +147,7 @@ function runRequest(
   request: Request,
   state: InterpreterState,
 ): Task<InstructionResult> {
-  if (request.kind === "RunSubProtocol") return runCall(stages, request);
+  if (request.kind === "RunSubProtocol") return runCall(stages, request, state);
   if (request.kind === "Fork") return runBlocks(stages, request.blocks);
   return perform(stages, request, state);
 }
@@ -167,28 +168,36 @@ function* runBlocks(stages: Stages, blocks: readonly Step[]): Task<InstructionRe
   return { kind: "Joined", blocks: ends };
 }
 
-/** The errors that an optional call turns into an absent value. */
-const absentOn = new Set<ProtocolErrorCode>(["Timeout", "Rejected", "Aborted"]);
-
-/** Runs a nested choreography in a session of its own. */
 function* runCall(
   stages: Stages,
-  call: Extract<Instruction, { readonly kind: "RunSubProtocol" }>,
+  call: CallPlan,
+  state: InterpreterState,
 ): Task<InstructionResult> {
+  const node = nodeOf(state.frames);
+  const run = (plan: CallPlan) => runCallee(stages, plan);
+  if (node?.instruction !== "RunSubProtocol" || (node.each ?? node.inputs) === undefined)
+    return yield* run(call);
+  const { runWithOptions } = yield* settled(loadCallOptions());
+  return yield* runWithOptions({ stages, node, state }, call, run);
+}
+
+const ABSENT = { kind: "SubProtocol", result: undefined, isAbsent: true } as const;
+
+/** Runs a nested choreography in a session of its own. */
+function* runCallee(stages: Stages, call: CallPlan): Task<InstructionResult> {
   const { env, calls } = stages;
-  const { script, onAbort } = call;
+  const { script, onAbort, member, inputs } = call;
   const { journal } = env.secret;
   // On replay the callee might succeed, with events that came too late the first time.
-  const key = `call ${env.session.id} ${call.label} ${call.iteration}`;
-  if (journal.recovered(key) !== undefined) return { kind: "SubProtocol", result: undefined };
-  let id = "";
+  const key = `call ${env.session.id} ${call.label} ${call.iteration}${member ? ` ${member.id}` : ""}`;
+  if (journal.recovered(key) !== undefined) return ABSENT;
+  let id: string | undefined;
   try {
     const callee = yield* calls.callee(call, childSession(env.session, call));
     const { session } = callee;
-    id = session.id;
-    requireRunnable([script], session);
-    announce({ ...env, session });
     const scripts = calledScripts(env.scripts, call.label);
+    requireRunnable([script, ...Object.values(scripts)], session);
+    announce({ ...env, session });
     const delayAt = (path: string): number =>
       (call.delays?.get(path) ?? 0) + (env.call?.delayAt?.(`${call.label} ${path}`) ?? 0);
     const options = {
@@ -199,17 +208,26 @@ function* runCall(
       scripts,
       time: env.time,
     };
-    const { result } = yield* roleTask(options, stages);
+    const secret = {
+      ...nestedSecret(env.secret, options),
+      ...(inputs && { inputs: inputs.value }),
+    };
+    const own = openStages({ ...options, inputs: secret.inputs }, secret, stages);
+    id = session.id;
+    call.onOpen?.(own.abort);
+    const { result } = yield* play(own, own.abort.failure);
     calls.locks?.record(session, result);
     return { kind: "SubProtocol", result };
   } catch (thrown) {
     if (!(thrown instanceof ProtocolError)) throw thrown;
-    const error = explainTimeout(thrown, call, env);
-    const isAbsent = onAbort !== undefined && absentOn.has(error.code);
-    // A callee that ended because its caller did is a failure, not an absent value.
-    if (!isAbsent || stages.abort.aborts().decided) return { kind: "Failed", error };
+    // One member must not be able to fail the others by opening its session with other params.
+    const error = member ? thrown : explainTimeout(thrown, call, env);
+    // The callee's own failure is an absent value. A wrong call, this device's storage and the caller's end are not.
+    const isOwn = error === thrown && (error.code !== "Storage" || error.reason === "ActionFailed");
+    if (!onAbort || id === undefined || !isOwn || stages.abort.aborts().decided)
+      return { kind: "Failed", error };
     journal.record(key, "absent");
     env.effects.discard(id);
-    return { kind: "SubProtocol", result: undefined };
+    return ABSENT;
   }
 }

@@ -31,6 +31,8 @@ export function* guard(
   const error = calls.gate && (yield* calls.gate(state, label));
   if (error !== undefined) return { result: { kind: "Failed", error } };
   const node = nodeOf(state.frames);
+  // A call with `each` computes its params later, for each member.
+  if (node && "each" in node) return { result: { kind: "Computed", value: undefined } };
   if (node?.instruction === "RunSubProtocol")
     return { request: { ...instruction, action: calls.sealedParams.track(label, action) } };
   if (node?.instruction === "Compute" && node.given === undefined)

@@ -97,7 +97,11 @@ type ValueOf<Node> = Node extends {
 }
   ? Awaited<Value>
   : Node extends { readonly instruction: "RunSubProtocol"; readonly script: infer S extends Script }
-    ? ResultOf<S> | IfAbsent<Node>
+    ? Node extends { readonly each: string }
+      ? Node extends { readonly atLeast: unknown }
+        ? readonly { readonly member: string; readonly result: ResultOf<S> }[]
+        : undefined
+      : ResultOf<S> | IfAbsent<Node>
     : Node extends { readonly event: infer E extends AnyEvent }
       ? Node extends { readonly instruction: "AwaitThreshold" } | { readonly collected: true }
         ? Collected<PayloadOf<E>>

@@ -1,0 +1,57 @@
+/** Type level: the options `each` and `inputs` of a call. */
+import type { Awaitable, View } from "../action.ts";
+import type { WithMember } from "../call-marks.ts";
+import type { AnyFacts, HeadType } from "../global-type.ts";
+import type { SessionRest } from "../session/expect-type.ts";
+
+/** @typeParam Players the caller's roles that take part */
+export interface EachOptions<H extends HeadType, Rest extends SessionRest, Players, Each> {
+  /** A family in `roles`. Each of its members gets a session of its own, and all of those run concurrently. */
+  readonly each?: Each extends Players & H["families"]
+    ? [Players] extends [Each]
+      ? `no other role collects the sessions of '${Each}': give the callee one, or leave each out`
+      : Each
+    : `each names a family in roles, and '${Each & string}' is none`;
+  /** With `each`: how many of the sessions must complete. The others are then aborted. */
+  readonly atLeast?: OnlyWithEach<Each, H["amount"] | "all">;
+  /** With `each`: how long to wait for them. The head's `within`, which is for one step, does not apply. */
+  readonly within?: OnlyWithEach<Each, H["span"]["within" & keyof H["span"]]>;
+  /** With `each`: `"absent"` continues with fewer sessions instead of aborting. The step needs `?` in the session type. */
+  readonly onTimeout?: OnlyWithEach<Each, Rest["late"]>;
+}
+
+type OnlyWithEach<Each, T> = [Each] extends [never]
+  ? "this option is for a call with each: add each, or leave it out"
+  : T;
+
+/** The value of a call with `each`, sorted by member. */
+export type MemberResults<Result> = View<
+  readonly { readonly member: string; readonly result: Result }[]
+>;
+
+/**
+ * @typeParam Fed the roles that are listed, which the compiler knows before it has typed their functions
+ * @typeParam Given the option as it is written
+ */
+export interface InputsOption<
+  H extends HeadType,
+  Facts extends AnyFacts,
+  Players extends string,
+  Device,
+  Each,
+  Fed extends string,
+  Given,
+> {
+  /**
+   * By role of this choreography: computes what that role's devices have as `device` in the callee, from the values that
+   * the role knows. `"passed"` leaves the function to the role's `actions`. A role that is not listed keeps its `device`.
+   */
+  readonly inputs?: {
+    readonly [R in Players]?:
+      | ((context: H["own"] & Facts[R] & WithMember<Each>) => Awaitable<Device>)
+      | "passed";
+  } & { readonly [R in Fed]: unknown } & Inferred<Given>;
+}
+
+/** `unknown`, in a form from which the compiler infers `T`. So `T` does not appear in its messages. */
+type Inferred<T> = [T] extends [never] ? T : unknown;

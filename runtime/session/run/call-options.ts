@@ -1,0 +1,93 @@
+/** Prepares a call that has `inputs` or `each`: computes the callee's inputs, and each member's params. */
+import type { CallingNode } from "../../../dsl/projection/script.ts";
+import { addressedStep } from "../../event/addressed.ts";
+import { membersOf } from "../../event/session.ts";
+import type { InstructionResult, InterpreterState } from "../../interpreter/instruction.ts";
+import { instructionOf } from "../../interpreter/request.ts";
+import type { Task } from "../../task.ts";
+import { restore } from "../../value/snapshot.ts";
+import type { CallPlan, RunCallee } from "../calls/calls.ts";
+import { resumedInputs, storedInputs } from "../journal/inputs.ts";
+import { collectCalls } from "./call-quorum.ts";
+import { perform } from "./perform.ts";
+import type { Stages } from "./stages.ts";
+
+interface Calling {
+  readonly stages: Stages;
+  readonly node: CallingNode;
+  readonly state: InterpreterState;
+}
+
+type Failed = Extract<InstructionResult, { readonly kind: "Failed" }>;
+
+export function* runWithOptions(
+  calling: Calling,
+  call: CallPlan,
+  run: RunCallee,
+): Task<InstructionResult> {
+  const { stages, node, state } = calling;
+  const { session, script, device } = stages.env;
+  const { each } = node;
+  if (each === undefined) {
+    const plan = yield* withInputs(calling, call);
+    return plan.kind === "Failed" ? plan : yield* run(plan);
+  }
+  const isMember = each === script.role;
+  const plans: CallPlan[] = [];
+  for (const id of isMember ? [device.id] : membersOf(session.participants, each)) {
+    const own = { ...call, member: { family: each, id }, onAbort: "absent" } as const;
+    const parametrised = yield* withParams(calling, own);
+    const plan =
+      parametrised.kind === "Failed" ? parametrised : yield* withInputs(calling, parametrised);
+    if (plan.kind === "Failed") return plan;
+    plans.push(plan);
+  }
+  const [plan] = plans;
+  if (!isMember || plan === undefined)
+    return yield* collectCalls({ stages, node, state, family: each }, plans, run);
+  const end = yield* run(plan);
+  return end.kind === "Failed" ? end : { kind: "SubProtocol", result: undefined };
+}
+
+/** Each member's functions run under a step of their own, so that all devices give them the same `idempotencyKey`. */
+function scopeOf({ label, member }: CallPlan) {
+  return member === undefined
+    ? { label, facts: {} }
+    : { label: addressedStep(label, member.id), facts: { member: member.id } };
+}
+
+function* withParams({ stages, node, state }: Calling, plan: CallPlan): Task<CallPlan | Failed> {
+  const compute = instructionOf(node, state);
+  if (compute?.kind !== "Compute") throw new TypeError("a call does not begin with its params");
+  const { label, facts } = scopeOf(plan);
+  const action = stages.calls.sealedParams.track(label, compute.action);
+  const own = { ...compute, label, action, facts: { ...compute.facts, ...facts } };
+  const params = yield* perform(stages, own);
+  if (params.kind === "Failed") return params;
+  return { ...plan, params: params.kind === "Computed" ? params.value : undefined };
+}
+
+/** As with a device's own inputs, the journal keeps their plain data, and functions come from the new answer. */
+function* withInputs({ stages, node, state }: Calling, plan: CallPlan): Task<CallPlan | Failed> {
+  const { inputs: action } = node;
+  if (action === undefined) return plan;
+  const { session, secret } = stages.env;
+  const { label, facts } = scopeOf(plan);
+  const known = { facts: { ...state.facts, ...facts }, turns: state.turns };
+  const given = yield* perform(stages, {
+    kind: "Compute",
+    purpose: "inputs",
+    label,
+    action,
+    ...known,
+  });
+  if (given.kind === "Failed") return given;
+  const value = given.kind === "Computed" ? given.value : undefined;
+  const key = `inputs ${session.id} ${label} ${plan.iteration}`;
+  const earlier = secret.journal.recovered(key);
+  if (earlier !== undefined)
+    return { ...plan, inputs: { value: resumedInputs(restore(earlier), value) } };
+  const { snapshot } = storedInputs(value);
+  if (snapshot !== undefined) secret.journal.record(key, snapshot);
+  return { ...plan, inputs: { value } };
+}

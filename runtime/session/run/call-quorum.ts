@@ -1,0 +1,172 @@
+/** Runs one nested session for each member of a family, until a quorum has completed. */
+import { ProtocolError } from "../../../dsl/errors.ts";
+import type { CallingNode } from "../../../dsl/projection/script.ts";
+import { detached } from "../../event/detached.ts";
+import { amountsOf } from "../../interpreter/amount.ts";
+import type { InstructionResult, InterpreterState } from "../../interpreter/instruction.ts";
+import { turnIn } from "../../interpreter/turns.ts";
+import { sideBySide } from "../../task.ts";
+import type { Task } from "../../task.ts";
+import { nowOf } from "../../time/time-source.ts";
+import { abortedError, startAgain } from "../../wait/aborts.ts";
+import { waitFor } from "../../wait/watch.ts";
+import type { CallPlan, OpenCallee, RunCallee } from "../calls/calls.ts";
+import { placeOf } from "../role/role-env.ts";
+import type { Stages } from "./stages.ts";
+
+interface Collecting {
+  readonly stages: Stages;
+  readonly node: CallingNode;
+  readonly state: InterpreterState;
+  readonly family: string;
+}
+
+/** One member's session. */
+class MemberCall {
+  readonly member: string;
+  end: InstructionResult | undefined;
+  readonly #plan: CallPlan;
+  #callee: OpenCallee | undefined;
+  #stop: string | undefined;
+
+  constructor(plan: CallPlan) {
+    [this.#plan, this.member] = [plan, plan.member?.id ?? ""];
+  }
+
+  get isCompleted(): boolean {
+    return this.end?.kind === "SubProtocol" && !("isAbsent" in this.end);
+  }
+
+  get hasJoined(): boolean {
+    const { ledger, session } = this.#callee?.env ?? {};
+    return ledger?.events({ session: session?.id ?? "", authors: [this.member] }).length !== 0;
+  }
+
+  *run(run: RunCallee, onEnd: () => void): Task<void> {
+    const onOpen = (callee: OpenCallee): void => {
+      this.#callee = callee;
+      if (this.#stop !== undefined) this.stop(this.#stop);
+    };
+    this.end = yield* run({ ...this.#plan, onOpen });
+    onEnd();
+  }
+
+  /** The abort record also ends the member's wait or action. */
+  stop(what: string): void {
+    this.#stop = what;
+    const callee = this.#callee;
+    if (callee === undefined || this.end !== undefined) return;
+    const { protocol, role } = callee.env.script;
+    const init = { code: "Aborted", reason: "Cancelled", what, todo: startAgain } as const;
+    callee.abort(new ProtocolError({ ...init, where: { protocol, role } }));
+  }
+}
+
+/** The members whose sessions completed, each with its result. */
+export function* collectCalls(
+  collecting: Collecting,
+  plans: readonly CallPlan[],
+  run: RunCallee,
+): Task<InstructionResult> {
+  const { stages, node, state } = collecting;
+  const { env } = stages;
+  const amounts = amountsOf(node, state.session, turnIn(state));
+  const where = placeOf(env, node.label);
+  if ("what" in amounts) return { kind: "Failed", error: new ProtocolError({ ...amounts, where }) };
+  const calls = plans.map((plan) => new MemberCall(plan));
+  const slot = `${node.label} ${plans[0]?.iteration}`;
+  const key = `calls ${env.session.id} ${slot}`;
+  const listeners = new Set<() => void>();
+  const tasks = calls.map((call) => call.run(run, () => listeners.forEach((wake) => wake())));
+  let shortfall: ProtocolError | undefined;
+  const supervise = function* (): Task<void> {
+    const earliest = node.onTimeout === undefined ? (env.minDeadline ?? 0) : 0;
+    const deadline = env.keepDeadline(slot, Math.max(nowOf(env.time) + amounts.within, earliest));
+    const quorum = { need: amounts.atLeast, within: amounts.within, deadline, listeners };
+    shortfall = yield* awaitQuorum(collecting, calls, quorum);
+    // The abort of the caller ends its callees, with its own reason.
+    if (stages.abort.aborts().decided) return;
+    for (const call of calls) call.stop("the caller no longer needs this session");
+  };
+  // A replay needs no supervisor: the journal says which sessions had failed, and the others complete again.
+  const isReplay = env.secret.journal.recovered(key) !== undefined;
+  stages.step = node.label;
+  yield* sideBySide(isReplay ? tasks : [...tasks, supervise()]);
+  const failed = calls.find(({ end }) => end?.kind === "Failed")?.end;
+  if (failed !== undefined) return failed;
+  const completed = calls.filter((call) => call.isCompleted);
+  if (completed.length < amounts.atLeast && node.onTimeout === undefined)
+    return { kind: "Failed", error: shortfall ?? tooFew(collecting, calls, amounts.atLeast) };
+  env.secret.journal.record(key, "ended");
+  const result = completed.map(({ member, end }) => ({
+    member,
+    result: end?.kind === "SubProtocol" ? end.result : undefined,
+  }));
+  return { kind: "SubProtocol", result: detached(result) };
+}
+
+interface Quorum {
+  readonly need: number;
+  readonly within: number;
+  readonly deadline: number;
+  /** Called when a member's session ends. */
+  readonly listeners: Set<() => void>;
+}
+
+/** The error, if the wait ends without a quorum. */
+function* awaitQuorum(
+  collecting: Collecting,
+  calls: readonly MemberCall[],
+  { need, within, deadline, listeners }: Quorum,
+): Task<ProtocolError | undefined> {
+  const { stages, node, family } = collecting;
+  const wait = stages.abort.waitAt(node.label, family);
+  const have = (): number => calls.filter((call) => call.isCompleted).length;
+  const check = (): ProtocolError | "reached" | undefined => {
+    const aborts = wait.aborts();
+    if (aborts.decided) return abortedError(aborts, wait.place, []);
+    if (have() >= need) return "reached";
+    // A member that left after it had joined has ended its session itself.
+    const open = calls.filter(
+      (call) => call.end === undefined && (!aborts.left.includes(call.member) || call.hasJoined),
+    );
+    const isLost =
+      calls.some(({ end }) => end?.kind === "Failed") ||
+      (node.onTimeout === undefined ? have() + open.length < need : open.length === 0);
+    return isLost ? tooFew(collecting, calls, need) : undefined;
+  };
+  const end = yield* waitFor({
+    ...wait,
+    check,
+    deadline,
+    atDeadline: () => tooFew(collecting, calls, need, within),
+    listen: (wake) => {
+      listeners.add(wake);
+      return () => void listeners.delete(wake);
+    },
+    kind: "ThresholdEvents",
+    need,
+    have,
+    missing: () => calls.flatMap(({ end, member }) => (end === undefined ? member : [])),
+  });
+  return end === "reached" ? undefined : end;
+}
+
+/** @param within given if the deadline has passed */
+function tooFew(
+  { stages, node, family }: Collecting,
+  calls: readonly MemberCall[],
+  need: number,
+  within?: number,
+): ProtocolError {
+  const missing = calls.flatMap((call) => (call.isCompleted ? [] : call.member));
+  const needed = `${need} of the ${calls.length} sessions of ${node.script.protocol} must complete`;
+  const where = placeOf(stages.env, node.label);
+  const todo = `Check the devices of '${family}', or lower atLeast`;
+  if (within === undefined) {
+    const what = `${needed}, and too many have failed`;
+    return new ProtocolError({ code: "Aborted", reason: "Failed", what, todo, where, missing });
+  }
+  const what = `${needed}, and those with ${missing.join(", ")} did not within ${within} epochs`;
+  return new ProtocolError({ code: "Timeout", what, todo, where, missing });
+}

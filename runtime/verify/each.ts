@@ -1,0 +1,29 @@
+/** A call with `each` in the model: one nested session for each member of a family. */
+import { membersOf } from "../event/session.ts";
+import { amountsOf } from "../interpreter/amount.ts";
+import { nodeOf } from "../interpreter/frames.ts";
+import type { InterpreterState } from "../interpreter/instruction.ts";
+
+/** How a role that takes part in all of the sessions waits for them. */
+export interface CallQuorum {
+  readonly need: number;
+  readonly isOptional: boolean;
+}
+
+/** The family of the call at which `state` stands, and the members whose sessions `self` takes part in. */
+export function membersCalled(state: InterpreterState, self: string) {
+  const node = nodeOf(state.frames);
+  const family = node?.instruction === "RunSubProtocol" ? node.each : undefined;
+  if (family === undefined) return undefined;
+  const isMember = family === state.script.role;
+  return { family, members: isMember ? [self] : membersOf(state.session.participants, family) };
+}
+
+/** `undefined` unless `state` stands at a call whose sessions it collects. */
+export function callQuorum(state: InterpreterState): CallQuorum | undefined {
+  const node = nodeOf(state.frames);
+  if (node?.instruction !== "RunSubProtocol" || node.atLeast === undefined) return undefined;
+  const amounts = amountsOf(node, state.session, 0);
+  const need = "what" in amounts ? Infinity : amounts.atLeast;
+  return { need, isOptional: node.onTimeout !== undefined };
+}
