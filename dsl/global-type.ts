@@ -77,6 +77,7 @@ interface Writers<Ones, Families> {
   readonly to: Ones;
   readonly sealed: Ones;
   readonly once: Ones;
+  readonly undo: Ones;
   readonly only: Families;
   readonly toOnly: Ones;
   readonly failover: Ones;
@@ -101,6 +102,7 @@ interface Supplied<Defaults> {
   readonly toOnly: never;
   readonly failover: never;
   readonly once: never;
+  readonly undo: never;
   readonly pins: "payload";
   readonly sealed: never;
 }

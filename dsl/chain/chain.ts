@@ -285,7 +285,7 @@ export interface Chain<
         : Lacking<"local">,
     options: OptionsOf<
       "local",
-      "at" | "action" | "result" | "combines" | "unblinds" | "once",
+      "at" | "action" | "result" | "combines" | "unblinds" | "once" | "undo",
       Given
     > &
       LocalOptions<
@@ -293,7 +293,8 @@ export interface Chain<
         Combines,
         Unblinds,
         T,
-        LocalContext<H, Facts, Views, At, Combines, Unblinds>
+        LocalContext<H, Facts, Views, At, Combines, Unblinds>,
+        Rest["label"]
       >,
   ): L extends Rest["step"]
     ? Chain<

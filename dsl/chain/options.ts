@@ -54,6 +54,8 @@ export interface EventOptions<
   readonly payload?: (context: PayloadContext<H, Facts, By, Beside>) => AnswerOf<E>;
   /** After a restart, the journalled answer is used and the function is not called again. */
   readonly once?: true;
+  /** Compensates the action if the session fails, with its answer under the step's label. It implies `once`. */
+  readonly undo?: Undo<PayloadContext<H, Facts, By, Beside>, Rest["label"], InputOf<E>>;
   /**
    * `"absent"` continues at the deadline instead of aborting. The value is then `undefined`, or for `distribute` the
    * contributions that arrived. The step needs `?` in the session type.
@@ -87,6 +89,10 @@ export interface BroadcastOptions<
   readonly payload?: (context: OwnContext<H, Facts, By>) => AnswerOf<E>;
   /** After a restart, the journalled answer is used and the function is not called again. */
   readonly once?: true;
+  /** Compensates the action if the session fails, with its answer under the step's label. It implies `once`. */
+  readonly undo?: [E] extends [OfPin<unknown>]
+    ? "a pin has no action to undo: leave undo out"
+    : Undo<OwnContext<H, Facts, By>, Rest["label"], InputOf<E>>;
   /**
    * The label of an earlier M-of-N `collect`. The sender's view of it is broadcast, so that everyone counts the same
    * contributions.
@@ -185,6 +191,8 @@ export interface CollectOptions<
   readonly payload?: (context: OwnContext<H, Facts, By>) => AnswerOf<E>;
   /** After a restart, the journalled answer is used and the function is not called again. */
   readonly once?: true;
+  /** Compensates the action if the session fails, with its answer under the step's label. It implies `once`. */
+  readonly undo?: Undo<OwnContext<H, Facts, By>, Rest["label"], InputOf<E>>;
   /**
    * The number of distinct authors to wait for: a number, `"all"`, the name of a numeric parameter, or a function of
    * the parameters.
@@ -225,7 +233,8 @@ export type EventOption =
   | "accept"
   | "within"
   | "onTimeout"
-  | "once";
+  | "once"
+  | "undo";
 
 /**
  * The options that are written, `Given`, by name: so a step's type knows whether it has a check, and
@@ -255,9 +264,16 @@ export type ToldOptions<Given> = Given & ("accept" | "onTimeout" | "only" | "pin
 
 type OnlyAtEveryone = "combines is for what everyone computes: leave it out, or write at: everyone";
 
+type NoSharedUndo =
+  "what everyone computes has no side effect to undo: move the action to the role that owns the side effect";
+
+type Undo<Context, Label, Answer> = (
+  context: Context & Readonly<Record<Label & string, Answer>>,
+) => unknown;
+
 type OnlyOfQuorum = "unblinds says how a quorum is combined: name the collect in combines";
 
-export interface LocalOptions<At, Combines, Unblinds, Result, Context> {
+export interface LocalOptions<At, Combines, Unblinds, Result, Context, Label = never> {
   /** The role or family that runs the action, or `everyone`. */
   readonly at: At;
   /** Computes the step's value from the values known at `at`. A role can pass it in `actions` instead. */
@@ -266,6 +282,8 @@ export interface LocalOptions<At, Combines, Unblinds, Result, Context> {
   readonly result?: TypeWitness<Result>;
   /** After a restart, the journalled answer is used and the function is not called again. */
   readonly once?: true;
+  /** Compensates the action if the session fails, with its answer under the step's label. It implies `once`. */
+  readonly undo?: Undo<Context, Label, Result> & (At extends Everyone ? NoSharedUndo : unknown);
   /**
    * Only at `everyone`: the label of a `collect` that the action may read although it is a `View`. Every quorum must
    * give the same result, as with Lagrange interpolation or a threshold signature.

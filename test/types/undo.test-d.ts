@@ -1,0 +1,36 @@
+/** `undo` reads what its action read, and that action's answer. */
+import { expectError, expectType } from "tsd";
+import { choreography, everyone, many, one, type } from "../../dsl/index.ts";
+import { integer, record } from "../../runtime/schema.ts";
+
+const schema = record({ n: integer() });
+const payload = () => ({ n: 1 });
+const head = { roles: { a: one, b: one, v: many }, device: type<{ id: string }>(), within: 9 };
+
+const two = choreography("two", { ...head, session: "Hold . Ask . Later" }).local("Hold", {
+  at: "a",
+  action: async () => "seat",
+  undo: ({ Hold, device }) => [expectType<string>(Hold), expectType<string>(device.id)],
+});
+two.send("Ask", {
+  by: "a",
+  to: "v",
+  schema,
+  payload,
+  undo: ({ Ask, Hold, to }) => [expectType<number>(Ask.n), Hold.length, expectType<string>(to)],
+});
+two.broadcast("Ask", { by: "b", schema, payload, undo: ({ Ask }) => expectType<number>(Ask.n) });
+expectError(two.broadcast("Ask", { by: "b", schema, payload, undo: ({ Hold }) => Hold }));
+expectError(two.broadcast("Ask", { by: "b", schema, payload, undo: ({ Later }) => Later }));
+expectError(two.broadcast("Ask", { by: "b", schema, payload, undo: true }));
+expectError(two.local("Ask", { at: everyone, action: () => 1, undo: () => 0 }));
+two.local("Ask", { at: "v", result: type<number>(), undo: ({ Ask }) => expectType<number>(Ask) });
+
+const voted = choreography("voted", { ...head, session: "Vote* . Pin" }).collect("Vote", {
+  by: "v",
+  schema,
+  payload,
+  atLeast: 2,
+  undo: ({ Vote }) => expectType<number>(Vote.n),
+});
+expectError(voted.broadcast("Pin", { by: "a", pins: "Vote", undo: () => 0 }));
