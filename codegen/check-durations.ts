@@ -10,6 +10,7 @@ import { targetsOf, valueOf } from "./reach/targets.ts";
 import { Options } from "./read/calls.ts";
 import type { SourceChoreography } from "./read/choreography.ts";
 import { expressionOf, nodeAt, placeOfNode } from "./read/source.ts";
+import type { SourceCode } from "./read/source.ts";
 
 const INTENDED = /\/\*[^]*?@epochs\b/;
 
@@ -69,6 +70,14 @@ function optionAt(place: SourceLocation | undefined, name: string): ts.Node | un
     ?.asKind(SyntaxKind.ObjectLiteralExpression);
   const read = options && new Options(options);
   return read?.has(name) === true ? read.value(name).compilerNode : undefined;
+}
+
+/** The number that the source shows for `node`, which is `code` or is reached from it; otherwise `NaN`. */
+export function constantOf(code: SourceCode, node: ts.Node | undefined): number {
+  const file = expressionOf(code)?.getSourceFile();
+  return file === undefined || node === undefined
+    ? Number.NaN
+    : numberIn(node, graphOf(file), [], []);
 }
 
 /**

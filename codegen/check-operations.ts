@@ -36,17 +36,22 @@ export function checkOperations({ global }: SourceChoreography): readonly Source
 }
 
 /** The `operation` that a params function returns, if the source shows it. */
-function operationOf(params: SourceCode): string | undefined {
+export function operationOf(params: SourceCode): string | undefined {
+  const value = fieldOf(params, "operation");
+  return value !== undefined && ts.isStringLiteralLike(value) ? value.text : undefined;
+}
+
+/** The expression for a field of what a params function returns, if the source shows it. */
+export function fieldOf(params: SourceCode, name: string): ts.Node | undefined {
   const expression = expressionOf(params);
   if (expression === undefined) return undefined;
   const graph = graphOf(expression.getSourceFile());
   const result = resultOf(expression.compilerNode, graph);
   if (result === undefined || !ts.isObjectLiteralExpression(result)) return undefined;
   const field = result.properties.findLast(
-    (each) => ts.isSpreadAssignment(each) || keyOf(each.name) === "operation",
+    (each) => ts.isSpreadAssignment(each) || keyOf(each.name) === name,
   );
-  const value = resultOf(field, graph);
-  return value !== undefined && ts.isStringLiteralLike(value) ? value.text : undefined;
+  return resultOf(field, graph);
 }
 
 /** Looks through constants, and through functions that only return an expression. */

@@ -2,17 +2,26 @@
 import { ProtocolError } from "../dsl/errors.ts";
 import { durationWarnings } from "./check-durations.ts";
 import { localTimeWarnings } from "./check-local-time.ts";
+import { lockRisks } from "./check-locks.ts";
 import { schemaWarnings } from "./check-schemas.ts";
+import { vetoRisks } from "./check-vetoes.ts";
 import { digestOf } from "./digest/digest.ts";
 import type { SourceChoreography } from "./read/choreography.ts";
 import { placeOfNode } from "./read/source.ts";
+import { riskWarnings } from "./risks.ts";
 
 /** @param named shortens a file's path */
 export function warningsIn(
   choreographies: readonly SourceChoreography[],
   named: (path: string) => string,
 ): readonly string[] {
-  const finders = [importWarnings, schemaWarnings, localTimeWarnings, durationWarnings];
+  const finders = [
+    importWarnings,
+    schemaWarnings,
+    localTimeWarnings,
+    durationWarnings,
+    protectionWarnings,
+  ];
   return [
     ...new Set(choreographies.flatMap((each) => finders.flatMap((find) => find(each, named)))),
   ];
@@ -31,6 +40,14 @@ export function requireReadableImports(
     what: `the scripts are out of date, or only seem so because ${first.cause} at ${named(file)}:${line}:${column}`,
     todo: "Install or build it, or correct the import. If they are still out of date then, run aura generate",
   });
+}
+
+function protectionWarnings(
+  choreography: SourceChoreography,
+  named: (path: string) => string,
+): readonly string[] {
+  const { global } = choreography;
+  return riskWarnings([...lockRisks(global), ...vetoRisks(global)], choreography, named);
 }
 
 function importWarnings(

@@ -7,6 +7,7 @@ import { longFormRules } from "./long-form.ts";
 import { notationRules } from "./notation.ts";
 import { orderRules } from "./order.ts";
 import { recursionRules } from "./recursion.ts";
+import { riskRules } from "./risks.ts";
 import { roleRules } from "./roles.ts";
 import { timeRules } from "./time.ts";
 
@@ -110,6 +111,7 @@ export const diagnostics = Object.freeze({
   ...callRules,
   ...lockRules,
   ...timeRules,
+  ...riskRules,
   ...sourceRules,
 });
 

@@ -1,5 +1,6 @@
 /** Files that `aura check` refuses before any rule of the language, and what it says of each. */
 import { lockSource } from "../codegen/lock-source.ts";
+import { protectionCases } from "../codegen/protection-cases.ts";
 import { edited, rightSource } from "../codegen/workbench.ts";
 import type { DiagnosticCode } from "../../dsl/check/diagnostics.ts";
 
@@ -218,6 +219,7 @@ export const warningCases: readonly Pick<FileCase, "code" | "text" | "says">[] =
     text: edited(["ask, within: 5", "ask, within: 30_000"]),
     says: 'warning: poll.ts:10:70: within is 30000 epochs, which is about 8 hours at one second each. If you meant milliseconds, write within: "30s". To keep this wait and the digest, write /** @epochs */ before within. (AURA1606)',
   },
+  ...protectionCases,
   {
     code: "AURA1809",
     text: edited(['"./parts.ts"', '"@shop/rules"']),

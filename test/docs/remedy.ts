@@ -68,7 +68,7 @@ const options: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   choice: { decide: "decide" },
   call: called,
   acquire: called,
-  release: called,
+  release: { ...called, choreography: "unlock" },
 };
 
 function program(lines: string): string {

@@ -8,6 +8,7 @@ import type { DeviceFault, Report, Scenario, Trial } from "../../../runtime/simu
 import { seedOfRun, sized } from "../../seed.ts";
 import { having } from "../agreement/play.ts";
 import { compute, hear, offer, say, scriptOf, select } from "../scripts.ts";
+import { trial as forgetfulBallots } from "./bugs/forgetful-ballots.ts";
 import { trial as forgetful } from "./bugs/forgetful-paxos.ts";
 import { trial as paxos } from "./paxos/trial.ts";
 
@@ -155,21 +156,27 @@ describe("Paxos, with default settings", { timeout: 1e8 }, () => {
       faults.every(({ kind }) => kind !== "corrupt"),
     );
 
-  async function search(from: number): Promise<Report | undefined> {
+  async function search(trial: Trial, from: number): Promise<Report | undefined> {
     for (const scenario of scenarios(from, 200)) {
-      const report = await runScenario(forgetful, scenario);
+      const report = await runScenario(trial, scenario);
       if (report.broken.some(({ property }) => property === "holds")) return report;
     }
     return undefined;
   }
 
-  it("is found out within 200 runs if its leader ignores accepted values, for 9 of 10 seeds", async () => {
-    const searches = sized(2, 10);
-    let found = 0;
-    for (let index = 0; index < searches; index += 1)
-      if (await search(first + 200 * index)) found += 1;
-    expect(found).toBeGreaterThanOrEqual(0.9 * searches);
-  });
+  it.each([
+    ["one learner", forgetful],
+    ["no fixed learner", forgetfulBallots],
+  ])(
+    "with %s is found out within 200 runs if it ignores accepted values, for 9 of 10 seeds",
+    async (_, trial) => {
+      const searches = sized(2, 10);
+      let found = 0;
+      for (let index = 0; index < searches; index += 1)
+        if (await search(trial, first + 200 * index)) found += 1;
+      expect(found).toBeGreaterThanOrEqual(0.9 * searches);
+    },
+  );
 
   it("shrinks to one late step, which replays", async () => {
     const faults: readonly DeviceFault[] = [

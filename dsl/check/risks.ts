@@ -1,0 +1,43 @@
+/** Warnings about locks and vetoes that may protect nothing. The generator finds them. */
+
+export const riskRules = /* @__PURE__ */ Object.freeze({
+  AURA1530: {
+    rule: "warning",
+    title: "A release does not run the choreography that takes the lock.",
+    explanation:
+      "Running the acquire's choreography again with the same params asks for the lock a second " +
+      "time, and leaves it held. Name the choreography that releases it, such as giveLock.",
+  },
+  AURA1531: {
+    rule: "warning",
+    title: "One lock has one name.",
+    explanation:
+      "The rules against deadlock compare the lock options of steps, while devices go by the " +
+      "operation. Under two names, a session can wait for a lock that it holds. Use one name " +
+      "for each operation, also in the choreographies that you call.",
+  },
+  AURA1532: {
+    rule: "warning",
+    title: "A lock is taken with acquire.",
+    explanation:
+      "After a plain call, nothing checks that every path releases the lock, or that other " +
+      "roles act only once it is held. Use acquire and release. A choreography that returns " +
+      "the grant to its caller gets no warning.",
+  },
+  AURA1533: {
+    rule: "warning",
+    title: "A lease outlasts the waits under its lock.",
+    explanation:
+      "A lock ends with its lease, and another device can then take it while this session " +
+      "continues. The generator adds up the constant deadlines and sleeps until the release, " +
+      "at one epoch a second. The lease also runs while the lock is being granted, so leave a margin.",
+  },
+  AURA1630: {
+    rule: "warning",
+    title: "No role acts while another waits for vetoes.",
+    explanation:
+      "A role skips a wait that is at another role, so it takes its next step at once, and a " +
+      "veto cannot undo that. Put the wait at everyone, or let the role that waits send a " +
+      "message afterwards.",
+  },
+} as const);

@@ -1,0 +1,81 @@
+/** Choreographies with locks and vetoes, and one case for each warning about them. */
+
+const roles = 'roles: { holder: "chair", voter: "voter" }';
+
+/** Stand-ins for the account's lock, by the same names. */
+const callees = [
+  ["takeLock", "take-lock"],
+  ["giveLock", "give-lock"],
+  ["own", "own"],
+].map(
+  ([name, protocol]) =>
+    `export const ${name} = choreography("${protocol}", { roles: { holder: one, voter: many }, session: "Ask", within: 1 }).broadcast("Ask", { by: "holder" }).returns("Ask");`,
+);
+
+/** The choreography `poll`, whose first step is on line 7. */
+export function polling(
+  session: string,
+  steps: readonly string[],
+  more = "",
+  result = "nothing",
+): string {
+  return `import { choreography, everyone, many, one } from "aura-choreography/dsl";
+${callees.join("\n")}
+export const MINUTE = 60; ${more}
+export const poll = choreography("poll", { roles: { chair: one, clerk: one, voter: many }, session: "${session}", within: 10 })
+${steps.join("\n")}
+.returns("${result}");
+`;
+}
+
+export const door = '() => ({ operation: "door", lease: MINUTE })';
+
+export const acquire = (label = "Take", lock = "keys", params = door, callee = "takeLock") =>
+  `.acquire("${label}", { lock: "${lock}", choreography: ${callee}, ${roles}, params: ${params} })`;
+
+export const release = (label = "Give", lock = "keys", params = door, callee = "giveLock") =>
+  `.release("${label}", { lock: "${lock}", choreography: ${callee}, ${roles}, params: ${params} })`;
+
+export const call = (label: string, callee: string, comment = "") =>
+  `.call("${label}", { ${comment} choreography: ${callee}, ${roles}, params: ${door} })`;
+
+export const rest = (epochs: string, at = "everyone", more = "") =>
+  `.wait("Rest", { at: ${at}, epochs: ${epochs}, ${more} })`;
+
+export const cooldown = (at = '"chair"') => rest("48", at, 'vetoedBy: "voter"');
+
+export const work = (at: string, label = "Work") =>
+  `.local("${label}", { at: ${at}, action: () => 1 })`;
+
+export const protectionCases = [
+  {
+    code: "AURA1530",
+    text: polling("Take . Give", [acquire(), release("Give", "keys", door, "takeLock")]),
+    says: "warning: poll.ts:8:10: step Give: this release runs 'take-lock', which takes the lock 'keys' again instead of releasing it. Name the choreography that releases it: giveLock. (AURA1530)",
+  },
+  {
+    code: "AURA1531",
+    text: polling("Take . More . Less . Give", [
+      acquire(),
+      acquire("More", "bolt"),
+      release("Less", "bolt"),
+      release(),
+    ]),
+    says: "warning: poll.ts:8:10: step More: 'bolt' and 'keys' name the same lock, so the rules against deadlock miss that it is taken twice. Take it under one name, and only while it is not held. (AURA1531)",
+  },
+  {
+    code: "AURA1532",
+    text: polling("Take", [call("Take", "takeLock")]),
+    says: "warning: poll.ts:7:7: step Take: this call takes a lock with 'take-lock', and nothing checks that it is released or that other roles wait for it. Use acquire and release. (AURA1532)",
+  },
+  {
+    code: "AURA1533",
+    text: polling("Take . Rest . Give", [acquire(), rest('"2m"'), release()]),
+    says: "warning: poll.ts:7:10: step Take: the lease of 'keys' is 60 epochs, and the waits before its release can take 120. Give a lease above 120, with time to acquire the lock, or shorten those waits. (AURA1533)",
+  },
+  {
+    code: "AURA1630",
+    text: polling("Rest . Work", [cooldown(), work('"clerk"')]),
+    says: "warning: poll.ts:8:8: step Work: 'clerk' can act while another role still waits for vetoes in 'Rest'. Make that wait at: everyone, or let the role that waits send 'clerk' a message after it. (AURA1630)",
+  },
+] as const;

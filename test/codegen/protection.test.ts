@@ -1,0 +1,166 @@
+/** The generator warns of locks and vetoes that may protect nothing, and is silent about sound ones. */
+import { afterEach, beforeEach, describe, expect, it } from "vitest";
+import { generate } from "../../codegen/index.ts";
+import { root } from "../tidy/source.ts";
+import { acquire, call, cooldown, door, polling, release, rest, work } from "./protection-cases.ts";
+import { aura, workbench } from "./workbench.ts";
+import type { Workbench } from "./workbench.ts";
+
+let bench: Workbench;
+beforeEach(() => void (bench = workbench()));
+afterEach(() => bench.close());
+
+/** The step and code of each warning. */
+function warned(...source: Parameters<typeof polling>): readonly string[] {
+  bench.write("poll.ts", polling(...source));
+  const { warnings = [], refused } = generate({ files: ["poll.ts"], cwd: bench.folder });
+  expect(refused.map(({ message }) => message)).toEqual([]);
+  return warnings.flatMap(
+    (text) => /step ([^:]+):.*\((AURA\d+)\)$/.exec(text)?.slice(1).join(" ") ?? [],
+  );
+}
+
+const callee = (name: string, session: string, ...steps: readonly string[]): string =>
+  `export const ${name} = choreography("${name}", { roles: { holder: one, voter: many }, session: "${session}", within: 10 })${steps.join("").replaceAll('"chair"', '"holder"')}.returns("nothing");`;
+const tell = (by: string, to: string, more = "") =>
+  `.send("Tell", { by: "${by}", to: "${to}", ${more} })`;
+const choice = (yes: string, no: string) =>
+  `.choice("Yes | No", { by: "chair", branches: { Yes: (b) => b.broadcast("Yes", { by: "chair" })${yes}, No: (b) => b.broadcast("No", { by: "chair" })${no} } })`;
+
+describe("a release", () => {
+  it("with the user's own taking choreography warns, unless its params say otherwise", () => {
+    const giving = (params: string) =>
+      warned("Take . Give", [
+        acquire("Take", "keys", door, "own"),
+        release("Give", "keys", params, "own"),
+      ]);
+    expect(giving(door)).toEqual(["Give AURA1530"]);
+    expect(giving('() => ({ operation: "release" })')).toEqual([]);
+  });
+});
+
+describe("two names", () => {
+  const nested = (outer: string, inner: string) =>
+    warned("Take . More . Less . Give", [
+      acquire("Take", "keys", outer),
+      acquire("More", "bolt", inner),
+      release("Less", "bolt", inner),
+      release("Give", "keys", outer),
+    ]);
+
+  it("warn for the same computed params, and not for other operations", () => {
+    expect(nested("({ params }) => params", "({ params }) => params")).toEqual(["More AURA1531"]);
+    expect(nested("({ params }) => params.a", "({ params }) => params.b")).toEqual([]);
+    expect(nested(door, '() => ({ operation: "gate" })')).toEqual([]);
+  });
+
+  it("warn across a call, and not once the lock has one name and is free", () => {
+    const inner = (lock: string) =>
+      callee("inner", "Take . Give", acquire("Take", lock), release("Give", lock));
+    const long = door.replace("MINUTE", "600");
+    expect(
+      warned(
+        "Take . Sub . Give",
+        [acquire("Take", "keys", long), call("Sub", "inner"), release()],
+        inner("bolt"),
+      ),
+    ).toEqual(["Sub AURA1531"]);
+    expect(
+      warned("Take . Give . Sub", [acquire(), release(), call("Sub", "inner")], inner("keys")),
+    ).toEqual([]);
+  });
+});
+
+describe("a plain call", () => {
+  it("warns for a choreography that takes a lock elsewhere", () => {
+    expect(
+      warned("Take . Give . Sub", [
+        acquire("Take", "keys", door, "own"),
+        release(),
+        call("Sub", "own"),
+      ]),
+    ).toEqual(["Sub AURA1532"]);
+  });
+
+  it("is silent if it returns the grant, takes no lock, or is allowed", () => {
+    expect(warned("Take", [call("Take", "takeLock", "/** @allow AURA1532 */")])).toEqual([]);
+    expect(warned("Take", [call("Take", "takeLock", "/** @allow AURA1533 */")])).toEqual([
+      "Take AURA1532",
+    ]);
+    expect(warned("Sub", [call("Sub", "own")])).toEqual([]);
+    const wrapper = callee("wrapper", "Take", call("Take", "takeLock")).replace(
+      '"nothing"',
+      '"Take"',
+    );
+    expect(warned("Work", [work("everyone")], wrapper)).toEqual([]);
+  });
+});
+
+describe("a lease of 60 epochs", () => {
+  const loop = (atMost: string) =>
+    `.rec("Loop", { atMost: ${atMost} }, (r) => r${choice('.again("Loop")', "")})`;
+
+  it.each<readonly [string, readonly string[], boolean]>([
+    ["Take . Rest . Give", [acquire(), rest("MINUTE + 1"), release()], true],
+    ["Take . Rest . Give", [acquire(), rest("MINUTE - 1"), release()], false],
+    ["Take . Rest . Give", [acquire(), rest('"pause"'), release()], false],
+    [
+      "Take . Rest . Give",
+      [acquire("Take", "keys", "({ params }) => params"), rest("100"), release()],
+      false,
+    ],
+    ["Take . Rest . Tell . Give", [acquire(), rest("55"), tell("chair", "voter"), release()], true],
+    ["Take . Give . Rest", [acquire(), release(), rest("100")], false],
+    ["Rest . Take . Give", [rest("100"), acquire(), release()], false],
+    ["Take . { Yes . Rest | No } . Give", [acquire(), choice(rest("55"), ""), release()], true],
+    [
+      "Take . { Yes . Give . Rest | No . Free }",
+      [acquire(), choice(release() + rest("55"), release("Free"))],
+      false,
+    ],
+    ["Take . rec Loop { { Yes . Loop | No } } . Give", [acquire(), loop("7"), release()], true],
+    ["Take . rec Loop { { Yes . Loop | No } } . Give", [acquire(), loop("5"), release()], false],
+    ["Take . Sub . Give", [acquire(), call("Sub", "slow"), release()], true],
+  ])("in %s, case %#", (session, steps, warns) => {
+    expect(warned(session, steps, callee("slow", "Rest", rest("2 * MINUTE")))).toEqual(
+      warns ? ["Take AURA1533"] : [],
+    );
+  });
+});
+
+describe("a wait for vetoes", () => {
+  const more = callee("cool", "Rest", cooldown()) + callee("act", "Work", work('"voter"'));
+
+  it.each<readonly [string, readonly string[], readonly string[]]>([
+    ["Rest . Tell", [cooldown(), tell("clerk", "chair")], ["Tell"]],
+    ["Rest . Tell . Work", [cooldown(), tell("chair", "voter"), work('"clerk"')], ["Work"]],
+    ["Rest . Sub", [cooldown(), call("Sub", "act")], ["Sub"]],
+    ["Sub . Work", [call("Sub", "cool"), work('"clerk"')], ["Work"]],
+    ["Sub . Work", [call("Sub", "cool"), work('"voter"')], ["Work"]],
+    ["{ Yes . Rest | No } . Work", [choice(cooldown(), ""), work('"clerk"')], ["Work"]],
+    ["Rest . Work", [cooldown("everyone"), work('"clerk"')], []],
+    ["Rest . Work", [cooldown(), work('"chair"')], []],
+    ["Rest . Work", [cooldown(), work("everyone")], []],
+    ["Rest . Work", [rest("48", '"chair"'), work('"clerk"')], []],
+    ["Work . Rest", [work('"clerk"'), cooldown()], []],
+    ["Rest . Tell . Work", [cooldown(), tell("chair", "clerk"), work('"clerk"')], []],
+    ["Rest . { Yes . Work | No }", [cooldown(), choice(work('"clerk"'), "")], []],
+    ["Sub . Work", [call("Sub", "cool"), work('"chair"')], []],
+  ])("in %s, case %#", (session, steps, early) => {
+    expect(warned(session, steps, more)).toEqual(early.map((step) => `${step} AURA1630`));
+  });
+});
+
+it(
+  "the built-in protocols, the examples and their fixtures get no warning",
+  { timeout: 120_000 },
+  async () => {
+    const { code, errors } = await aura(root, [
+      "check",
+      "protocols",
+      "examples",
+      "test/fixtures/protocols",
+    ]);
+    expect({ code, errors }).toEqual({ code: 0, errors: [] });
+  },
+);
