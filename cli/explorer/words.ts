@@ -1,6 +1,6 @@
 /** The steps of a choreography in plain words, for whoever sees one for the first time. */
 import { amountText } from "../../dsl/code.ts";
-import type { GlobalStep, GlobalType } from "../../dsl/global.ts";
+import type { GlobalStep, GlobalType, Send } from "../../dsl/global.ts";
 import { everyone } from "../../dsl/index.ts";
 import { secondsOf } from "../../dsl/duration.ts";
 
@@ -11,9 +11,9 @@ export function sentenceOf(step: GlobalStep<unknown>, kinds: Kinds): string {
   const the = (role: string) => named(role, kinds);
   switch (step.verb) {
     case "broadcast":
-      return `${writer(step, kinds)} broadcasts`;
+      return `${writer(step, kinds)} broadcasts${step.failover ? `; a majority of ${step.by} decides whether it counts` : ""}`;
     case "send":
-      return `${writer(step, kinds)} sends to ${the(step.to)}${secretly(step)}`;
+      return `${writer(step, kinds)} sends to ${receiver(step, kinds)}${secretly(step)}`;
     case "collect":
       return `${the(step.by)} broadcasts; ${enough(step.atLeast)}`;
     case "distribute":
@@ -27,7 +27,7 @@ export function sentenceOf(step: GlobalStep<unknown>, kinds: Kinds): string {
     case "check":
       return `${the(step.at)} checks for ${step.of} without waiting`;
     case "choice":
-      return `${the(step.by)} chooses ${step.by === everyone ? "the same" : "a"} branch`;
+      return `${writer(step, kinds)} chooses ${step.by === everyone ? "the same" : "a"} branch`;
     case "rec":
       return `repeats up to ${amountText(step.atMost)} times`;
     case "again":
@@ -56,6 +56,11 @@ function named(role: string, kinds: Kinds): string {
 
 function writer({ by, only }: { readonly by: string; readonly only?: unknown }, kinds: Kinds) {
   return only === undefined ? named(by, kinds) : `one selected ${by}`;
+}
+
+function receiver({ by, to, toOnly }: Send<unknown>, kinds: Kinds): string {
+  if (toOnly !== undefined) return `one selected ${to}`;
+  return by === to ? `each other ${to}` : named(to, kinds);
 }
 
 function secretly({ sealed }: { readonly sealed?: true }): string {

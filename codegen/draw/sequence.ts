@@ -1,6 +1,6 @@
 /** The global type as a Mermaid sequence diagram: who tells whom what, and in which order. */
 import { amountText } from "../../dsl/code.ts";
-import type { Branch, Call, GlobalStep, GlobalType } from "../../dsl/global.ts";
+import type { Branch, Call, GlobalStep, GlobalType, Send } from "../../dsl/global.ts";
 import { everyone } from "../../dsl/index.ts";
 import { unlessVetoed } from "../write/describe.ts";
 
@@ -28,9 +28,17 @@ function drawStep<Code>(step: GlobalStep<Code>, kinds: Kinds): readonly string[]
   const roles = Object.keys(kinds);
   switch (step.verb) {
     case "broadcast":
-      return arrows(step.by, roles, `${step.label}${mark(step.onTimeout)}${pinned(step)}`);
+      return arrows(
+        step.by,
+        roles,
+        `${step.label}${mark(step.onTimeout)}${pinned(step)}${voted(step)}`,
+      );
     case "send":
-      return arrows(step.by, [step.to], `${step.label}${mark(step.onTimeout)}${sealed(step)}`);
+      return arrows(
+        step.by,
+        [step.to],
+        `${step.label}${mark(step.onTimeout)}${addressed(step)}${sealed(step)}`,
+      );
     case "collect":
       return arrows(step.by, roles, `${step.label}*${mark(step.onTimeout)} ${quorum(step)}`, kinds);
     case "distribute": {
@@ -44,7 +52,10 @@ function drawStep<Code>(step: GlobalStep<Code>, kinds: Kinds): readonly string[]
     case "check":
       return [noteOver(at(step.at, roles), `${step.label} (is ${step.of} there?)`)];
     case "choice": {
-      const who = step.by === everyone ? "everyone decides" : `${step.by} decides`;
+      const who =
+        step.by === everyone
+          ? "everyone decides"
+          : `${step.only === undefined ? "" : "one "}${step.by} decides`;
       return drawParts("alt", "else", step.branches, `(${who})`, kinds);
     }
     case "rec": {
@@ -142,6 +153,15 @@ function mark(absent: "absent" | undefined): string {
 
 function pinned({ pins }: { readonly pins?: string }): string {
   return pins === undefined ? "" : ` (which of ${pins} count)`;
+}
+
+function voted({ failover }: { readonly failover?: true }): string {
+  return failover === undefined ? "" : " (a majority decides whether it counts)";
+}
+
+function addressed<Code>({ by, to, toOnly }: Send<Code>): string {
+  if (toOnly !== undefined) return " (to one member)";
+  return by === to ? " (to the other members)" : "";
 }
 
 function sealed(step: { readonly sealed?: true }): string {

@@ -167,7 +167,7 @@ export class Planner {
         const act = {
           kind: "does",
           label: session + label,
-          text: `chooses ${branch}`,
+          text: `chooses ${branch}${pending.purpose === "receiver" ? " as the receiver" : ""}`,
         } as const;
         const way = { act, branch: `${protocol}: ${label}: ${branch}` };
         if (from === undefined) return { ...way, when: [], go: decided(branch) };

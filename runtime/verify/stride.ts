@@ -66,10 +66,13 @@ export class Stride {
     return this.change(place, path, ({ state, session, inner }) => {
       // Whoever is no longer waited for here has given up there, too.
       if (inner.length > 0) inner.forEach((each) => this.#abandon(each));
-      // Devices that are alike share their states: which of them it is, is said where it matters.
-      const own = { ...state, session: { ...state.session, self: this.#self } };
-      return this.settle(proceed(own, result), session);
+      return this.settle(proceed(this.#own(state), result), session);
     });
+  }
+
+  /** Devices that are alike share their states: which of them it is, is said where it matters. */
+  #own(state: InterpreterState): InterpreterState {
+    return { ...state, session: { ...state.session, self: this.#self } };
   }
 
   /** Changes what is at `path`, and what that means for the scripts around it. */
@@ -84,7 +87,7 @@ export class Stride {
   /** Writes what is to be written at `path`: to a family, to all its members. */
   write(place: Place, path: PlacePath): Place {
     return this.change(place, path, ({ state, session }) => {
-      let step = { state, instruction: state.pending };
+      let step = { state: this.#own(state), instruction: state.pending };
       for (;;) {
         const { instruction } = step;
         if (instruction?.kind !== "WriteToLedger") {

@@ -92,7 +92,7 @@ export class Symmetry {
   }
 
   #place(place: Place, names: Names): Place {
-    const { facts, pending, selected } = place.state;
+    const { facts, pending, selected, turns, latest } = place.state;
     const inner = place.inner.map((each) => this.#place(each, names));
     // The sessions of a call with `each` are named after their members.
     const session = this.#text(place.session, names);
@@ -102,6 +102,8 @@ export class Symmetry {
       session:
         session === place.session ? place.state.session : this.#session(place.state.session, names),
       facts: this.#facts(facts, names),
+      turns: this.#turns(turns, names),
+      latest: latest && { ...latest, turns: this.#turns(latest.turns, names) },
       pending: this.#pending(pending, names, selected?.receivers !== undefined),
       selected: selected && {
         ...(selected.receivers && {
@@ -124,6 +126,12 @@ export class Symmetry {
     return { ...session, participants: Object.fromEntries(roles) };
   }
 
+  #turns(turns: readonly Turn[], names: Names): readonly Turn[] {
+    return turns.map((turn) =>
+      turn.last ? { ...turn, last: this.#facts(turn.last, names) } : turn,
+    );
+  }
+
   #facts(facts: Facts, names: Names): Facts {
     return Object.fromEntries(
       Object.entries(facts).map(([label, fact]) => [label, this.#value(fact, names)]),
@@ -144,7 +152,12 @@ export class Symmetry {
     const receiver = to === undefined ? {} : { to: this.#text(to, names) };
     switch (pending?.kind) {
       case "Compute":
-        return { ...pending, ...receiver, facts: this.#facts(pending.facts, names) };
+        return {
+          ...pending,
+          ...receiver,
+          facts: this.#facts(pending.facts, names),
+          turns: this.#turns(pending.turns, names),
+        };
       case "WriteToLedger":
         return { ...pending, ...receiver };
       case "AwaitEvent":

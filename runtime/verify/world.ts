@@ -1,7 +1,7 @@
 /** A small world: who plays what, and what is assumed of the values that no action computes here. */
 import { ProtocolError } from "../../dsl/errors.ts";
 import { allNodes, changedBody } from "../../dsl/projection/script.ts";
-import type { Recursion, Script, ScriptBody } from "../../dsl/projection/script.ts";
+import type { Recursion, Script, ScriptBody, ScriptNode } from "../../dsl/projection/script.ts";
 import type { Participants } from "../../dsl/role.ts";
 import { membersOf } from "../event/session.ts";
 
@@ -239,6 +239,14 @@ function trackedIn(
     if (node.instruction !== "Branch") continue;
     for (const label of meaning(protocol, node.label).from ?? []) tracked.add(label);
   }
+  // A selection or a shared decision in a loop also reads the agreed values in `last`.
+  const isShared = (node: ScriptNode): boolean =>
+    "agreed" in node || (node.instruction === "Branch" && "given" in node);
+  const shared = new Set(nodes.flatMap(({ node }) => (isShared(node) ? [node.label] : [])));
+  for (const { steps, agreed = [] } of withCalled(scripts).flatMap(
+    ({ recursions = [] }) => recursions,
+  ))
+    if (steps.some((label) => shared.has(label))) agreed.forEach((label) => tracked.add(label));
   for (const label of tracked) {
     for (const { node, protocol } of nodes) {
       if (node.label !== label) continue;

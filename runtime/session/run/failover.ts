@@ -1,20 +1,14 @@
 /** Performs a wait with `failover`: the members of the writer's family vote, and every role follows the outcome. */
 import type { Contribution } from "../../../dsl/action.ts";
-import { ProtocolError } from "../../../dsl/errors.ts";
+import type { ProtocolError } from "../../../dsl/errors.ts";
 import type { AnyEvent } from "../../../dsl/event.ts";
 import type { SignedEvent } from "../../event/envelope.ts";
-import { membersOf } from "../../event/session.ts";
-import { VOTE, voteStep } from "../../event/vote.ts";
 import type { Instruction } from "../../interpreter/instruction.ts";
-import { majorityOf } from "../../interpreter/wait-rule.ts";
 import type { Task } from "../../task.ts";
-import { nowOf } from "../../time/time-source.ts";
-import { abortedError } from "../../wait/aborts.ts";
-import { isDue, waitFor } from "../../wait/watch.ts";
-import { quorumWatch } from "../receive/quorum.ts";
 import type { QuorumWait } from "../receive/quorum.ts";
 import { standingOf } from "../receive/votes.ts";
 import type { Standing } from "../receive/votes.ts";
+import type { FailoverTools } from "./failover-tools.ts";
 import type { Stages } from "./stages.ts";
 
 type Wait = Extract<Instruction, { readonly kind: "AwaitEvent" }>;
@@ -34,10 +28,11 @@ type Next =
 export function* awaitMajority(
   stages: Stages,
   wait: Wait,
+  tools: FailoverTools,
 ): Task<Contribution<unknown> | undefined> {
   const { env, collectors, confirmation, notices } = stages;
   const { wanted, within } = wait;
-  const counts = yield* new Ballot(stages, wait).outcome();
+  const counts = yield* new Ballot(stages, wait, tools).outcome();
   const events = counts ? collectors.of(wanted).accepted() : [];
   notices.tellBlame(wanted.label);
   notices.tell(wanted.label, { kind: "received", from: events.map(({ author }) => author) });
@@ -49,6 +44,7 @@ export function* awaitMajority(
 class Ballot {
   readonly #stages: Stages;
   readonly #wait: Wait;
+  readonly #tools: FailoverTools;
   /** The ordinary optional wait for the leader, whose end gives this device's first vote. */
   readonly #leader: QuorumWait;
   readonly #family: readonly string[];
@@ -56,25 +52,26 @@ class Ballot {
   /** By round: until when this device waits for the rest of a split vote. */
   readonly #pauses = new Map<number, number>();
 
-  constructor(stages: Stages, wait: Wait) {
+  constructor(stages: Stages, wait: Wait, tools: FailoverTools) {
     const { session, minDeadline = 0 } = stages.env;
     this.#stages = stages;
     this.#wait = wait;
+    this.#tools = tools;
     this.#leader = stages.waits.quorumWait(wait);
-    this.#family = membersOf(session.participants, wait.wanted.from);
+    this.#family = tools.membersOf(session.participants, wait.wanted.from);
     this.#deadline = Math.max(this.#leader.deadline + 2 * wait.within, minDeadline);
   }
 
   *outcome(): Task<boolean> {
     const { label, iteration, event } = this.#wait.wanted;
-    const type: AnyEvent = { ...event, name: VOTE, authorization: "device" };
+    const type: AnyEvent = { ...event, name: this.#tools.VOTE, authorization: "device" };
     for (let until = this.#deadline; ;) {
       const next = yield* this.#change(until);
-      if (next instanceof ProtocolError) throw next;
+      if (next instanceof this.#tools.ProtocolError) throw next;
       if ("outcome" in next) return next.outcome;
       if ("until" in next) until = next.until;
       else {
-        const step = voteStep(label, next.round);
+        const step = this.#tools.voteStep(label, next.round);
         this.#stages.writer.writeStep({ label, step, iteration, event: type, wire: next.vote });
       }
     }
@@ -82,8 +79,8 @@ class Ballot {
 
   /** Waits until there is something else to do than to wait for `until`. */
   #change(until: number): Task<Next> {
-    return waitFor({
-      ...quorumWatch(this.#leader),
+    return this.#tools.waitFor({
+      ...this.#tools.quorumWatch(this.#leader),
       check: () => {
         const next = this.#next();
         return "until" in next && next.until === until ? undefined : next;
@@ -97,8 +94,8 @@ class Ballot {
   #next(): Next {
     const standing = this.#standing();
     if ("outcome" in standing) return standing;
-    const leader = quorumWatch(this.#leader).check();
-    if (leader instanceof ProtocolError) return leader;
+    const leader = this.#tools.quorumWatch(this.#leader).check();
+    if (leader instanceof this.#tools.ProtocolError) return leader;
     const { env } = this.#stages;
     const { round } = standing;
     const isVoter = env.script.role === this.#wait.wanted.from;
@@ -106,7 +103,7 @@ class Ballot {
       const isFirst = !("vote" in standing);
       const until = isFirst ? this.#leader.deadline : this.#pauseBefore(round);
       const isReady = isFirst ? leader !== undefined : !standing.isSplit;
-      if (isReady || isDue({ ...this.#leader, deadline: until }))
+      if (isReady || this.#tools.isDue({ ...this.#leader, deadline: until }))
         return { round, vote: isFirst ? this.#leader.collector.count > 0 : standing.vote };
       if (until < this.#deadline) return { until };
     }
@@ -117,8 +114,8 @@ class Ballot {
   #pauseBefore(round: number): number {
     const { time, keepDeadline } = this.#stages.env;
     const { label, iteration } = this.#wait.wanted;
-    const slot = `${voteStep(label, round)} ${iteration}`;
-    const until = this.#pauses.get(round) ?? keepDeadline(slot, nowOf(time) + round);
+    const slot = `${this.#tools.voteStep(label, round)} ${iteration}`;
+    const until = this.#pauses.get(round) ?? keepDeadline(slot, this.#tools.nowOf(time) + round);
     this.#pauses.set(round, until);
     return until;
   }
@@ -127,12 +124,12 @@ class Ballot {
     const { place, collector } = this.#leader;
     const aborts = this.#leader.aborts(true);
     const staying = this.#family.filter((member) => !aborts.left.includes(member));
-    if (staying.length < majorityOf(this.#family))
-      return abortedError(aborts, place, collector.blamed());
-    if (!isDue({ ...this.#leader, deadline: this.#deadline })) return undefined;
+    if (staying.length < this.#tools.majorityOf(this.#family))
+      return this.#tools.abortedError(aborts, place, collector.blamed());
+    if (!this.#tools.isDue({ ...this.#leader, deadline: this.#deadline })) return undefined;
     const missing = this.#missing();
     const { label, from } = this.#wait.wanted;
-    return new ProtocolError({
+    return new this.#tools.ProtocolError({
       code: "Timeout",
       what: `no majority of ${from} decided by epoch ${Math.floor(this.#deadline)} whether '${label}' counts${missing.length === 0 ? "" : `; not heard from: ${missing.join(", ")}`}`,
       todo: `Start a new session when more than half of ${from} are reachable`,
@@ -146,7 +143,7 @@ class Ballot {
     return standingOf(
       (round) => this.#votesIn(round).map(({ payload }) => payload === true),
       this.#leader.collector.count > 0,
-      { size: this.#family.length, majority: majorityOf(this.#family) },
+      { size: this.#family.length, majority: this.#tools.majorityOf(this.#family) },
     );
   }
 
@@ -175,7 +172,7 @@ class Ballot {
   #written(round: number): readonly SignedEvent[] {
     const { ledger, session } = this.#stages.env;
     const { label, iteration } = this.#wait.wanted;
-    const step = voteStep(label, round);
+    const step = this.#tools.voteStep(label, round);
     return ledger.events({ session: session.id, step, iteration, authors: this.#family });
   }
 }

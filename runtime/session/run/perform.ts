@@ -10,6 +10,8 @@ import { settled } from "../../task.ts";
 import type { Task } from "../../task.ts";
 import { complete, finalAbort } from "../finish/complete.ts";
 import { send } from "../send/send.ts";
+import { failoverTools } from "./failover-tools.ts";
+import { loadFailover } from "./load-failover.ts";
 import { untilSessionEnd } from "./session-end.ts";
 import type { Stages } from "./stages.ts";
 
@@ -77,9 +79,8 @@ function* dispatch(
     }
     case "AwaitEvent":
       if (instruction.failover) {
-        // Loaded on demand, so that other protocols do not carry it.
-        const { awaitMajority } = yield* settled(import("./failover.ts"));
-        return { kind: "Event", event: yield* awaitMajority(stages, instruction) };
+        const { awaitMajority } = yield* settled(loadFailover());
+        return { kind: "Event", event: yield* awaitMajority(stages, instruction, failoverTools) };
       }
       return { kind: "Event", event: (yield* receiver.receive(instruction))[0] };
     case "AwaitThreshold":
