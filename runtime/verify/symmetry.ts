@@ -1,5 +1,5 @@
 /** The members of a family are alike: states that differ only in who is who are one. */
-import type { Facts, ScriptSession } from "../interpreter/instruction.ts";
+import type { Facts, ScriptSession, Turn } from "../interpreter/instruction.ts";
 import type { Automaton, DeviceEnd, DeviceState } from "./automaton.ts";
 import type { Place } from "./place.ts";
 import type { WorldSetting } from "./world.ts";
