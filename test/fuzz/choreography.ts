@@ -26,9 +26,15 @@ export function randomChoreography(seed: number, roles: Global["roles"] = allRol
   return new Maker(new Chance(seed, "choreography"), roles).global("fuzz", 3);
 }
 
+/** The same with more calls, some of which have `inputs` or `each`. */
+export function randomCaller(seed: number): Global {
+  return new Maker(new Chance(seed, "caller"), allRoles, 0, true).global("fuzz", 3);
+}
+
 class Maker {
   readonly #chance: Chance;
   readonly #roles: Global["roles"];
+  readonly #hasCallOptions: boolean;
   #labels: number;
   /** Who spoke last speaks again, mostly: so those who were not told can follow, often. */
   #speaker = "p";
@@ -36,10 +42,16 @@ class Maker {
   #quorum = "";
 
   /** `p` and `q` take part, and perhaps the others. */
-  constructor(chance: Chance, roles: Global["roles"], labels = 0) {
-    [this.#chance, this.#labels] = [chance, labels];
-    const isIn = (role: string) => /[pq]/.test(role) || chance.happens(0.5);
+  constructor(chance: Chance, roles: Global["roles"], labels = 0, hasCallOptions = false) {
+    [this.#chance, this.#labels, this.#hasCallOptions] = [chance, labels, hasCallOptions];
+    // In the callee of a call with `each`, one member plays `f`.
+    const isIn = (role: string) =>
+      /[pq]/.test(role) || (role === "f" && roles[role] === "one") || chance.happens(0.5);
     this.#roles = Object.fromEntries(Object.entries(roles).filter(([role]) => isIn(role)));
+  }
+
+  get #hasFamily(): boolean {
+    return this.#roles["f"] === "many";
   }
 
   global(name: string, depth: number): Global {
@@ -75,7 +87,9 @@ class Maker {
   }
 
   #step(depth: number, loops: readonly string[]): Step {
-    const weights = Object.entries(depth > 0 ? deep : simple);
+    const weights = Object.entries(
+      depth > 0 ? { ...deep, ...(this.#hasCallOptions && { call: 6 }) } : simple,
+    );
     const kind = this.#any(
       weights.flatMap(([name, weight]) => Array.from({ length: weight }, () => name)),
       "tell",
@@ -85,13 +99,13 @@ class Maker {
         return this.#missing(this.#tell(this.#one(), 0));
       case "gather":
       case "deal":
-        return "f" in this.#roles ? this.#ofFamily(kind) : this.#tell(this.#one(), 0.5);
+        return this.#hasFamily ? this.#ofFamily(kind) : this.#tell(this.#one(), 0.5);
       case "pin":
         return this.#quorum === ""
           ? this.#tell(this.#one(), 1)
           : make.pin(this.#label("A"), this.#one(), this.#quorum);
       case "name":
-        return "f" in this.#roles ? this.#ofMember() : this.#tell(this.#one(), 0.5);
+        return this.#hasFamily ? this.#ofMember() : this.#tell(this.#one(), 0.5);
       case "compute": {
         const at = this.#chance.happens(0.5) ? everyone : this.#role();
         return make.compute(this.#label(at === everyone ? "A" : "P"), at);
@@ -113,7 +127,9 @@ class Maker {
         return make.parallel(block(), block());
       }
       case "call":
-        return make.call(this.#label("P"), this.#callee());
+        return this.#hasCallOptions
+          ? this.#callWithOptions()
+          : make.call(this.#label("P"), this.#callee());
       default:
         return this.#missing(this.#tell(this.#one(), 1));
     }
@@ -168,7 +184,7 @@ class Maker {
   }
 
   #choice(depth: number, loops: readonly string[], isTurn: boolean): Step {
-    const isMember = "f" in this.#roles && this.#chance.happens(0.15);
+    const isMember = this.#hasFamily && this.#chance.happens(0.15);
     const by = isMember ? "f" : this.#chance.happens(0.2) ? everyone : this.#one();
     const selection = `choice ${this.#labels}`;
     const count = this.#chance.happens(0.8) ? 2 : 3;
@@ -209,12 +225,22 @@ class Maker {
     return this.#chance.happens(0.15) ? [make.abort(by)] : [];
   }
 
+  #callWithOptions(): Step {
+    const isEach = this.#hasFamily && this.#chance.happens(0.6);
+    const label = this.#label("P");
+    const callee = this.#callee(isEach);
+    const fed = Object.keys(callee.roles).filter(() => this.#chance.happens(0.4));
+    const call = make.withInputs(make.call(label, callee), fed);
+    return isEach ? make.withEach(call) : call;
+  }
+
   /** All play in one that may give up: nobody else is told of that before it acts. */
-  #callee(): Global {
-    const nested = new Maker(this.#chance, this.#roles, this.#labels + 100);
+  #callee(isEach = false): Global {
+    const roles = isEach ? { ...this.#roles, f: "one" as const } : this.#roles;
+    const nested = new Maker(this.#chance, roles, this.#labels + 100, this.#hasCallOptions);
     const global = nested.global(this.#label("sub"), 1);
     const isForAll = Object.keys(global.roles).length === Object.keys(this.#roles).length;
-    const isFit = isForAll || !make.givesUp(global);
-    return isFit && checkGlobal(global).length === 0 ? global : this.#callee();
+    const isFit = (isForAll && !isEach) || !make.givesUp(global);
+    return isFit && checkGlobal(global).length === 0 ? global : this.#callee(isEach);
   }
 }

@@ -8,6 +8,9 @@ export function valueText(value: unknown): string {
   return show(value).replaceAll(/hash: "\w+", /g, "");
 }
 
+/** What a call's `inputs` give. */
+type Inputs = { readonly text?: string } | undefined;
+
 /** What an action at `at` makes of what it is given. */
 export function digest(label: string, at: string): (known: object) => string {
   const kinds = at === everyone ? /^A\d/ : /^[AP]\d/;
@@ -16,7 +19,9 @@ export function digest(label: string, at: string): (known: object) => string {
     // Not all are told of each turn: what everyone computes does not count them.
     const turn =
       at === everyone ? "" : valueText([Reflect.get(known, "turn"), Reflect.get(known, "last")]);
-    const text = `${valueText(Object.fromEntries(facts))} ${String(Reflect.get(known, "to"))} ${turn}`;
+    const device = at === everyone ? undefined : (Reflect.get(known, "device") as Inputs);
+    const own = [device?.text, Reflect.get(known, "member") as unknown].join("");
+    const text = `${valueText(Object.fromEntries(facts))} ${String(Reflect.get(known, "to"))} ${turn}${own}`;
     return `${label} ${sha256Hex(new TextEncoder().encode(text)).slice(0, 6)}`;
   };
 }

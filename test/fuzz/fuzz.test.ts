@@ -4,7 +4,7 @@ import { checkGlobal } from "../../dsl/check/check.ts";
 import type { Global } from "./steps.ts";
 import { seedOfRun } from "../seed.ts";
 import { isBlurred } from "./blurred.ts";
-import { randomChoreography } from "./choreography.ts";
+import { randomCaller, randomChoreography } from "./choreography.ts";
 import { difference } from "./play.ts";
 import { smallest } from "./smaller.ts";
 
@@ -25,11 +25,16 @@ async function fault(global: Global): Promise<string | undefined> {
   return undefined;
 }
 
-it("what is accepted does what it says", { timeout: 1e9 }, async () => {
+const makers = [
+  ["choreographies", randomChoreography, count],
+  ["callers", randomCaller, count / 2],
+] as const;
+
+it.each(makers)("accepted %s do what they say", { timeout: 1e9 }, async (_, make, seeds) => {
   let accepted = 0;
   const found: string[] = [];
-  for (let seed = first; seed < first + count; seed += 1) {
-    const global = randomChoreography(seed);
+  for (let seed = first; seed < first + seeds; seed += 1) {
+    const global = make(seed);
     if (checkGlobal(global).length > 0) continue;
     accepted += 1;
     if ((await fault(global)) === undefined) continue;

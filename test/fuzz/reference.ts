@@ -1,6 +1,6 @@
 /** What a choreography means: its steps are taken one after another, as they stand there. */
-import { allSteps, isEventStep, receiversOf, rolesAt } from "../../dsl/global.ts";
-import type { EventStep, GlobalStep } from "../../dsl/global.ts";
+import { allSteps, collectorsOf, isEventStep, receiversOf, rolesAt } from "../../dsl/global.ts";
+import type { Call, EventStep, GlobalStep } from "../../dsl/global.ts";
 import { project } from "../../dsl/projection/project.ts";
 import type { Recursion } from "../../dsl/projection/script.ts";
 import { recursionsOf } from "../../dsl/projection/turns.ts";
@@ -11,6 +11,8 @@ import type { Act, Facts, Global, List } from "./steps.ts";
 
 /** Steps go on, or go back to a recursion of this name; or the session is given up. */
 type Exit = string | undefined;
+
+type Calling = Extract<GlobalStep<unknown>, { readonly callee: unknown }>;
 
 /** An event as it is compared: who wrote what in which step, and in which turn. */
 export function wordsOf(author: string, step: string, turn: number, payload: unknown): string {
@@ -34,6 +36,8 @@ export class Reference {
   readonly exit: Exit;
   readonly #global: Global;
   readonly #participants: Participants;
+  /** By device. */
+  readonly #inputs: Facts;
   readonly #turns = new Map<string, number>();
   /** By device and label. */
   #known: Readonly<Record<string, Facts>> = {};
@@ -42,8 +46,8 @@ export class Reference {
   /** The turns of the recursions under way, the outermost first. */
   #under: readonly Under[] = [];
 
-  constructor(global: Global, participants: Participants) {
-    [this.#global, this.#participants] = [global, participants];
+  constructor(global: Global, participants: Participants, inputs: Facts = {}) {
+    [this.#global, this.#participants, this.#inputs] = [global, participants, inputs];
     this.exit = this.#walk(global.steps);
   }
 
@@ -52,7 +56,8 @@ export class Reference {
   }
 
   /** What an action of this device is given; only a role that is told of each turn can count them. */
-  #given(device: string, step: string, known = this.known(device)): Facts {
+  #given(device: string, step: string, facts = this.known(device)): Facts {
+    const known = { ...facts, device: this.#inputs[device] };
     const role = Object.keys(this.#global.roles).find((each) =>
       this.#devices(each).includes(device),
     );
@@ -133,17 +138,45 @@ export class Reference {
       }
       case "call":
       case "acquire":
-      case "release": {
-        const called = new Reference(step.choreography as Global, this.#participants);
-        this.events.push(...called.events);
-        for (const device of Object.values(step.roles).flatMap((role) => this.#devices(role))) {
-          this.#learn(device, step.label, called.known(device)[step.callee.result ?? ""]);
-        }
-        return called.exit;
-      }
+      case "release":
+        return "each" in step ? this.#callEach(step) : this.#call(step);
       case "abort":
         return "abort";
     }
+  }
+
+  #call(step: Calling): Exit {
+    const called = this.#called(step);
+    for (const device of Object.values(step.roles).flatMap((role) => this.#devices(role))) {
+      this.#learn(device, step.label, called.known(device)[step.callee.result ?? ""]);
+    }
+    return called.exit;
+  }
+
+  #callEach(step: Call<unknown>): Exit {
+    const calls = this.#devices("f").map((member) => [member, this.#called(step, member)] as const);
+    for (const device of collectorsOf(step).flatMap((role) => this.#devices(role))) {
+      const results = calls.map(([member, called]) => ({
+        member,
+        result: called.known(device)[step.callee.result ?? ""],
+      }));
+      this.#learn(device, step.label, results);
+    }
+    return calls.find(([, called]) => called.exit !== undefined)?.[1].exit;
+  }
+
+  /** @param member plays `f` alone */
+  #called(step: Calling, member?: string): Reference {
+    const given = Object.entries(("inputs" in step && step.inputs) || {}).flatMap(([role, act]) =>
+      this.#devices(role).map(
+        (id) => [id, (act as Act)({ ...this.#given(id, step.label), member })] as const,
+      ),
+    );
+    const participants = { ...this.#participants, ...(member !== undefined && { f: member }) };
+    const inputs = { ...this.#inputs, ...Object.fromEntries(given) };
+    const called = new Reference(step.choreography as Global, participants, inputs);
+    this.events.push(...called.events);
+    return called;
   }
 
   /** Each author writes, to each member of a family its own; then the receivers know. */

@@ -45,7 +45,11 @@ function* smallerSteps(step: Step): Generator<Step> {
     yield rest;
   }
   if (step.verb !== "call") return;
-  for (const callee of allSmaller(step.choreography as Global)) yield make.call(step.label, callee);
+  const fed = Object.keys(step.inputs ?? {});
+  for (const callee of allSmaller(step.choreography as Global)) {
+    const call = make.withInputs(make.call(step.label, callee), fed);
+    yield step.each === undefined ? call : make.withEach(call);
+  }
 }
 
 /** The step with other branches, blocks or steps. */

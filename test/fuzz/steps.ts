@@ -108,6 +108,19 @@ export function call(label: string, global: Global): Step {
   return { verb: "call", label, choreography: global, callee, roles: players, params };
 }
 
+/** These roles compute the callee's `device` from all that they know. */
+export function withInputs(step: Step, roles: readonly string[]): Step {
+  const inputsOf = (role: string) =>
+    once(`inputs ${step.label} ${role}`, (known) => ({ text: digest(step.label, role)(known) }));
+  const inputs = Object.fromEntries(roles.map((role) => [role, inputsOf(role)]));
+  return step.verb === "call" && roles.length > 0 ? { ...step, inputs } : step;
+}
+
+/** A session for each member of `f`. All must complete, so that the value does not depend on the schedule. */
+export function withEach(step: Step): Step {
+  return step.verb === "call" ? { ...step, each: "f", atLeast: "all", within } : step;
+}
+
 /** A choreography of these steps; its notation follows from them. */
 export function globalOf(
   roles: Global["roles"],

@@ -1,13 +1,14 @@
 /** The actions of a fuzzed contract: as functions that note what they are given, and as source that claims no more. */
 import { accepted } from "../../../dsl/action.ts";
 import { allSteps, isEventStep, receiversOf } from "../../../dsl/global.ts";
+import type { Call } from "../../../dsl/global.ts";
 import type { Chance } from "../../../runtime/simulator/world/chance.ts";
 import type { Act, Facts, Global, Step } from "../steps.ts";
 import type { Style } from "./source.ts";
 
 /** One function that a role passes. */
 interface Passed {
-  /** The role, the labels of the calls around the step, its own label, and `run` or `accept`. */
+  /** The role, the labels of the calls around the step, its own label, and `run`, `accept` or `inputs`. */
   readonly path: readonly string[];
   readonly step: Step;
 }
@@ -36,7 +37,8 @@ export class Actions {
         return (_: unknown, known: Facts) => (this.#note(path, known), accepted);
       return (known: Facts) => {
         this.#note(path, known);
-        if (step.verb !== "choice" || chance === undefined) return functionOf(step)(known);
+        if (step.verb !== "choice" || chance === undefined)
+          return functionOf(step, path[0] ?? "")(known);
         return step.branches[chance.below(step.branches.length)]?.label;
       };
     });
@@ -85,7 +87,10 @@ function passedBy(global: Global, around: readonly string[], style: Style): read
     const path = [...around, step.label];
     if (step.verb === "call") {
       const inner = passedBy(step.choreography as Global, path, style);
-      return isContract(step.choreography as Global, style) ? inner : [];
+      const inputs = passesInputs(step, style).includes(role)
+        ? [{ path: [...path, "inputs"], step }]
+        : [];
+      return [...inputs, ...(isContract(step.choreography as Global, style) ? inner : [])];
     }
     const runs = ownerIfOpen(step, style) === role;
     const checks = style.isMixed && isEventStep(step) && receiversOf(step, roles).includes(role);
@@ -98,9 +103,13 @@ function passedBy(global: Global, around: readonly string[], style: Style): read
 export function isContract({ steps }: Global, style: Style): boolean {
   return allSteps(steps).some((step) =>
     step.verb === "call"
-      ? isContract(step.choreography as Global, style)
+      ? isContract(step.choreography as Global, style) || passesInputs(step, style).length > 0
       : ownerIfOpen(step, style) !== undefined,
   );
+}
+
+function passesInputs({ label, inputs = {} }: Call<unknown>, style: Style): readonly string[] {
+  return Object.keys(inputs).filter((role) => style.passes(label, role));
 }
 
 function ownerIfOpen(step: Step, style: Style): string | undefined {
@@ -109,7 +118,8 @@ function ownerIfOpen(step: Step, style: Style): string | undefined {
   return owner !== undefined && style.passes(step.label, owner) ? owner : undefined;
 }
 
-function functionOf(step: Step): Act {
+function functionOf(step: Step, role: string): Act {
+  if (step.verb === "call") return step.inputs?.[role] as Act;
   if (isEventStep(step)) return step.payload as Act;
   return Reflect.get(step, step.verb === "local" ? "action" : "decide") as Act;
 }

@@ -14,7 +14,7 @@ import { complaints, sampledVersions } from "../../messages/compilers.ts";
 import { seedOfRun, sized } from "../../seed.ts";
 import { root } from "../../tidy/source.ts";
 import { isBlurred } from "../blurred.ts";
-import { randomChoreography } from "../choreography.ts";
+import { randomCaller, randomChoreography } from "../choreography.ts";
 import { difference } from "../play.ts";
 import type { Global } from "../steps.ts";
 import { Actions, isContract } from "./actions.ts";
@@ -35,7 +35,7 @@ afterAll(() => rmSync(folder, { recursive: true }));
 function programsFrom(first: number): readonly Program[] {
   const programs: Program[] = [];
   for (let seed = first, found = 0; found < count; seed += 1) {
-    const global = randomChoreography(seed);
+    const global = found % 3 === 2 ? randomCaller(seed) : randomChoreography(seed);
     if (checkGlobal(global).length > 0 || isBlurred(global)) continue;
     found += 1;
     for (const style of [new Style(seed, false), new Style(seed, true)]) {

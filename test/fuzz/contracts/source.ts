@@ -67,7 +67,7 @@ class Writer {
     const name = this.#names.size === 0 ? "fuzz" : `sub${this.#names.size}`;
     this.#names.set(global, name);
     const roles = Object.entries(global.roles).map(([role, kind]) => `${role}: ${kind}`);
-    const head = `roles: { ${roles.join(", ")} }, session: ${quoted(global.session)}, within: 1000`;
+    const head = `roles: { ${roles.join(", ")} }, session: ${quoted(global.session)}, within: 1000, device: type<{ text?: string }>()`;
     const chain = `${this.#chain(global.steps)}\n.returns(${quoted(global.result ?? "nothing")})`;
     this.declarations.push(`export const ${name} = choreography("${name}", { ${head} })${chain};`);
     return name;
@@ -121,7 +121,18 @@ class Writer {
         return [`by: ${quoted(step.by)}`, `reason: ${quoted(step.reason)}`];
       case "call": {
         const callee = this.declare(step.choreography as Global);
-        return [`choreography: ${callee}`, `roles: ${quoted(step.roles)}`, "params: () => ({})"];
+        const inputs = Object.keys(step.inputs ?? {}).map((role) =>
+          this.#style.passes(step.label, role)
+            ? `${role}: "passed"`
+            : `${role}: (known) => ({ text: digest(${label}, "${role}")(known) })`,
+        );
+        return [
+          `choreography: ${callee}`,
+          `roles: ${quoted(step.roles)}`,
+          "params: () => ({})",
+          ...(inputs.length === 0 ? [] : [`inputs: { ${inputs.join(", ")} }`]),
+          ...(step.each === undefined ? [] : ['each: "f", atLeast: "all", within: 1000']),
+        ];
       }
       case "check":
       case "acquire":

@@ -5,7 +5,7 @@ import { calleesIn, isEventStep } from "../../../dsl/global.ts";
 import type { EventStep } from "../../../dsl/global.ts";
 import { Chance } from "../../../runtime/simulator/world/chance.ts";
 import { isBlurred } from "../../fuzz/blurred.ts";
-import { randomChoreography } from "../../fuzz/choreography.ts";
+import { randomCaller, randomChoreography } from "../../fuzz/choreography.ts";
 import { call, globalOf } from "../../fuzz/steps.ts";
 import type { Global, Step } from "../../fuzz/steps.ts";
 import { seedOfRun, sized } from "../../seed.ts";
@@ -70,7 +70,12 @@ class Slowing {
         );
         const made = this.#made.get(label) ?? {
           ...call(label, callee),
-          ...this.#any(label, [{}, { onAbort: "absent" } as const]),
+          ...(step.each === undefined
+            ? this.#any(label, [{}, { onAbort: "absent" } as const])
+            : this.#any<object>(label, [
+                { each: step.each, atLeast: "all", within: 100_000 },
+                { each: step.each, atLeast: 1, within: 100_000 },
+              ])),
         };
         this.#made.set(label, made);
         return made;
@@ -101,7 +106,7 @@ class Slowing {
 async function faultsOf(seed: number): Promise<readonly string[] | undefined> {
   const run = new TimedRun();
   const slowing = new Slowing(run, seed);
-  const global = slowing.global(randomChoreography(seed));
+  const global = slowing.global(seed % 4 === 0 ? randomCaller(seed) : randomChoreography(seed));
   const all = [
     global,
     ...calleesIn(global.steps).map((each) => globalOf(each.roles, each.steps, each)),
