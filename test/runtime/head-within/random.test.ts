@@ -106,7 +106,7 @@ class Slowing {
 async function faultsOf(seed: number): Promise<readonly string[] | undefined> {
   const run = new TimedRun();
   const slowing = new Slowing(run, seed);
-  const global = slowing.global(seed % 4 === 0 ? randomCaller(seed) : randomChoreography(seed));
+  const global = slowing.global(seed % 10 === 0 ? randomCaller(seed) : randomChoreography(seed));
   const all = [
     global,
     ...calleesIn(global.steps).map((each) => globalOf(each.roles, each.steps, each)),
