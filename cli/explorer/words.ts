@@ -3,6 +3,7 @@ import { amountText } from "../../dsl/code.ts";
 import type { GlobalStep, GlobalType, Send } from "../../dsl/global.ts";
 import { everyone } from "../../dsl/index.ts";
 import { secondsOf } from "../../dsl/duration.ts";
+import { UNTIL_CANCELLED } from "../../dsl/stream.ts";
 
 type Kinds = GlobalType<unknown>["roles"];
 
@@ -29,6 +30,7 @@ export function sentenceOf(step: GlobalStep<unknown>, kinds: Kinds): string {
     case "choice":
       return `${writer(step, kinds)} chooses ${step.by === everyone ? "the same" : "a"} branch`;
     case "rec":
+      if (step.atMost === UNTIL_CANCELLED) return "repeats until cancelled";
       return `repeats up to ${amountText(step.atMost)} times`;
     case "again":
       return `back to the start of ${step.label}`;

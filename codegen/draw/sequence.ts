@@ -3,6 +3,7 @@ import { amountText } from "../../dsl/code.ts";
 import type { Branch, Call, GlobalStep, GlobalType, Send } from "../../dsl/global.ts";
 import { everyone } from "../../dsl/index.ts";
 import { unlessVetoed } from "../write/describe.ts";
+import { UNTIL_CANCELLED } from "../../dsl/stream.ts";
 
 /** The text of the diagram. */
 export function drawSequence<Code>(global: GlobalType<Code>): string {
@@ -59,7 +60,10 @@ function drawStep<Code>(step: GlobalStep<Code>, kinds: Kinds): readonly string[]
       return drawParts("alt", "else", step.branches, `(${who})`, kinds);
     }
     case "rec": {
-      const turns = `${step.label}, up to ${amountText(step.atMost)} iterations`;
+      const turns =
+        step.atMost === UNTIL_CANCELLED
+          ? `${step.label}, until cancelled`
+          : `${step.label}, up to ${amountText(step.atMost)} iterations`;
       return [`loop ${escaped(turns)}`, ...nested(drawSteps(step.steps, kinds)), "end"];
     }
     case "again":

@@ -2,10 +2,11 @@
 import { Node } from "ts-morph";
 import type { CallExpression, Expression } from "ts-morph";
 import type { SourceLocation } from "../../dsl/errors.ts";
-import type { Abort, Branch, GlobalStep } from "../../dsl/global.ts";
+import type { Abort, AmountCode, Branch, GlobalStep } from "../../dsl/global.ts";
 import { ProtocolError, everyone } from "../../dsl/index.ts";
 import { sharedUndo, sharedWithout } from "../../dsl/check/needed.ts";
 import { present } from "../../dsl/present.ts";
+import { UNTIL_CANCELLED } from "../../dsl/stream.ts";
 import { readCallee } from "./callee.ts";
 import {
   Options,
@@ -116,7 +117,7 @@ function readStep(call: CallExpression, reading: Reading): GlobalStep<SourceCode
       return readChoice(call, reading);
     case "rec": {
       const options = stepOptions(call);
-      const [atMost, last] = [options.amount("atMost"), readLast(options)];
+      const [atMost, last] = [readBound(options), readLast(options)];
       const steps = readSteps(callsOfPart(argument(call, 2)), reading);
       return { verb, label: labelOf(call), atMost, ...last, steps };
     }
@@ -254,6 +255,13 @@ function readWait(options: Options, reading: Reading) {
 function readWithin(options: Options, { defaults: { within } }: Reading) {
   if (options.has("within") || within === undefined) return { within: options.amount("within") };
   return { within, isHeadWithin: true as const };
+}
+
+function readBound(options: Options): AmountCode<SourceCode> {
+  if (!options.has("until")) return options.amount("atMost");
+  if (options.text("until") === "cancelled") return UNTIL_CANCELLED;
+  const todo = 'Write "cancelled", or bound the recursion with atMost';
+  throw refuse(options.value("until"), "the option 'until' has only one value", todo);
 }
 
 /** The names in `last: type<{ readonly Total: number }>()`. */

@@ -16,6 +16,7 @@ import {
 } from "./names.ts";
 import { parseScribble } from "./parse.ts";
 import type { GlobalProtocol, ScribbleModule } from "./syntax.ts";
+import { rotateLoops } from "./rotate.ts";
 import { stepsOf } from "./to-global.ts";
 import { unfold } from "./unfold.ts";
 
@@ -63,7 +64,7 @@ export function readScribble(
 
 function importProtocol(module: ScribbleModule, root: GlobalProtocol): ImportedChoreography {
   const roles = rolesOf(root);
-  const { steps, places, events, choices } = stepsOf(unfold(module, root, roles));
+  const { steps, places, events, choices } = stepsOf(rotateLoops(unfold(module, root, roles)));
   const name = protocolNameFrom(root.name.text);
   const constant = constantName(root.name.text, new Set(roles.values()));
   const taken = new Set([...takenTypes, ...events.map((event) => event.name)]);

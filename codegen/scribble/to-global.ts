@@ -4,6 +4,7 @@
  * which is what merging relies on.
  */
 import type { SourceLocation } from "../../dsl/errors.ts";
+import { isEndless } from "../../dsl/check/recursion.ts";
 import { branchOf } from "../../dsl/global.ts";
 import type { Branch, GlobalStep, Send } from "../../dsl/global.ts";
 import type { SourceCode } from "../read/source.ts";
@@ -12,6 +13,7 @@ import type { Payload } from "./call.ts";
 import { camelCaseFrom, labelFrom, labelGiver, nameGiver, takenTypes } from "./names.ts";
 import type { LabelGiver, Path } from "./names.ts";
 import type { FlowNode, LoopTarget, MessageNode, NodeBlock } from "./unfold.ts";
+import { UNTIL_CANCELLED } from "../../dsl/stream.ts";
 
 export interface ScribbleSteps {
   readonly steps: readonly GlobalStep<SourceCode>[];
@@ -83,17 +85,18 @@ function readNode(
     case "message":
       return readMessage(node, scope, reading);
     case "choice": {
-      const branches = readBranches(node.branches, scope, reading);
+      const read = readBranches(node.branches, scope, reading);
+      const { decide, labels } = reading.names.decide(node.at, read, node.place);
+      const branches = read.toSorted((a, b) => labels.indexOf(a.label) - labels.indexOf(b.label));
       const label = branches.map((branch) => branch.label).join(" | ");
-      const by = node.at;
-      const decide = reading.names.decide(by, branches, node.place);
-      return [{ verb: "choice", label, by, decide, branches }];
+      return [{ verb: "choice", label, by: node.at, decide, branches }];
     }
     case "rec": {
       const label = reading.labels.loop(node.target.name, scope.path);
       const loops = new Map([...scope.loops, [node.target, label]]);
       const steps = readNodes(node.nodes, { ...scope, loops }, reading);
-      return [{ verb: "rec", label, atMost, steps }];
+      const rec = { verb: "rec", label, atMost, steps } as const;
+      return [isEndless(rec) ? { ...rec, atMost: UNTIL_CANCELLED } : rec];
     }
     case "again": {
       const bound = node.target === undefined ? undefined : scope.loops.get(node.target);
@@ -167,7 +170,12 @@ interface AuthorNames {
   readonly choices: readonly DeclaredChoice[];
   /** The event of the step `label`; one label with two payloads has two events. */
   event(label: string, message: EventOf): EventCode;
-  decide(by: string, branches: readonly Branch<SourceCode>[], place: SourceLocation): SourceCode;
+  /** Choices of one role between the same labels are one decision, so that a role which is not told of the branch around them can make it. */
+  decide(
+    by: string,
+    branches: readonly Branch<SourceCode>[],
+    place: SourceLocation,
+  ): { readonly decide: SourceCode; readonly labels: readonly string[] };
 }
 
 interface EventOf {
@@ -211,9 +219,15 @@ function authorNames(): AuthorNames {
     },
     decide: (by, branches, place) => {
       const labels = branches.map((branch) => branch.label);
-      const answer = answers.give(decisionName(labels));
-      choices.push({ answer, by, labels });
-      return code(askDevice(answer), place);
+      const isSame = (each: DeclaredChoice): boolean =>
+        each.by === by && String(each.labels.toSorted()) === String(labels.toSorted());
+      const choice = choices.find(isSame) ?? {
+        answer: answers.give(decisionName(labels)),
+        by,
+        labels,
+      };
+      if (!choices.includes(choice)) choices.push(choice);
+      return { decide: code(askDevice(choice.answer), place), labels: choice.labels };
     },
   };
 }

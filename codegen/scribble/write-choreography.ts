@@ -10,6 +10,7 @@ import { languageNames, schemaNames } from "./names.ts";
 import { notationOf } from "./notation.ts";
 import type { ImportedChoreography } from "./read-scribble.ts";
 import { comment, openedObject, writeDeclarations } from "./write-events.ts";
+import { UNTIL_CANCELLED } from "../../dsl/stream.ts";
 
 interface WriteOptions {
   /** The modules of the language and of schemas, as the file is to name them. */
@@ -175,7 +176,8 @@ function writeRec(
   steps: readonly GlobalStep<SourceCode>[],
   indent: string,
 ): string {
-  const head = `rec(${JSON.stringify(label)}, { atMost: ${sourceOf(atMost)} }, (b) =>`;
+  const bound = atMost === UNTIL_CANCELLED ? 'until: "cancelled"' : `atMost: ${sourceOf(atMost)}`;
+  const head = `rec(${JSON.stringify(label)}, { ${bound} }, (b) =>`;
   const body = bodyOf(steps, indent, head.length + 2);
   return body.includes("\n") ? `${head}${body},\n${indent})` : `${head}${body})`;
 }

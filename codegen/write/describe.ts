@@ -5,6 +5,7 @@ import type { GlobalStep } from "../../dsl/global.ts";
 import { everyone } from "../../dsl/index.ts";
 import type { ProjectedCall, ProjectedNode } from "../../dsl/projection/local.ts";
 import type { SourceCode } from "../read/source.ts";
+import { UNTIL_CANCELLED } from "../../dsl/stream.ts";
 
 /** The steps of a choreography by their labels; a label stands for one event. */
 export type StepsByLabel = ReadonlyMap<string, GlobalStep<SourceCode>>;
@@ -39,6 +40,7 @@ export function describeNode(node: ProjectedNode<SourceCode>, steps: StepsByLabe
       if ("decide" in node) return `${node.label}: decide${alike(node.label, steps)}.`;
       return `${node.label}: go on as ${node.from} tells.`;
     case "Loop":
+      if (node.atMost === UNTIL_CANCELLED) return `${node.label}: repeat until cancelled.`;
       return `${node.label}: repeat, up to ${amountText(node.atMost)} turns.`;
     case "Again":
       return `${node.label}: once more.`;

@@ -1,6 +1,7 @@
 /** The chain at run time: plain data that grows by a step a call, checked when it ends. */
 import { checkGlobal } from "../check/check.ts";
 import {
+  boundedStream,
   eventWithSchema,
   lacking,
   pinWithEvent,
@@ -12,6 +13,7 @@ import { ProtocolError } from "../errors.ts";
 import type { Branch, Callee, GlobalStep, GlobalType } from "../global.ts";
 import { Pinned, hashesOf } from "../pinned.ts";
 import { everyone } from "../role.ts";
+import { UNTIL_CANCELLED } from "../stream.ts";
 import type { Roles } from "../role.ts";
 
 type OpenType = Omit<GlobalType<unknown>, "result">;
@@ -102,8 +104,9 @@ function extend(open: OpenType, within: unknown): UntypedChain {
       add({ ...checked("choice", label, options), branches: parts(options.branches) }),
     rec: (label: string, options: StepOptions, body: UntypedPart) => {
       // What the next turn reads is a type, of which nothing is left in a running program.
-      const { last: _, ...step } = checked("rec", label, options);
-      return add({ ...step, steps: part(label, body).steps });
+      const { last: _, until, ...step } = checked("rec", label, options);
+      const bound = until === "cancelled" ? { atMost: UNTIL_CANCELLED } : {};
+      return add({ ...step, ...bound, steps: part(label, body).steps });
     },
     again: (label: string) => add({ verb: "again", label }),
     parallel: (label: string, blocks: Readonly<Record<string, UntypedPart>>) =>
@@ -204,7 +207,7 @@ const optionNames: Readonly<Record<Verb, readonly string[]>> = Object.freeze({
   wait: ["at", "epochs", "vetoedBy", "atLeast"],
   check: ["at", "of"],
   choice: ["by", "only", "decide", "branches"],
-  rec: ["atMost", "last"],
+  rec: ["atMost", "until", "last"],
   again: [],
   parallel: [],
   call: [...nested, "inputs", "each", "atLeast", "within", "onTimeout", "onAbort"],
@@ -224,6 +227,8 @@ export function optionFault(
   if (given.includes("schema") && (given.includes("event") || given.includes("pins"))) {
     return { ...eventWithSchema, option: "schema" };
   }
+  if (given.includes("until") && given.includes("atMost"))
+    return { ...boundedStream, option: "until" };
   const names = Object.entries(optionNames).find(([name]) => name === verb)?.[1] ?? [];
   const option = given.find((name) => !names.includes(name));
   if (option === undefined) return undefined;

@@ -248,7 +248,7 @@ export type WithOptions<Given extends string> = {
 /** The same of a verb with few options, each of which is judged by itself: `Known` are those it knows. */
 export type OptionsOf<Verb extends string, Known extends string, Given extends string> = {
   readonly [Name in Given]: Name extends Known
-    ? Name extends "action" | "decide" | "abort"
+    ? Name extends "atMost" | "until" | "action" | "decide" | "abort"
       ? {}
       : unknown
     : `'${Name}' is not an option of ${Verb}`;
@@ -342,7 +342,9 @@ export interface ChoiceOptions<
 
 export interface RecOptions<Most, Last> {
   /** The maximum number of iterations. Exceeding it aborts the session. */
-  readonly atMost: Most;
+  readonly atMost?: Most;
+  /** In place of `atMost`: the loop has no bound and needs no exit. It ends when a device cancels the session. */
+  readonly until?: "cancelled";
   /**
    * The step values that the next iteration reads as `last`, by label: `type<{ Total: number }>()`. They are
    * `undefined` in the first iteration. Without this option, no value carries over.

@@ -21,6 +21,8 @@ import type { Everyone } from "../role.ts";
 import type { PartRest, SessionRest } from "../session/expect-type.ts";
 import type { Chain } from "./chain.ts";
 import type { AgreedContext } from "./facts.ts";
+import type { IsLeft } from "../session/exits-type.ts";
+import type { ItemsPart } from "../session/tree-type.ts";
 import type { Halted } from "./halted.ts";
 import type { ChoiceOptions, Decider, OptionsOf, OwnContext, RecOptions } from "./options.ts";
 import type { OpenAfterTurns, OpenInTurn } from "./locks.ts";
@@ -134,6 +136,14 @@ type RecLabel<Rest extends SessionRest, B, L extends string, Last> = L extends R
       : never
   : Rest["rec"];
 
+/** A recursion with a bound needs an exit. */
+type BoundedLabel<Rest extends SessionRest, Label> =
+  Rest["parts"] extends Snoc<unknown, ItemsPart<string, infer Items>>
+    ? IsLeft<Items, Rest["rec"]> extends true
+      ? Label
+      : `the session never leaves the recursion '${Rest["rec"]}': write until: 'cancelled' in place of atMost, or add a branch that does not repeat`
+    : Label;
+
 /** What the actions in a recursion are given beside; `Last` is unknown where it keeps nothing. */
 type GivenInTurn<Last> = unknown extends Last ? TurnContext : LastTurnContext<Last>;
 
@@ -242,7 +252,7 @@ export interface RecVerb<
   Open extends string,
 > {
   /**
-   * A bounded loop: `again` in its body starts the next iteration. Actions read the iteration as `turn`, and the
+   * A loop: `again` in its body starts the next iteration. Actions read the iteration as `turn`, and the
    * previous iteration's values as `last`. The final iteration's values are available afterwards.
    *
    * @param label the loop's name, as in `"rec Loop { … }"`
@@ -256,8 +266,14 @@ export interface RecVerb<
     const L extends string = Rest["label"],
     Last = unknown,
   >(
-    label: "atMost" extends Given ? RecLabel<Rest, B, L, Last> : Lacking<"rec">,
-    options: OptionsOf<"rec", "atMost" | "last", Given> & RecOptions<Most, Last>,
+    label: "until" extends Given
+      ? "atMost" extends Given
+        ? Lacking<"rec">
+        : RecLabel<Rest, B, L, Last>
+      : "atMost" extends Given
+        ? BoundedLabel<Rest, RecLabel<Rest, B, L, Last>>
+        : Lacking<"rec">,
+    options: OptionsOf<"rec", "atMost" | "until" | "last", Given> & RecOptions<Most, Last>,
     body: (
       chain: PartChain<
         HeadInTurn<H, GivenInTurn<Last>>,

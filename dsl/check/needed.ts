@@ -16,7 +16,7 @@ const needed = {
   wait: "at and epochs",
   check: "at and of",
   choice: "by and branches",
-  rec: "atMost",
+  rec: "either atMost or until: 'cancelled'",
   call: "choreography, roles and params, and onAbort to a step with '?'",
   acquire: "lock, choreography, roles and params",
   release: "lock, choreography, roles and params",
@@ -64,6 +64,12 @@ export const eventWithSchema = Object.freeze({
   todo: "Leave schema out",
 });
 
+/** What is wrong where a recursion has a bound and is declared to have none, and what to do. */
+export const boundedStream = Object.freeze({
+  what: "a recursion that runs until it is cancelled has no bound",
+  todo: "Leave atMost out, or until",
+});
+
 /** What is wrong where a step at `everyone` has an `undo`, and what to do. */
 export const sharedUndo = Object.freeze({
   what: "what everyone computes has no side effect to undo",
@@ -82,7 +88,8 @@ export function missingOption(verb: string, given: readonly string[]): string | 
   const has = (name: string): boolean => given.includes(name);
   if (has("payload") && !has("event") && !has("schema")) return "payload";
   return entryOf(required, verb)?.find(
-    (name) => !has(name) && !(name === "action" && has("result")),
+    (name) =>
+      !has(name) && !(name === "action" && has("result")) && !(name === "atMost" && has("until")),
   );
 }
 

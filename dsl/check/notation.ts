@@ -1,5 +1,5 @@
 /** Whether the session notation can be read, and by which rule it cannot. */
-import { allSteps, goesOn, partsOf } from "../global.ts";
+import { goesOn, partsOf } from "../global.ts";
 import type { Branch, GlobalStep, GlobalType, Steps } from "../global.ts";
 import { NotationError } from "../session/faults.ts";
 import { parseSession } from "../session/parse.ts";
@@ -82,7 +82,7 @@ export function readSession<Code>({
 
 /** The first part of `steps` that breaks the notation's rule; `undefined` where none does. */
 function whereWritten<Code>(
-  { rule, written }: NotationError,
+  { rule }: NotationError,
   steps: Steps<Code>,
 ): GlobalStep<Code> | Branch<Code> | undefined {
   switch (rule) {
@@ -93,8 +93,6 @@ function whereWritten<Code>(
     case "AURA1403":
     case "AURA1407":
       return unreached(steps);
-    case "AURA1409":
-      return allSteps(steps).find(({ verb, label }) => verb === "rec" && label === written);
     default:
       return undefined;
   }

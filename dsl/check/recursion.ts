@@ -2,7 +2,8 @@
 import { knowledgeIn } from "../knowledge.ts";
 import { canBeAmount } from "../amount.ts";
 import { amountText } from "../code.ts";
-import { allSteps } from "../global.ts";
+import { UNTIL_CANCELLED } from "../stream.ts";
+import { allSteps, goesOn } from "../global.ts";
 import type { GlobalStep, Rec, Steps } from "../global.ts";
 import { problemAt } from "./problem.ts";
 import type { Fault, Problem } from "./problem.ts";
@@ -59,10 +60,10 @@ export const recursionRules = Object.freeze({
   },
   AURA1409: {
     rule: "C17",
-    title: "Every recursion has an exit.",
+    title: "A recursion has an exit, or is declared to run until cancelled.",
     explanation:
       "Every path repeats until atMost aborts the session, so no device ever returns. Add a " +
-      "choice with a branch that does not repeat.",
+      "choice with a branch that does not repeat, or write until: 'cancelled' in place of atMost.",
   },
 } as const);
 
@@ -70,7 +71,7 @@ export const recursionRules = Object.freeze({
 export function checkRecursion<Code>(steps: Steps<Code>): readonly Problem<Code>[] {
   return allSteps(steps).flatMap((step) => {
     if (step.verb !== "rec") return [];
-    const faults = [...boundFaults<Code>(step.atMost), ...lastFaults(step)];
+    const faults = [...boundFaults<Code>(step.atMost), ...exitFaults(step), ...lastFaults(step)];
     return faults.map((fault) => problemAt(step, fault));
   });
 }
@@ -80,6 +81,22 @@ function boundFaults<Code>(atMost: unknown): readonly Fault<Code>[] {
   const what = `atMost is ${amountText(atMost)}, which is not a valid number of iterations`;
   const todo = "Give a whole number from 1, or the name of a parameter";
   return [{ code: "AURA1404", what, todo }];
+}
+
+function exitFaults<Code>(rec: Rec<Code>): readonly Fault<Code>[] {
+  if (rec.atMost === UNTIL_CANCELLED || !isEndless(rec)) return [];
+  const what = `the session never leaves the recursion '${rec.label}'`;
+  const todo = "Write until: 'cancelled' in place of atMost, or add a branch that does not repeat";
+  return [{ code: "AURA1409", what, todo }];
+}
+
+/** Whether no path leaves the recursion, by its end, an abort or a jump to a recursion around it. */
+export function isEndless<Code>(rec: Rec<Code>): boolean {
+  const all = allSteps([rec]);
+  const own = new Set(all.flatMap(({ verb, label }) => (verb === "rec" ? label : [])));
+  const leaves = ({ verb, label }: GlobalStep<Code>): boolean =>
+    verb === "abort" || (verb === "again" && !own.has(label));
+  return !goesOn(rec) && !all.some(leaves);
 }
 
 function lastFaults<Code>({ label, last = [], steps }: Rec<Code>): readonly Fault<Code>[] {

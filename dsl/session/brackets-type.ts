@@ -1,6 +1,6 @@
 /** Type level: the brackets of a session notation that are open, and how each part of them is closed. */
 import type { Nil, Snoc } from "../global-type.ts";
-import type { AllGoOn, IsLeft, SomeGoOn } from "./exits-type.ts";
+import type { AllGoOn, SomeGoOn } from "./exits-type.ts";
 import type { Wrong } from "./faults.ts";
 import type { AfterItem, ParseItem } from "./parse-type.ts";
 import type { CompositeItem, Form, ItemsPart, StepItem } from "./tree-type.ts";
@@ -113,19 +113,15 @@ type NextBlock<R extends string, Last, Seen extends string, F> =
 
 type EndBrace<R extends string, Last, Seen extends string, F> =
   F extends OpenBracket<"rec", infer N, Nil, string, string, infer Up, infer B, infer U>
-    ? Last extends ItemsPart<string, infer Items>
-      ? IsLeft<Items, N> extends true
-        ? AfterComposite<
-            SomeGoOn<Snoc<Nil, Last>>,
-            N,
-            R,
-            Snoc<Up, CompositeItem<N, "rec", Snoc<Nil, Last>>>,
-            Seen,
-            Guarded<B>,
-            U
-          >
-        : Wrong<"endless", N>
-      : never
+    ? AfterComposite<
+        SomeGoOn<Snoc<Nil, Last>>,
+        N,
+        R,
+        Snoc<Up, CompositeItem<N, "rec", Snoc<Nil, Last>>>,
+        Seen,
+        Guarded<B>,
+        U
+      >
     : F extends OpenBracket<
           "choice",
           string,

@@ -39,10 +39,6 @@ const faults = {
     "AURA1407",
     "the session goes on after '%', which always repeats or aborts: let one path through it continue",
   ],
-  endless: [
-    "AURA1409",
-    "the session never leaves the recursion '%': write a choice in it, with a branch that does not repeat",
-  ],
 
   // Labels that do not go together.
   sameFirst: [

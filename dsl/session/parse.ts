@@ -202,9 +202,7 @@ function parseRec(input: Input, frame: Frame): SessionRec {
   const items = parseSequence(input, inside(frame, "rec", { bound }));
   take(input);
   guard(frame);
-  const rec = Object.freeze({ kind: "rec", label, items } as const);
-  if (exitsOfItem(rec).size === 0) throw new NotationError("endless", label);
-  return rec;
+  return Object.freeze({ kind: "rec", label, items });
 }
 
 function parseChoice(input: Input, frame: Frame): SessionItem {

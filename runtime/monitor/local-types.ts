@@ -4,6 +4,7 @@ import { allNodes } from "../../dsl/projection/script.ts";
 import type { Script, ScriptNode } from "../../dsl/projection/script.ts";
 import { rolesPlayedBy } from "../event/session.ts";
 import type { Participants } from "../../dsl/role.ts";
+import { UNTIL_CANCELLED } from "../../dsl/stream.ts";
 
 /** The local scripts of a protocol, by role. */
 export type ScriptsByRole = Readonly<Record<string, Script>>;
@@ -75,11 +76,19 @@ export function hasPassedSteps(scripts: readonly Script[]): boolean {
   return nodesWithin(scripts).some((node) => Object.values(node).some(isPassed));
 }
 
-const undoing = new WeakMap<Script, boolean>();
-
 /** Whether a step of the script, or of one that it calls, has an `undo`. */
-export function hasUndoSteps(script: Script): boolean {
-  const has = undoing.get(script) ?? nodesWithin([script]).some((node) => "undo" in node);
-  undoing.set(script, has);
-  return has;
+export const hasUndoSteps: (script: Script) => boolean = having((node) => "undo" in node);
+
+/** Whether the script, or one that it calls, has a loop that runs until it is cancelled. */
+export const hasStream: (script: Script) => boolean = having(
+  (node) => node.instruction === "Loop" && node.atMost === UNTIL_CANCELLED,
+);
+
+function having(test: (node: ScriptNode) => boolean): (script: Script) => boolean {
+  const known = new WeakMap<Script, boolean>();
+  return (script) => {
+    const has = known.get(script) ?? nodesWithin([script]).some(test);
+    known.set(script, has);
+    return has;
+  };
 }

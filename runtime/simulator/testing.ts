@@ -27,6 +27,8 @@ export type Play<Params, Who, Brought, Actions = unknown> = Passing<Actions> & {
   readonly parties?: boolean;
   /** How much real time an action may take, such as a query of a slow database: a duration, or seconds. Defaults to `"2s"`. */
   readonly actionTimeout?: number | Duration;
+  /** After so many iterations of a loop that has no exit, the session is cancelled. Defaults to 20. */
+  readonly streamIterations?: number;
 } & (object extends Params ? { readonly params?: Params } : { readonly params: Params }) &
   (unknown extends Brought
     ? { readonly inputs?: undefined }
@@ -71,7 +73,15 @@ export function fleet(...devices: readonly string[]): Fleet {
       Protocol<unknown, Participants, unknown, unknown>,
       "name" | "params" | "roles" | "scripts"
     >,
-    { participants, params, inputs, actions, parties = false, actionTimeout = 2 }: AnyPlay,
+    {
+      participants,
+      params,
+      inputs,
+      actions,
+      parties = false,
+      actionTimeout = 2,
+      streamIterations = 20,
+    }: AnyPlay,
   ): Promise<Played<unknown>> {
     requireProtocol(protocol);
     requireRoles(protocol, participants);
@@ -79,6 +89,7 @@ export function fleet(...devices: readonly string[]): Fleet {
     const events: Notice[] = [];
     const simulation = new Simulation(1, {
       patience: patience(actionTimeout),
+      streamIterations,
       notice: (notice) => void events.push(notice),
     });
     simulation.addAccountWithDevices(devices);
@@ -124,6 +135,7 @@ function requireOneResult(
 }
 
 interface AnyPlay {
+  readonly streamIterations?: number;
   readonly actionTimeout?: number | Duration;
   readonly parties?: boolean;
   readonly participants: Participants;

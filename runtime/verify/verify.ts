@@ -7,6 +7,7 @@ import { allNodes } from "../../dsl/projection/script.ts";
 import type { Script } from "../../dsl/projection/script.ts";
 import { StateSearch, claims } from "./search.ts";
 import type { Claim, Reductions, SearchOptions } from "./search.ts";
+import { endlessLoops } from "./endless.ts";
 import { diagramOf, traceOf } from "./trace.ts";
 import type { TraceStep } from "./trace.ts";
 import { WorldSetting, withCalled } from "./world.ts";
@@ -66,9 +67,10 @@ export function verify(
   const counterexamples = shortest(search, setting, { faults, reductions, limit });
   const isGood = (outcome: string) => !/gave up|crashed|stuck/.test(outcome);
   const expected = branchesOf(Object.values(scripts));
+  const isEndless = withCalled(Object.values(scripts)).some((each) => endlessLoops(each).size > 0);
   const unreached = [
     ...expected.filter((branch) => !search.branches.has(branch)),
-    ...([...search.outcomes].some(isGood) ? [] : ["an end at which all are done"]),
+    ...(isEndless || [...search.outcomes].some(isGood) ? [] : ["an end at which all are done"]),
   ];
   return {
     holds: counterexamples.length === 0 && (unreached.length === 0 || !isExhaustive),

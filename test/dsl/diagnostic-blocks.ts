@@ -225,7 +225,7 @@ export const blockCases: readonly DiagnosticCase[] = [
     code: "AURA1409",
     name: "a recursion that nothing leaves",
     global: s.poll("rec Loop { Ask . Loop }", [s.rec("Loop", [ask, s.again("Loop")])]),
-    says: "session: the session never leaves the recursion 'Loop': write a choice in it, with a branch that does not repeat. Correct the session notation at the head of the choreography. Also: Loop.",
+    says: "Loop: the session never leaves the recursion 'Loop'. Write until: 'cancelled' in place of atMost, or add a branch that does not repeat.",
   },
   {
     code: "AURA1408",

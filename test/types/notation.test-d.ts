@@ -35,10 +35,7 @@ expectType<"the session's step 'b' must start with a capital letter">(fault("A .
 expectType<"the session expects '.' before 'B'">(fault("A B"));
 expectType<"the session expects a step before '|'">(fault("{ | A }"));
 expectType<"the session does not close '('">(fault("( A || B"));
-// Every step can be reached, and every recursion left.
-expectType<"the session never leaves the recursion 'X': write a choice in it, with a branch that does not repeat">(
-  fault("rec X { A . { B . X | C . X } }"),
-);
+// Every step can be reached.
 expectType<"the session goes on after 'B | C', which always repeats or aborts: let one path through it continue">(
   fault("rec X { A . { B . X | C . abort } . D }"),
 );

@@ -148,7 +148,6 @@ expectError(
   ),
 );
 expectError(choreography("loop", { ...head, session: "rec Loop { Loop }" }));
-expectError(choreography("loop", { ...head, session: "rec Loop { A . Loop }" }));
 expectError(
   choreography("loop", { ...head, session: "rec Loop { { A . Loop | B . abort } . C }" }),
 );

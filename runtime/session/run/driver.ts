@@ -10,7 +10,7 @@ import type {
 } from "../../interpreter/instruction.ts";
 import { nodeOf } from "../../interpreter/frames.ts";
 import { isEnding, learnt, proceed, start } from "../../interpreter/interpreter.ts";
-import { calledScripts, hasUndoSteps } from "../../monitor/local-types.ts";
+import { calledScripts, hasStream, hasUndoSteps } from "../../monitor/local-types.ts";
 import { childSession } from "../../origin/child-session.ts";
 import { withParsedParams } from "../../origin/params.ts";
 import { settled, sideBySide } from "../../task.ts";
@@ -36,6 +36,7 @@ import { perform, performReturn } from "./perform.ts";
 import { requireRunnable } from "./preconditions.ts";
 import { closeStages, openStages } from "./stages.ts";
 import type { Stages } from "./stages.ts";
+import { BURST, pause } from "./streams.ts";
 import { accountSteps } from "./account-steps.ts";
 
 /** Runs a script of any format to its end, and then erases the role's secrets. */
@@ -130,7 +131,9 @@ function* runToEnd(stages: Stages): Task<Outcome> {
 
 /** The driver's loop, for a whole script or for one parallel block. */
 function* runSteps(stages: Stages, first: Step): Task<Step & { readonly instruction: Ending }> {
-  for (let step = first; ;) {
+  const isStream = hasStream(stages.env.script);
+  for (let step = first, count = 1; ; count += 1) {
+    if (isStream && count % BURST === 0) yield* pause(stages);
     const { state, instruction } = step;
     if (isEnding(instruction)) return { state, instruction };
     const guarded = yield* guard(stages, state, instruction);

@@ -45,8 +45,12 @@ import { SimulatedTimeSource, SimulationScheduler } from "./scheduler.ts";
 import type { Strategy } from "./scheduler.ts";
 import { strategies } from "./strategies.ts";
 import { accountSteps } from "../../session/run/account-steps.ts";
+import { withStreamsCut } from "./streams.ts";
+import { hasStream } from "../../monitor/local-types.ts";
 
 export interface SimulationOptions {
+  /** A role cancels after so many iterations of a loop that has no exit. Defaults to 20. */
+  readonly streamIterations?: number;
   /** Decides what happens first: `in-order` where not given. */
   readonly strategy?: Strategy;
   readonly network?: NetworkOptions;
@@ -389,13 +393,14 @@ export class Simulation {
 
   #play(device: SimulatedDevice, given: Part, group: SimulatedGroup): SimulatedRole {
     const { keys, time } = device;
-    const { scriptOf, slowFunctions } = this.#options;
+    const { scriptOf, slowFunctions, streamIterations = 20 } = this.#options;
     const script = scriptOf?.(given.script, device, given.session) ?? given.script;
     const part = { ...given, script };
     const optionsOf = (inputs?: unknown): RoleOptions => this.#optionsOf(device, part, inputs);
     const play = function* (signal: AbortSignal): Task<Outcome> {
       const options = optionsOf(part.inputs(keys, time, device.keeper));
-      return yield* scriptTask({ ...options, signal, group, drafts: group.draftsOf(device.id) });
+      const role = { ...options, signal, group, drafts: group.draftsOf(device.id) };
+      return yield* scriptTask(hasStream(script) ? withStreamsCut(role, streamIterations) : role);
     };
     const { scheduler } = this;
     const played = new SimulatedRole({ device: device.id, role: script.role }, play, {

@@ -293,10 +293,6 @@ describe("parseSession refuses", () => {
     ["X . rec X { A }", "the session names a step and a recursion 'X': rename one"],
     ["rec X { A . X* }", "the session names a step and a recursion 'X': rename one"],
     [
-      "rec X { A . { B . X | C . X } }",
-      "the session never leaves the recursion 'X': write a choice in it, with a branch that does not repeat",
-    ],
-    [
       "rec X { A . rec Y { B . { C . X | D . Y } } . E }",
       "the session goes on after 'Y', which always repeats or aborts: let one path through it continue",
     ],

@@ -26,5 +26,4 @@ choreography("twoRecs", { ...head, session: "rec X { { A . X | B } } . rec X { C
 choreography("outOfParallel", { ...head, session: "rec X { A . ( B . X || C ) }" }); // mistake
 choreography("unreached", { ...head, session: "rec X { A . X . B }" }); // mistake
 choreography("dead", { ...head, session: "rec X { { A . X | B . abort } } . C" }); // mistake
-choreography("endless", { ...head, session: "rec X { A . X }" }); // mistake
 choreography("afterAbort", { ...head, session: "A . abort . B" }); // mistake

@@ -1,0 +1,98 @@
+/**
+ * Rewrites a choice with a branch that begins with `continue`. In a choreography, a branch begins with a message of its
+ * decider, so the branch gets a copy of the loop's first steps, and then returns to the choice:
+ *
+ *     rec X { P; choice { continue X; } or { Q } }   becomes   P; rec Y { choice { P; continue Y; } or { Q } }
+ */
+import type { FlowNode, LoopTarget, NodeBlock } from "./unfold.ts";
+
+type Choice = Extract<FlowNode, { readonly kind: "choice" }>;
+type Rec = Extract<FlowNode, { readonly kind: "rec" }>;
+
+/** Copies can hold further such choices. Those that are left after this many rewrites are refused. */
+const MAX_REWRITES = 16;
+const MAX_NODES = 2000;
+
+export function rotateLoops(nodes: readonly FlowNode[]): readonly FlowNode[] {
+  let current = nodes;
+  for (let count = 0; count < MAX_REWRITES && allIn(current).length < MAX_NODES; count += 1) {
+    const [change] = allIn(current).flatMap((node) => (node.kind === "rec" ? rotated(node) : []));
+    if (change === undefined) break;
+    current = replaced(current, change.from, change.to);
+  }
+  return current;
+}
+
+interface Change {
+  readonly from: FlowNode;
+  readonly to: readonly FlowNode[];
+}
+
+function rotated(rec: Rec): readonly Change[] {
+  const isJump = ({ nodes }: NodeBlock): boolean =>
+    nodes.length === 1 && jumpsTo(rec.target, nodes[0]);
+  // Anywhere else, the copy could leave the loop in the middle of the branch.
+  const choice = [...rec.nodes, ...tailsOf(rec.nodes)].find(
+    (node): node is Choice =>
+      node.kind === "choice" && node !== rec.nodes[0] && node.branches.some(isJump),
+  );
+  if (choice === undefined) return [];
+  const { place } = choice;
+  const target: LoopTarget = { name: rec.target.name };
+  const back: FlowNode = { kind: "again", target, name: target.name, place };
+  const upTo = rec.nodes.includes(choice) ? rec.nodes.indexOf(choice) + 1 : undefined;
+  const copy = replaced(rec.nodes.slice(0, upTo), choice, [back]);
+  const branches = choice.branches.flatMap((branch) =>
+    isJump(branch) ? asBranches({ ...branch, nodes: copy }, choice.at) : branch,
+  );
+  const loop: FlowNode = { kind: "rec", target, nodes: [{ ...choice, branches }], place };
+  const nodes = replaced(rec.nodes, choice, [loop]);
+  const repeats = allIn(nodes).some((node) => jumpsTo(rec.target, node));
+  return [{ from: rec, to: repeats ? [{ ...rec, nodes }] : nodes }];
+}
+
+/** A branch that is only a further choice of the same role stands for that choice's branches. */
+function asBranches(branch: NodeBlock, decider: string): readonly NodeBlock[] {
+  const [only, ...others] = branch.nodes;
+  const isChoice = only?.kind === "choice" && only.at === decider && others.length === 0;
+  return isChoice ? only.branches : [branch];
+}
+
+function jumpsTo(target: LoopTarget, node: FlowNode | undefined): boolean {
+  return node?.kind === "again" && node.target === target;
+}
+
+/** The nodes after which nothing follows in `nodes`. */
+function tailsOf(nodes: readonly FlowNode[]): readonly FlowNode[] {
+  const last = nodes.at(-1);
+  if (last === undefined) return [];
+  return last.kind === "parallel" ? [last] : [last, ...listsIn(last).flatMap(tailsOf)];
+}
+
+function allIn(nodes: readonly FlowNode[]): readonly FlowNode[] {
+  return nodes.flatMap((node) => [node, ...listsIn(node).flatMap(allIn)]);
+}
+
+function listsIn(node: FlowNode): readonly (readonly FlowNode[])[] {
+  if (node.kind === "rec") return [node.nodes];
+  if (node.kind === "choice") return node.branches.map(({ nodes }) => nodes);
+  return node.kind === "parallel" ? node.blocks.map(({ nodes }) => nodes) : [];
+}
+
+/** Every node that holds others is a new object in the result, so a later change finds only one place. */
+function replaced(
+  nodes: readonly FlowNode[],
+  from: FlowNode,
+  to: readonly FlowNode[],
+): readonly FlowNode[] {
+  const inside = (block: NodeBlock): NodeBlock => ({
+    ...block,
+    nodes: replaced(block.nodes, from, to),
+  });
+  return nodes.flatMap((node): readonly FlowNode[] => {
+    if (node === from) return to;
+    if (node.kind === "rec") return [{ ...node, nodes: replaced(node.nodes, from, to) }];
+    if (node.kind === "choice") return [{ ...node, branches: node.branches.map(inside) }];
+    return node.kind === "parallel" ? [{ ...node, blocks: node.blocks.map(inside) }] : [node];
+  });
+}

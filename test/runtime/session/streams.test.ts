@@ -1,0 +1,51 @@
+/** Recursions that run until they are cancelled. */
+import { expect, it } from "vitest";
+import { localAgents } from "../../../runtime/index.ts";
+import { runScenario, runSeries, swarm, trialOf } from "../../../runtime/simulator/index.ts";
+import type { Scenario } from "../../../runtime/simulator/index.ts";
+import { fleet } from "../../../runtime/simulator/testing.ts";
+import { verify } from "../../../runtime/verify/verify.ts";
+import { feed } from "../../fixtures/protocols/feed/generated/feed.protocol.ts";
+import { ticks } from "../../fixtures/protocols/feed/generated/ticks.protocol.ts";
+import { seedOfRun, sized } from "../../seed.ts";
+
+const participants = { sensor: "ann", log: "ben" };
+
+it("delivers every reading in order, until a device cancels", async () => {
+  const [[ann, ben], values] = [localAgents("ann", "ben"), Array<number>()];
+  const run = ann.start(feed, { participants, inputs: { store: () => 0 } });
+  const store = (value: number) => (value === 150 && run.cancel(), values.push(value));
+  const { result } = ben.join(await ben.invitations(feed).next(), { inputs: { store } });
+  await expect(result).rejects.toMatchObject({ reason: "Cancelled" });
+  expect(values).toEqual(Array.from({ length: 151 }, (_, at) => at));
+});
+
+it("lets a timer cancel a sender that never waits", async () => {
+  const [ann] = localAgents("ann", "ben");
+  const run = ann.start(ticks, { participants: { clock: "ann", listener: "ben" } });
+  setTimeout(() => run.cancel());
+  await expect(run.result).rejects.toMatchObject({ reason: "Cancelled" });
+});
+
+it("ends in a test after the given number of iterations", async () => {
+  const values: number[] = [];
+  const played = fleet("ann", "ben").play(feed, {
+    participants,
+    inputs: () => ({ store: (value) => values.push(value) }),
+    streamIterations: 3,
+  });
+  await expect(played).rejects.toThrow("the simulator ends a stream after 3 iterations");
+  expect(values).toEqual([0, 1, 2]);
+});
+
+it.each([feed, ticks])("$name holds in the model checker and under faults", async ({ scripts }) => {
+  expect(verify(scripts, { devices: {}, timeouts: "any", faults: 1 })).toMatchObject({
+    holds: true,
+    isExhaustive: true,
+  });
+  const first = seedOfRun();
+  const trial = trialOf({ scripts, begin: () => ({ inputs: () => ({ store: () => 0 }) }) });
+  const scenarios = Array.from({ length: sized(10, 300) }, (_, at) => swarm(first + at));
+  const run = (scenario: Scenario) => runScenario(trial, scenario);
+  expect((await runSeries(trial, scenarios, run)).broken.map(({ what }) => what)).toEqual([]);
+});
