@@ -20,7 +20,7 @@ export function checkSecrets({
     .filter(isEventStep)
     .flatMap((step): readonly SourceProblem[] => {
       if (!declaresSecret(step.event)) return [];
-      if (!("sealed" in step && step.sealed === true)) {
+      if (!("sealed" in step)) {
         const canSeal = step.verb === "send" || step.verb === "distribute";
         const todo = canSeal ? "Add sealed: true" : "Use send or distribute with sealed: true";
         const what = "its payload holds a secret, and the step is not sealed";

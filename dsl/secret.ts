@@ -10,6 +10,8 @@ interface SecretMark {
 export interface Secret<out T> extends SecretMark {
   /** The plain value, which nothing protects any longer. */
   reveal(): T;
+  /** Always `[secret]`. */
+  toString(): string;
 }
 
 type Leaf =

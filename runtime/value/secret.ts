@@ -9,22 +9,36 @@ const REDACTED = "[secret]";
 /** Not a private field, which browsers' consoles show. */
 const contents = new WeakMap<object, unknown>();
 
-const prototype = {
-  [MARK]: true,
-  [Symbol.for("nodejs.util.inspect.custom")]: () => REDACTED,
-  toJSON: () => REDACTED,
-  toString: () => REDACTED,
+class Box {
+  /** On the prototype, so that a spread copy is no box. */
+  get [MARK](): boolean {
+    return true;
+  }
+
   reveal(): unknown {
     return contents.get(this);
-  },
-};
+  }
+
+  toString(): string {
+    return REDACTED;
+  }
+
+  toJSON(): string {
+    return REDACTED;
+  }
+
+  [Symbol.for("nodejs.util.inspect.custom")](): string {
+    return REDACTED;
+  }
+}
 
 /** How many boxes have been made. */
 export let boxCount = 0;
 
-export function conceal<T>(value: T): Secret<T> {
+export function conceal<T>(value: T): Secret<T>;
+export function conceal(value: unknown): object {
   boxCount += 1;
-  const box: Secret<T> = Object.create(prototype);
+  const box = new Box();
   contents.set(box, value);
   return Object.freeze(box);
 }

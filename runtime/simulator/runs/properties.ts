@@ -155,7 +155,7 @@ export function differing(what: string, all: readonly Held[]): readonly string[]
 
 const MOST_SHOWN = 80;
 
-export function brief(value: unknown): string {
+function brief(value: unknown): string {
   if (secretsIn(value).size > 0) return "a value with a secret";
   const text = canonicalText(value);
   return text.length > MOST_SHOWN ? `${text.slice(0, MOST_SHOWN)}…` : text;

@@ -162,7 +162,10 @@ async function otherQuorums(
 }
 
 function* subsets<T>(items: readonly T[], size: number): Generator<readonly T[]> {
-  if (size === 0) return yield [];
+  if (size === 0) {
+    yield [];
+    return;
+  }
   for (const [index, first] of items.slice(0, Math.max(0, items.length - size + 1)).entries())
     for (const rest of subsets(items.slice(index + 1), size - 1)) yield [first, ...rest];
 }

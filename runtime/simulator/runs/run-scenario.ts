@@ -25,6 +25,7 @@ export interface Broken {
 }
 
 export interface Report {
+  /** As it was given, but its aims name their steps by label. */
   readonly scenario: Scenario;
   readonly ends: readonly End[];
   /** Empty where all is well. */
@@ -118,7 +119,7 @@ export async function runScenario(
   };
   const { epoch: epochs, steps: happenings } = world.scheduler;
   return {
-    scenario,
+    scenario: aimed,
     ends,
     trace,
     decisions,

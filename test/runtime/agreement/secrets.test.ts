@@ -158,7 +158,7 @@ it("an action that erases revealed bytes does not change them for the next", asy
 
 describe("a schema's refusal does not quote the secret", () => {
   const quoting = z.string().refine(() => false, { error: ({ input }) => `bad ${String(input)}` });
-  const throwing = z.string().transform((given) => JSON.parse(given));
+  const throwing = z.string().transform((given): unknown => JSON.parse(given));
 
   it.each<readonly [string, Schema]>([
     ["Zod", z.object({ pin: secret(quoting) })],

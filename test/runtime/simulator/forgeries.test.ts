@@ -104,7 +104,7 @@ describe("what everyone combines", () => {
   });
 
   it("must not throw for another quorum", async () => {
-    const action = (authors: string) => authors !== "dave,erin" || JSON.parse("");
+    const action = (authors: string): unknown => authors !== "dave,erin" || JSON.parse("");
     expect(await combining(action)).toEqual([
       "quorums: Count throws for the quorum dave, erin of Two",
     ]);

@@ -14,7 +14,7 @@ export const synod = choreography("synod", {
       .collect("Promise", { by: "node", schema: Vote, atLeast: 2, within: 40 })
       .broadcast("Propose", {
         by: "node",
-        only: ({ participants: { node }, turn }) => node[turn % node.length] ?? "",
+        only: ({ participants: { node: all }, turn }) => all[turn % all.length] ?? "",
         schema: Vote,
         within: 10,
         onTimeout: "absent",

@@ -24,7 +24,8 @@ export function paxos(adopts: boolean): Trial {
           const [latest] = heard
             .map(({ payload }) => payload)
             .toSorted((a, b) => b.ballot - a.ballot);
-          return { ballot: turn, value: (adopts && latest?.value) || self };
+          const isBound = adopts && latest !== undefined && latest.ballot >= 0;
+          return { ballot: turn, value: isBound ? latest.value : self };
         },
         Accepted: ({ Propose, device }) => (device.vote = Propose ?? device.vote),
       },

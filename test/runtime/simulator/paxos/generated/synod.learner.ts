@@ -11,7 +11,7 @@ interface ScriptOfToday extends ScriptOf<typeof synod, "learner"> {}
 export const learner = {
   protocol: "synod",
   role: "learner",
-  digest: "0927dbc6d92cab8117165f6fb0576bd2822f293b9d9e3aec49c9a977383e1b90",
+  digest: "94586bc3ed634b3cc1ba405851fa93aff3d28704c934a0e74cbedfc1e2735981",
   format: 2,
   abort: stepEvents.abort,
   steps: [
@@ -37,7 +37,7 @@ export const learner = {
           from: "node",
           event: stepEvents.Propose,
           within: 10,
-          only: ({ participants: { node }, turn }) => node[turn % node.length] ?? "",
+          only: ({ participants: { node: all }, turn }) => all[turn % all.length] ?? "",
           agreed: [],
           onTimeout: "absent",
         },

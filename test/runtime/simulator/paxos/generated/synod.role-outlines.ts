@@ -5,7 +5,7 @@ import type { Outlines } from "../../../../../dsl/index.ts";
 
 const head = {
   protocol: "synod",
-  digest: "0927dbc6d92cab8117165f6fb0576bd2822f293b9d9e3aec49c9a977383e1b90",
+  digest: "94586bc3ed634b3cc1ba405851fa93aff3d28704c934a0e74cbedfc1e2735981",
   format: 2,
   abort: stepEvents.abort,
   outline: true,
