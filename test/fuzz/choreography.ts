@@ -13,7 +13,7 @@ const simple = {
   gather: 1,
   pin: 1,
   deal: 1,
-  name: 2,
+  name: 1,
   compute: 1,
   sleep: 1,
 } as const;
@@ -26,15 +26,27 @@ export function randomChoreography(seed: number, roles: Global["roles"] = allRol
   return new Maker(new Chance(seed, "choreography"), roles).global("fuzz", 3);
 }
 
+/** The same with no selection but the sender's. Regression tests name their programs by these seeds. */
+export function plainChoreography(seed: number): Global {
+  return new Maker(new Chance(seed, "choreography"), allRoles, 0, { hasSelections: false }).global(
+    "fuzz",
+    3,
+  );
+}
+
 /** The same with more calls, some of which have `inputs` or `each`. */
 export function randomCaller(seed: number): Global {
-  return new Maker(new Chance(seed, "caller"), allRoles, 0, true).global("fuzz", 3);
+  return new Maker(new Chance(seed, "caller"), allRoles, 0, { hasCallOptions: true }).global(
+    "fuzz",
+    3,
+  );
 }
 
 class Maker {
   readonly #chance: Chance;
   readonly #roles: Global["roles"];
   readonly #hasCallOptions: boolean;
+  readonly #hasSelections: boolean;
   #labels: number;
   /** Who spoke last speaks again, mostly: so those who were not told can follow, often. */
   #speaker = "p";
@@ -42,7 +54,13 @@ class Maker {
   #quorum = "";
 
   /** `p` and `q` take part, and perhaps the others. */
-  constructor(chance: Chance, roles: Global["roles"], labels = 0, hasCallOptions = false) {
+  constructor(
+    chance: Chance,
+    roles: Global["roles"],
+    labels = 0,
+    { hasCallOptions = false, hasSelections = true } = {},
+  ) {
+    this.#hasSelections = hasSelections;
     [this.#chance, this.#labels, this.#hasCallOptions] = [chance, labels, hasCallOptions];
     // In the callee of a call with `each`, one member plays `f`.
     const isIn = (role: string) =>
@@ -87,9 +105,10 @@ class Maker {
   }
 
   #step(depth: number, loops: readonly string[]): Step {
-    const weights = Object.entries(
-      depth > 0 ? { ...deep, ...(this.#hasCallOptions && { call: 6 }) } : simple,
-    );
+    const weights = Object.entries({
+      ...(depth > 0 ? { ...deep, ...(this.#hasCallOptions && { call: 6 }) } : simple),
+      ...(this.#hasSelections && { name: 2 }),
+    });
     const kind = this.#any(
       weights.flatMap(([name, weight]) => Array.from({ length: weight }, () => name)),
       "tell",
@@ -151,6 +170,10 @@ class Maker {
 
   /** A step that selects the member of the family that writes it, or that receives it. */
   #ofMember(): Step {
+    if (!this.#hasSelections) {
+      if (this.#chance.happens(0.6)) return make.tellAsNamed(this.#label("A"));
+      return make.tellAsNamed(this.#label("P"), this.#one());
+    }
     switch (this.#chance.below(7)) {
       case 0:
         return {
@@ -184,7 +207,7 @@ class Maker {
   }
 
   #choice(depth: number, loops: readonly string[], isTurn: boolean): Step {
-    const isMember = this.#hasFamily && this.#chance.happens(0.15);
+    const isMember = this.#hasSelections && this.#hasFamily && this.#chance.happens(0.15);
     const by = isMember ? "f" : this.#chance.happens(0.2) ? everyone : this.#one();
     const selection = `choice ${this.#labels}`;
     const count = this.#chance.happens(0.8) ? 2 : 3;
@@ -237,7 +260,10 @@ class Maker {
   /** All play in one that may give up: nobody else is told of that before it acts. */
   #callee(isEach = false): Global {
     const roles = isEach ? { ...this.#roles, f: "one" as const } : this.#roles;
-    const nested = new Maker(this.#chance, roles, this.#labels + 100, this.#hasCallOptions);
+    const nested = new Maker(this.#chance, roles, this.#labels + 100, {
+      hasCallOptions: this.#hasCallOptions,
+      hasSelections: this.#hasSelections,
+    });
     const global = nested.global(this.#label("sub"), 1);
     const isForAll = Object.keys(global.roles).length === Object.keys(this.#roles).length;
     const isFit = (isForAll && !isEach) || !make.givesUp(global);

@@ -3,7 +3,7 @@ import { expect, it } from "vitest";
 import { checkGlobal } from "../../../dsl/check/check.ts";
 import { everyone } from "../../../dsl/role.ts";
 import { isBlurred } from "../blurred.ts";
-import { randomChoreography } from "../choreography.ts";
+import { plainChoreography, randomChoreography } from "../choreography.ts";
 import { smallest } from "../smaller.ts";
 import { compute, globalOf } from "../steps.ts";
 import type { Global } from "../steps.ts";
@@ -19,8 +19,8 @@ const isAccepted = (global: Global): boolean =>
   checkGlobal(global).length === 0 && !isBlurred(global);
 
 /** Most programs end by computing their result from every agreed value. */
-function choreographyOf(seed: number): Global {
-  const global = randomChoreography(seed);
+function choreographyOf(seed: number, draw: (seed: number) => Global = randomChoreography): Global {
+  const global = draw(seed);
   if (seed % 4 === 0) return global;
   return globalOf(global.roles, [...global.steps, compute("A0", everyone)], { result: "A0" });
 }
@@ -59,7 +59,7 @@ it.each([
   [77, "a restart between a commitment and its event computes another payload"],
   [12636, "a loop repeated in two branches stops at its bound"],
 ])("seed %i: %s", async (seed) => {
-  const global = choreographyOf(seed);
+  const global = choreographyOf(seed, plainChoreography);
   expect(isAccepted(global)).toBe(true);
   expect((await runProgram(global, seed)).fault).toBeUndefined();
 });
