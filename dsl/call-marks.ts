@@ -1,6 +1,6 @@
 /** Type level: what the type of a call step keeps of its options `each` and `inputs`. */
 
-/** @typeParam Given the option `inputs`, whose keys are `Fed` */
+/** `Given` is the option `inputs`, whose keys are `Fed`. */
 export type CallMarks<Each extends string, Fed extends string, Given> =
   | `each ${Each}`
   | (Fed extends keyof Given

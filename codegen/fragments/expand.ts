@@ -102,7 +102,8 @@ class Expander {
     this.#evaluator = new Evaluator(site.graph);
     const entries = framesTo(frame).flatMap(({ fragment }) => fragment.entry ?? []);
     const topLevel = new TopLevelNames(site, entries);
-    this.#copier = new Copier(this.#evaluator, topLevel, [naming.constant]);
+    // The text of a default declares `given`.
+    this.#copier = new Copier(this.#evaluator, topLevel, [naming.constant, "given"]);
   }
 
   run([opening, ...steps]: readonly ts.CallExpression[], first: Frame): Expansion {

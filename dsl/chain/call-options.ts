@@ -4,7 +4,7 @@ import type { WithMember } from "../call-marks.ts";
 import type { AnyFacts, HeadType } from "../global-type.ts";
 import type { SessionRest } from "../session/expect-type.ts";
 
-/** @typeParam Players the caller's roles that take part */
+/** `Players` are the caller's roles that take part. */
 export interface EachOptions<H extends HeadType, Rest extends SessionRest, Players, Each> {
   /** A family in `roles`. Each of its members gets a session of its own, and all of those run concurrently. */
   readonly each?: Each extends Players & H["families"]
@@ -30,8 +30,7 @@ export type MemberResults<Result> = View<
 >;
 
 /**
- * @typeParam Fed the roles that are listed, which the compiler knows before it has typed their functions
- * @typeParam Given the option as it is written
+ * `Given` is the option as it is written. `Fed` are its keys, which the compiler knows before it has typed the functions.
  */
 export interface InputsOption<
   H extends HeadType,

@@ -38,10 +38,10 @@ export function callOptionFaults<Code>(step: Call<Code>, global: RolesOf): reado
 
 function eachFault<Code>(step: Call<Code>, global: RolesOf) {
   const { each, callee, roles } = step;
-  const quorum = (["atLeast", "within", "onTimeout"] as const).filter((name) => name in step);
+  const quorum = (["atLeast", "within", "onTimeout"] as const).find((name) => name in step);
   if (each === undefined) {
-    if (quorum[0] === undefined) return undefined;
-    return { what: `${quorum[0]} is for a call with each`, todo: "Add each, or leave it out" };
+    if (quorum === undefined) return undefined;
+    return { what: `${quorum} is for a call with each`, todo: "Add each, or leave it out" };
   }
   const players = Object.values(roles);
   if (roleKind(each, global) !== "many" || !players.includes(each)) {

@@ -279,16 +279,16 @@ export const blockCases: readonly DiagnosticCase[] = [
     global: s.poll("Sub", [s.call("Sub", { roles: { leader: "chair", helper: "chair" } })]),
     says: "Sub, role chair: 'chair' plays both 'leader' and 'helper' of sub. Pass a role of this choreography for one role only.",
   },
-  ...eachCases.map(([name, more, says]) => ({
+  ...eachCases.map(([name, options, says]) => ({
     code: "AURA1520" as const,
     name,
-    global: s.poll("Sub*", [{ ...s.call("Sub"), each: "voter", ...more } as GlobalStep<unknown>]),
+    global: s.poll("Sub*", [{ ...s.call("Sub"), each: "voter", ...options }]),
     says: `Sub: ${says}.`,
   })),
   {
     code: "AURA1520",
     name: "a quorum of one call",
-    global: s.poll("Sub", [{ ...s.call("Sub"), atLeast: 2 } as GlobalStep<unknown>]),
+    global: s.poll("Sub", [{ ...s.call("Sub"), atLeast: 2 }]),
     says: "Sub: atLeast is for a call with each. Add each, or leave it out.",
   },
   {

@@ -167,10 +167,11 @@ export class Reference {
 
   /** @param member plays `f` alone */
   #called(step: Calling, member?: string): Reference {
-    const given = Object.entries(("inputs" in step && step.inputs) || {}).flatMap(([role, act]) =>
-      this.#devices(role).map(
-        (id) => [id, (act as Act)({ ...this.#given(id, step.label), member })] as const,
-      ),
+    const given = Object.entries(step.verb === "call" ? (step.inputs ?? {}) : {}).flatMap(
+      ([role, act]) =>
+        this.#devices(role).map(
+          (id) => [id, (act as Act)({ ...this.#given(id, step.label), member })] as const,
+        ),
     );
     const participants = { ...this.#participants, ...(member !== undefined && { f: member }) };
     const inputs = { ...this.#inputs, ...Object.fromEntries(given) };

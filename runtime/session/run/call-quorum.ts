@@ -135,7 +135,7 @@ function* awaitQuorum(
       (node.onTimeout === undefined ? have() + open.length < need : open.length === 0);
     return isLost ? tooFew(collecting, calls, need) : undefined;
   };
-  const end = yield* waitFor({
+  const outcome = yield* waitFor({
     ...wait,
     check,
     deadline,
@@ -149,7 +149,7 @@ function* awaitQuorum(
     have,
     missing: () => calls.flatMap(({ end, member }) => (end === undefined ? member : [])),
   });
-  return end === "reached" ? undefined : end;
+  return outcome === "reached" ? undefined : outcome;
 }
 
 /** @param within given if the deadline has passed */

@@ -1,4 +1,5 @@
 /** A call's options `onAbort`, `inputs` and `each`, on simulated devices. */
+import { build } from "esbuild";
 import { describe, expect, it } from "vitest";
 import { ProtocolError, rejected } from "../../../dsl/index.ts";
 import {
@@ -100,6 +101,23 @@ describe("a call's inputs", () => {
     expect(ends.map(({ result }) => result)).toEqual(
       ["x", "y"].map(() => ({ price: 10, isApproved: true })),
     );
+  });
+
+  it("are in their own role's bundle only", async () => {
+    const bundleOf = async (role: string) => {
+      const entry = `test/fixtures/protocols/workers/generated/estimate.${role}.protocol.ts`;
+      const { outputFiles } = await build({
+        entryPoints: [entry],
+        bundle: true,
+        write: false,
+        treeShaking: false,
+        packages: "external",
+        platform: "node",
+      });
+      return outputFiles[0]?.text;
+    };
+    expect(await bundleOf("master")).toContain("Split[member]");
+    expect(await bundleOf("worker")).not.toContain("Split[member]");
   });
 
   it("must be passed where the contract says so, and nowhere else", async () => {
