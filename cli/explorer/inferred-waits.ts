@@ -37,7 +37,10 @@ export function inferredWaits(run: Written, steps: readonly ShownStep[]): readon
       if (from.includes(role)) now = Math.max(now, writes.get(lane) ?? end);
       if (!to.includes(role) || kind !== "tells") continue;
       // Only its event shows which member was selected.
-      if (hasOneReceiver && ![...writes.values()].some((at) => run.moments[at]?.addressee === self))
+      if (
+        hasOneReceiver === true &&
+        ![...writes.values()].some((at) => run.moments[at]?.addressee === self)
+      )
         continue;
       const stop = Math.min(end, last < 0 ? Infinity : last);
       while (now < stop) {
@@ -87,9 +90,10 @@ function withEnds(path: readonly Visit[], { lanes, moments }: Written) {
       authors,
     );
     // The members that are not selected continue at once.
-    const continued = visit.hasOneReceiver
-      ? Infinity
-      : first(visit.kind === "tells" ? visit.to : visit.from);
+    const continued =
+      visit.hasOneReceiver === true
+        ? Infinity
+        : first(visit.kind === "tells" ? visit.to : visit.from);
     const end = Math.min(over.at, continued);
     const fails = over.isShort && !isOptional && continued === Infinity;
     for (const { role, at } of authors) wentOn.set(role, Math.min(at, first([role])));

@@ -193,7 +193,7 @@ function named(
     const todo = "Return the device id of a member, as in participants";
     return pend(state, failed(state, { code: "ActionFailed", what, todo }));
   }
-  const isToOwnFamily = node.instruction === "WriteToLedger" && node.addressed;
+  const isToOwnFamily = node.instruction === "WriteToLedger" && node.addressed === true;
   const others = isToOwnFamily && { receivers: names.filter((name) => name !== member) };
   const selected = isReceiver
     ? { receivers: [member] }

@@ -380,7 +380,8 @@ function offerOf(
   const ways = Object.entries(branches).map(([branch, body]) => {
     const first = leading(body).find((head) => head.label === branch);
     const isWait =
-      first?.instruction === "AwaitEvent" || (only && first?.instruction === "WriteToLedger");
+      first?.instruction === "AwaitEvent" ||
+      (only !== undefined && first?.instruction === "WriteToLedger");
     return { branch, body, first: isWait ? waitingAt(first, from) : undefined };
   });
   const other = ways.find(({ first }) => first === undefined);

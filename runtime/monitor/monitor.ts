@@ -262,7 +262,7 @@ export class SessionMonitor {
   #voteFault({ author, type, payload }: SignedEvent, label: string): Breach | undefined {
     const isVoter = this.#types
       .of(author)
-      .some(({ writes }) => writes.get(label)?.some((node) => node.failover));
+      .some(({ writes }) => writes.get(label)?.some((node) => node.failover) === true);
     if (!isVoter && this.#types.isWhole(author))
       return { code: "NotItsStep", what: `${author} has no vote on this step` };
     if (type === VOTE && typeof payload === "boolean") return undefined;

@@ -235,7 +235,7 @@ function trackedIn(
   for (const { steps } of scripts) results(steps).forEach((label) => tracked.add(label));
   for (const { node, protocol } of nodes) {
     // Who of a family writes is worked out alike, as a choice by everyone is.
-    if ("agreed" in node) node.agreed?.forEach((label) => tracked.add(label));
+    if ("agreed" in node) node.agreed.forEach((label) => tracked.add(label));
     if (node.instruction !== "Branch") continue;
     for (const label of meaning(protocol, node.label).from ?? []) tracked.add(label);
   }

@@ -52,7 +52,9 @@ lead.broadcast("Lead", { ...optional, failover: true }).local("Seen", {
   action: ({ Lead }) => (expectType<Agreed<Question> | undefined>(Lead), 1),
 });
 expectError(
-  lead.broadcast("Lead", optional).local("Seen", { at: everyone, action: ({ Lead }) => !Lead }),
+  lead
+    .broadcast("Lead", optional)
+    .local("Seen", { at: everyone, action: ({ Lead }) => Lead === undefined }),
 );
 expectError(lead.broadcast("Lead", { ...ask, by: "chair", onTimeout: "absent", failover: true }));
 expectError(key.broadcast("Key", { ...ask, by: "node", only, failover: true }));

@@ -16,8 +16,8 @@ function standing(votes: Votes, size: number, isHeard = (_member: number, _round
 }
 
 function cast(votes: Votes, round: number, member: number, vote: boolean): void {
-  const cast = (votes[round] ??= new Map());
-  if (!cast.has(member)) cast.set(member, vote);
+  const ofRound = (votes[round] ??= new Map());
+  if (!ofRound.has(member)) ofRound.set(member, vote);
 }
 
 /** A member acts on the votes that it has heard: in each round, those that a bit mask selects. */
