@@ -121,5 +121,5 @@ export { inProcessChannel } from "./sync/channel.ts";
 export type { Channel, InProcessOptions } from "./sync/channel.ts";
 
 export * from "./deprecated/index.ts";
-export { doubtOf } from "./session/undo/reports.ts";
-export type { Doubt } from "./session/undo/reports.ts";
+export { doubtOf } from "./session/journal/doubt.ts";
+export type { Doubt } from "./session/journal/doubt.ts";

@@ -12,6 +12,7 @@ const stages = [
   "open",
   "run",
   "undo",
+  "bridge",
   "finish",
   "calls",
   "receive",

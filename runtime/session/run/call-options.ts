@@ -1,19 +1,23 @@
 /** Prepares a call that has `inputs` or `each`: computes the callee's inputs, and each member's params. */
 import type { CallingNode } from "../../../dsl/projection/script.ts";
-import { addressedStep } from "../../event/addressed.ts";
-import { membersOf } from "../../event/session.ts";
+import {
+  addressedStep,
+  instructionOf,
+  membersOf,
+  restore,
+  resumedInputs,
+  storedInputs,
+} from "../bridge/runtime.ts";
 import type { InstructionResult, InterpreterState } from "../../interpreter/instruction.ts";
-import { instructionOf } from "../../interpreter/request.ts";
 import type { Task } from "../../task.ts";
-import { restore } from "../../value/snapshot.ts";
 import type { CallPlan, RunCallee } from "../calls/calls.ts";
-import { resumedInputs, storedInputs } from "../journal/inputs.ts";
 import { collectCalls } from "./call-quorum.ts";
-import { perform } from "./perform.ts";
+import type * as performing from "./perform.ts";
 import type { Stages } from "./stages.ts";
 
 interface Calling {
   readonly stages: Stages;
+  readonly perform: typeof performing.perform;
   readonly node: CallingNode;
   readonly state: InterpreterState;
 }
@@ -56,7 +60,10 @@ function scopeOf({ label, member }: CallPlan) {
     : { label: addressedStep(label, member.id), facts: { member: member.id } };
 }
 
-function* withParams({ stages, node, state }: Calling, plan: CallPlan): Task<CallPlan | Failed> {
+function* withParams(
+  { stages, node, state, perform }: Calling,
+  plan: CallPlan,
+): Task<CallPlan | Failed> {
   const compute = instructionOf(node, state);
   if (compute?.kind !== "Compute") throw new TypeError("a call does not begin with its params");
   const { label, facts } = scopeOf(plan);
@@ -68,7 +75,10 @@ function* withParams({ stages, node, state }: Calling, plan: CallPlan): Task<Cal
 }
 
 /** As with a device's own inputs, the journal keeps their plain data, and functions come from the new answer. */
-function* withInputs({ stages, node, state }: Calling, plan: CallPlan): Task<CallPlan | Failed> {
+function* withInputs(
+  { stages, node, state, perform }: Calling,
+  plan: CallPlan,
+): Task<CallPlan | Failed> {
   const { inputs: action } = node;
   if (action === undefined) return plan;
   const { session, secret } = stages.env;

@@ -24,12 +24,11 @@ import type { RoleSecret } from "../journal/secret.ts";
 import { isSealed } from "../sealing/offers.ts";
 import { missingSealingKey } from "../sealing/one-time-keys.ts";
 import { announce } from "../send/write.ts";
-import { loadUndoing } from "../undo/load.ts";
 import { clockMismatch } from "./epoch-length.ts";
 import { abortAtExpiry } from "./expiry.ts";
 import { guard } from "./guards.ts";
 import type { Request } from "./guards.ts";
-import { loadCallOptions } from "./load-calls.ts";
+import { loadOnDemand } from "./load.ts";
 import type { DriverOptions, RoleOptions } from "./options.ts";
 import type { Outcome } from "./outcome-type.ts";
 import { perform, performReturn } from "./perform.ts";
@@ -87,7 +86,7 @@ export function* roleTask<const S extends Script>(
 }
 
 function* playUndoable(options: DriverOptions, secret: RoleSecret): Task<unknown> {
-  const { nameSteps, withUndo } = yield* settled(loadUndoing());
+  const { nameSteps, withUndo } = yield* settled(loadOnDemand());
   const named = nameSteps(options.script);
   const stages = openStages({ ...options, script: named.script }, secret);
   return yield* withUndo(stages, named, options, (error) => play(stages, error));
@@ -180,8 +179,8 @@ function* runCall(
   const run = (plan: CallPlan) => runCallee(stages, plan);
   if (node?.instruction !== "RunSubProtocol" || (node.each ?? node.inputs) === undefined)
     return yield* run(call);
-  const { runWithOptions } = yield* settled(loadCallOptions());
-  return yield* runWithOptions({ stages, node, state }, call, run);
+  const { runWithOptions } = yield* settled(loadOnDemand());
+  return yield* runWithOptions({ stages, node, state, perform }, call, run);
 }
 
 const ABSENT = { kind: "SubProtocol", result: undefined, isAbsent: true } as const;

@@ -1,14 +1,24 @@
 /** Performs a wait with `failover`: the members of the writer's family vote, and every role follows the outcome. */
 import type { Contribution } from "../../../dsl/action.ts";
-import type { ProtocolError } from "../../../dsl/errors.ts";
+import {
+  ProtocolError,
+  VOTE,
+  abortedError,
+  isDue,
+  majorityOf,
+  membersOf,
+  nowOf,
+  quorumWatch,
+  standingOf,
+  voteStep,
+  waitFor,
+} from "../bridge/runtime.ts";
 import type { AnyEvent } from "../../../dsl/event.ts";
 import type { SignedEvent } from "../../event/envelope.ts";
 import type { Instruction } from "../../interpreter/instruction.ts";
 import type { Task } from "../../task.ts";
 import type { QuorumWait } from "../receive/quorum.ts";
-import { standingOf } from "../receive/votes.ts";
 import type { Standing } from "../receive/votes.ts";
-import type { FailoverTools } from "./failover-tools.ts";
 import type { Stages } from "./stages.ts";
 
 type Wait = Extract<Instruction, { readonly kind: "AwaitEvent" }>;
@@ -28,11 +38,10 @@ type Next =
 export function* awaitMajority(
   stages: Stages,
   wait: Wait,
-  tools: FailoverTools,
 ): Task<Contribution<unknown> | undefined> {
   const { env, collectors, confirmation, notices } = stages;
   const { wanted, within } = wait;
-  const counts = yield* new Ballot(stages, wait, tools).outcome();
+  const counts = yield* new Ballot(stages, wait).outcome();
   const events = counts ? collectors.of(wanted).accepted() : [];
   notices.tellBlame(wanted.label);
   notices.tell(wanted.label, { kind: "received", from: events.map(({ author }) => author) });
@@ -44,7 +53,6 @@ export function* awaitMajority(
 class Ballot {
   readonly #stages: Stages;
   readonly #wait: Wait;
-  readonly #tools: FailoverTools;
   /** The ordinary optional wait for the leader, whose end gives this device's first vote. */
   readonly #leader: QuorumWait;
   readonly #family: readonly string[];
@@ -52,26 +60,25 @@ class Ballot {
   /** By round: until when this device waits for the rest of a split vote. */
   readonly #pauses = new Map<number, number>();
 
-  constructor(stages: Stages, wait: Wait, tools: FailoverTools) {
+  constructor(stages: Stages, wait: Wait) {
     const { session, minDeadline = 0 } = stages.env;
     this.#stages = stages;
     this.#wait = wait;
-    this.#tools = tools;
     this.#leader = stages.waits.quorumWait(wait);
-    this.#family = tools.membersOf(session.participants, wait.wanted.from);
+    this.#family = membersOf(session.participants, wait.wanted.from);
     this.#deadline = Math.max(this.#leader.deadline + 2 * wait.within, minDeadline);
   }
 
   *outcome(): Task<boolean> {
     const { label, iteration, event } = this.#wait.wanted;
-    const type: AnyEvent = { ...event, name: this.#tools.VOTE, authorization: "device" };
+    const type: AnyEvent = { ...event, name: VOTE, authorization: "device" };
     for (let until = this.#deadline; ;) {
       const next = yield* this.#change(until);
-      if (next instanceof this.#tools.ProtocolError) throw next;
+      if (next instanceof ProtocolError) throw next;
       if ("outcome" in next) return next.outcome;
       if ("until" in next) until = next.until;
       else {
-        const step = this.#tools.voteStep(label, next.round);
+        const step = voteStep(label, next.round);
         this.#stages.writer.writeStep({ label, step, iteration, event: type, wire: next.vote });
       }
     }
@@ -79,8 +86,8 @@ class Ballot {
 
   /** Waits until there is something else to do than to wait for `until`. */
   #change(until: number): Task<Next> {
-    return this.#tools.waitFor({
-      ...this.#tools.quorumWatch(this.#leader),
+    return waitFor({
+      ...quorumWatch(this.#leader),
       check: () => {
         const next = this.#next();
         return "until" in next && next.until === until ? undefined : next;
@@ -94,8 +101,8 @@ class Ballot {
   #next(): Next {
     const standing = this.#standing();
     if ("outcome" in standing) return standing;
-    const leader = this.#tools.quorumWatch(this.#leader).check();
-    if (leader instanceof this.#tools.ProtocolError) return leader;
+    const leader = quorumWatch(this.#leader).check();
+    if (leader instanceof ProtocolError) return leader;
     const { env } = this.#stages;
     const { round } = standing;
     const isVoter = env.script.role === this.#wait.wanted.from;
@@ -103,7 +110,7 @@ class Ballot {
       const isFirst = !("vote" in standing);
       const until = isFirst ? this.#leader.deadline : this.#pauseBefore(round);
       const isReady = isFirst ? leader !== undefined : !standing.isSplit;
-      if (isReady || this.#tools.isDue({ ...this.#leader, deadline: until }))
+      if (isReady || isDue({ ...this.#leader, deadline: until }))
         return { round, vote: isFirst ? this.#leader.collector.count > 0 : standing.vote };
       if (until < this.#deadline) return { until };
     }
@@ -114,8 +121,8 @@ class Ballot {
   #pauseBefore(round: number): number {
     const { time, keepDeadline } = this.#stages.env;
     const { label, iteration } = this.#wait.wanted;
-    const slot = `${this.#tools.voteStep(label, round)} ${iteration}`;
-    const until = this.#pauses.get(round) ?? keepDeadline(slot, this.#tools.nowOf(time) + round);
+    const slot = `${voteStep(label, round)} ${iteration}`;
+    const until = this.#pauses.get(round) ?? keepDeadline(slot, nowOf(time) + round);
     this.#pauses.set(round, until);
     return until;
   }
@@ -124,12 +131,12 @@ class Ballot {
     const { place, collector } = this.#leader;
     const aborts = this.#leader.aborts(true);
     const staying = this.#family.filter((member) => !aborts.left.includes(member));
-    if (staying.length < this.#tools.majorityOf(this.#family))
-      return this.#tools.abortedError(aborts, place, collector.blamed());
-    if (!this.#tools.isDue({ ...this.#leader, deadline: this.#deadline })) return undefined;
+    if (staying.length < majorityOf(this.#family))
+      return abortedError(aborts, place, collector.blamed());
+    if (!isDue({ ...this.#leader, deadline: this.#deadline })) return undefined;
     const missing = this.#missing();
     const { label, from } = this.#wait.wanted;
-    return new this.#tools.ProtocolError({
+    return new ProtocolError({
       code: "Timeout",
       what: `no majority of ${from} decided by epoch ${Math.floor(this.#deadline)} whether '${label}' counts${missing.length === 0 ? "" : `; not heard from: ${missing.join(", ")}`}`,
       todo: `Start a new session when more than half of ${from} are reachable`,
@@ -143,7 +150,7 @@ class Ballot {
     return standingOf(
       (round) => this.#votesIn(round).map(({ payload }) => payload === true),
       this.#leader.collector.count > 0,
-      { size: this.#family.length, majority: this.#tools.majorityOf(this.#family) },
+      { size: this.#family.length, majority: majorityOf(this.#family) },
     );
   }
 
@@ -172,7 +179,7 @@ class Ballot {
   #written(round: number): readonly SignedEvent[] {
     const { ledger, session } = this.#stages.env;
     const { label, iteration } = this.#wait.wanted;
-    const step = this.#tools.voteStep(label, round);
+    const step = voteStep(label, round);
     return ledger.events({ session: session.id, step, iteration, authors: this.#family });
   }
 }

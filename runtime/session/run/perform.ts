@@ -10,8 +10,7 @@ import { settled } from "../../task.ts";
 import type { Task } from "../../task.ts";
 import { complete, finalAbort } from "../finish/complete.ts";
 import { send } from "../send/send.ts";
-import { failoverTools } from "./failover-tools.ts";
-import { loadFailover } from "./load-failover.ts";
+import { loadOnDemand } from "./load.ts";
 import { untilSessionEnd } from "./session-end.ts";
 import type { Stages } from "./stages.ts";
 
@@ -79,8 +78,8 @@ function* dispatch(
     }
     case "AwaitEvent":
       if (instruction.failover) {
-        const { awaitMajority } = yield* settled(loadFailover());
-        return { kind: "Event", event: yield* awaitMajority(stages, instruction, failoverTools) };
+        const { awaitMajority } = yield* settled(loadOnDemand());
+        return { kind: "Event", event: yield* awaitMajority(stages, instruction) };
       }
       return { kind: "Event", event: (yield* receiver.receive(instruction))[0] };
     case "AwaitThreshold":

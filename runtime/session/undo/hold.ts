@@ -1,12 +1,15 @@
 /** Keeps a role that has something to undo from completing while a later step of another role can still fail. */
-import { ProtocolError } from "../../../dsl/errors.ts";
+import {
+  COMPARE_WITHIN,
+  ProtocolError,
+  abortCauseOf,
+  abortedError,
+  placeOf,
+  startAgain,
+  waitFor,
+} from "../bridge/runtime.ts";
 import type { Task } from "../../task.ts";
-import { abortedError, startAgain } from "../../wait/aborts.ts";
-import { waitFor } from "../../wait/watch.ts";
-import { abortCauseOf } from "../finish/abort-record.ts";
 import type { Finishing } from "../finish/complete.ts";
-import { COMPARE_WITHIN } from "../finish/result-check.ts";
-import { placeOf } from "../role/role-env.ts";
 import { outlookOf, requiredRoles } from "./decision.ts";
 import type { Standing } from "./decision.ts";
 

@@ -1,29 +1,7 @@
 /** What compensation tells the application, through `onError`. */
-import { ProtocolError } from "../../../dsl/errors.ts";
-import type { Session } from "../../event/session.ts";
+import { ProtocolError } from "../bridge/runtime.ts";
+import type { Doubt } from "../journal/doubt.ts";
 import type { Orphan } from "../journal/orphan.ts";
-
-/** A failed role that cannot tell yet whether its steps must be undone. */
-export interface Doubt {
-  readonly session: Session;
-  readonly role: string;
-  /** The finished steps that wait for the decision. */
-  readonly steps: readonly Orphan[];
-  /** The devices whose records are missing. */
-  readonly missing: readonly string[];
-  /**
-   * Decides for this role alone, for a peer that is gone for good. The choice is journalled, and is ignored once the
-   * ledger has decided. It can contradict the other devices.
-   */
-  readonly settle: (decision: "keep" | "undo") => void;
-}
-
-const doubts = new WeakMap<object, Doubt>();
-
-/** The doubt that an error with the reason `InDoubt` reports; `undefined` for any other value. */
-export function doubtOf(error: unknown): Doubt | undefined {
-  return doubts.get(Object(error));
-}
 
 export function inDoubt(doubt: Doubt): ProtocolError {
   const { session, role, steps, missing } = doubt;
@@ -35,8 +13,8 @@ export function inDoubt(doubt: Doubt): ProtocolError {
     where: { protocol: session.protocol, role },
     missing,
   });
-  doubts.set(error, doubt);
-  return error;
+  // Its steps hold answers, which loggers must not print.
+  return Object.defineProperty(error, "doubt", { value: doubt });
 }
 
 export function completedElsewhere(orphan: Orphan): ProtocolError {

@@ -2,38 +2,35 @@
  * Journals what a role knew at each step that it may have to undo. A session that has ended is not replayed, so after
  * a restart this is the only source of an `undo`'s context.
  */
-import * as v from "valibot";
-import { ProtocolError } from "../../../dsl/errors.ts";
-import { present } from "../../../dsl/present.ts";
-import { recordStep } from "../../event/record.ts";
+import {
+  ProtocolError,
+  actionContext,
+  present,
+  recordStep,
+  restore,
+  snapshotOf,
+} from "../bridge/runtime.ts";
 import type { Facts, Turn } from "../../interpreter/instruction.ts";
-import { restore, snapshotOf } from "../../value/snapshot.ts";
-import { actionContext } from "../actions/action-context.ts";
 import type { Site } from "../journal/undo.ts";
 import type { RoleEnv } from "../role/role-env.ts";
 
 const [SITE, VALUE, ANSWER] = ["undo at ", "undo value ", "undo answer "];
 
 /** The journal keys of values, by name. A value that is not plain data has no entry. */
-const references = v.record(v.string(), v.string());
-const storedSite = v.object({
-  id: v.string(),
-  role: v.string(),
-  call: v.string(),
-  to: v.optional(v.string()),
-  nonce: v.number(),
-  session: references,
-  facts: references,
-  turns: v.array(
-    v.object({
-      loop: v.string(),
-      turn: v.number(),
-      atMost: v.optional(v.number()),
-      isOnce: v.optional(v.literal(true)),
-      last: v.optional(references),
-    }),
-  ),
-});
+type References = Readonly<Record<string, string>>;
+
+interface StoredSite extends Pick<KnownSite, "role" | "call" | "to" | "nonce"> {
+  readonly id: string;
+  readonly session: References;
+  readonly facts: References;
+  readonly turns: readonly {
+    readonly loop: string;
+    readonly turn: number;
+    readonly atMost: number | undefined;
+    readonly isOnce: true | undefined;
+    readonly last: References | undefined;
+  }[];
+}
 
 interface KnownSite extends Site {
   /** Of this device's next event in the outermost session, when the action began. */
@@ -79,7 +76,7 @@ export class Sites {
           this.#keep(`${VALUE}${key} ${part} ${name}`, value),
         ]),
       );
-    const stored: v.InferOutput<typeof storedSite> = {
+    const stored: StoredSite = {
       id,
       role,
       call,
@@ -146,9 +143,9 @@ export class Sites {
 
   #recover(key: string): KnownSite {
     const { journal } = this.#env.secret;
-    const stored = v.parse(storedSite, JSON.parse(journal.recovered(SITE + key) ?? ""));
+    const stored: StoredSite = JSON.parse(journal.recovered(SITE + key) ?? "");
     const lost: string[] = [];
-    const read = (keys: Readonly<Record<string, string>>, as?: string): Facts =>
+    const read = (keys: References, as?: string): Facts =>
       Object.fromEntries(
         Object.entries(keys).map(([name, at]) => {
           const snapshot = journal.recovered(at);

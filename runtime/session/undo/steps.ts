@@ -1,7 +1,6 @@
 /** Names the steps of a script that have an `undo`, so that a journal can refer to them after a restart. */
-import { changedBody } from "../../../dsl/projection/script.ts";
+import { callAuthor, changedBody } from "../bridge/runtime.ts";
 import type { Script, ScriptNode } from "../../../dsl/projection/script.ts";
-import { callAuthor } from "../../interpreter/instruction.ts";
 import type { Action } from "../../interpreter/instruction.ts";
 
 export interface UndoableStep {

@@ -1,19 +1,20 @@
 /** Adds compensation to a role whose script has an `undo`. */
-import { ProtocolError } from "../../../dsl/errors.ts";
-import { abortedStep } from "../../event/record.ts";
-import { drive, sideBySide } from "../../task.ts";
+import {
+  ProtocolError,
+  abortCauseOf,
+  abortedError,
+  abortedStep,
+  drive,
+  placeOf,
+  sideBySide,
+  tellError,
+} from "../bridge/runtime.ts";
 import type { Task } from "../../task.ts";
-import { abortedError } from "../../wait/aborts.ts";
-import { abortCauseOf } from "../finish/abort-record.ts";
 import type { Finishing } from "../finish/complete.ts";
-import { tellError } from "../journal/orphan.ts";
-import { placeOf } from "../role/role-env.ts";
 import { Compensation } from "./compensation.ts";
 import type { CompensationOptions } from "./compensation.ts";
 import { hold } from "./hold.ts";
 import type { NamedScript } from "./steps.ts";
-
-export { nameSteps } from "./steps.ts";
 
 /**
  * Runs the role with its compensation. On a device, that continues in the background after the role has failed. A

@@ -1,0 +1,94 @@
+/** Replaces `runtime.ts` in browser bundles (see package.json). */
+import type * as runtime from "./exports.ts";
+
+export let COMPARE_WITHIN: typeof runtime.COMPARE_WITHIN;
+export let Notifier: typeof runtime.Notifier;
+export let ProtocolError: typeof runtime.ProtocolError;
+export let VOTE: typeof runtime.VOTE;
+export let abortCauseOf: typeof runtime.abortCauseOf;
+export let abortWatch: typeof runtime.abortWatch;
+export let abortedError: typeof runtime.abortedError;
+export let abortedStep: typeof runtime.abortedStep;
+export let actionContext: typeof runtime.actionContext;
+export let addressedStep: typeof runtime.addressedStep;
+export let allNodes: typeof runtime.allNodes;
+export let amountsOf: typeof runtime.amountsOf;
+export let answerOf: typeof runtime.answerOf;
+export let bodiesIn: typeof runtime.bodiesIn;
+export let callAuthor: typeof runtime.callAuthor;
+export let changedBody: typeof runtime.changedBody;
+export let completedStep: typeof runtime.completedStep;
+export let confirmedStep: typeof runtime.confirmedStep;
+export let detached: typeof runtime.detached;
+export let drive: typeof runtime.drive;
+export let instructionOf: typeof runtime.instructionOf;
+export let isDue: typeof runtime.isDue;
+export let isEventWrite: typeof runtime.isEventWrite;
+export let labelOf: typeof runtime.labelOf;
+export let majorityOf: typeof runtime.majorityOf;
+export let membersOf: typeof runtime.membersOf;
+export let nowOf: typeof runtime.nowOf;
+export let placeOf: typeof runtime.placeOf;
+export let present: typeof runtime.present;
+export let quorumWatch: typeof runtime.quorumWatch;
+export let recordStep: typeof runtime.recordStep;
+export let restore: typeof runtime.restore;
+export let resumedInputs: typeof runtime.resumedInputs;
+export let sideBySide: typeof runtime.sideBySide;
+export let snapshotOf: typeof runtime.snapshotOf;
+export let standingOf: typeof runtime.standingOf;
+export let startAgain: typeof runtime.startAgain;
+export let stored: typeof runtime.stored;
+export let storedInputs: typeof runtime.storedInputs;
+export let tellError: typeof runtime.tellError;
+export let turnIn: typeof runtime.turnIn;
+export let voteStep: typeof runtime.voteStep;
+export let waitFor: typeof runtime.waitFor;
+
+export function provide(values: typeof runtime): void {
+  ({
+    COMPARE_WITHIN,
+    Notifier,
+    ProtocolError,
+    VOTE,
+    abortCauseOf,
+    abortWatch,
+    abortedError,
+    abortedStep,
+    actionContext,
+    addressedStep,
+    allNodes,
+    amountsOf,
+    answerOf,
+    bodiesIn,
+    callAuthor,
+    changedBody,
+    completedStep,
+    confirmedStep,
+    detached,
+    drive,
+    instructionOf,
+    isDue,
+    isEventWrite,
+    labelOf,
+    majorityOf,
+    membersOf,
+    nowOf,
+    placeOf,
+    present,
+    quorumWatch,
+    recordStep,
+    restore,
+    resumedInputs,
+    sideBySide,
+    snapshotOf,
+    standingOf,
+    startAgain,
+    stored,
+    storedInputs,
+    tellError,
+    turnIn,
+    voteStep,
+    waitFor,
+  } = values);
+}

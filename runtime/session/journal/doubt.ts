@@ -1,0 +1,25 @@
+/** What an error with the reason `InDoubt` carries. */
+import type { Session } from "../../event/session.ts";
+import type { Orphan } from "./orphan.ts";
+
+/** A failed role that cannot tell yet whether its steps must be undone. */
+export interface Doubt {
+  readonly session: Session;
+  readonly role: string;
+  /** The finished steps that wait for the decision. */
+  readonly steps: readonly Orphan[];
+  /** The devices whose records are missing. */
+  readonly missing: readonly string[];
+  /**
+   * Decides for this role alone, for a peer that is gone for good. The choice is journalled, and is ignored once the
+   * ledger has decided. It can contradict the other devices.
+   */
+  readonly settle: (decision: "keep" | "undo") => void;
+}
+
+/** The doubt that an error with the reason `InDoubt` reports; `undefined` for any other value. */
+export function doubtOf(error: unknown): Doubt | undefined {
+  const holder: { readonly doubt?: Doubt } =
+    error instanceof Error ? { doubt: Reflect.get(error, "doubt") } : {};
+  return holder.doubt;
+}
