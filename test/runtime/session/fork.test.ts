@@ -193,6 +193,7 @@ describe("a nested choreography", () => {
   const failing: readonly (readonly [string, ScriptNode])[] = [
     ["is given up", giveUp("no votes")],
     ["times out", hear("Never", "people")],
+    ["throws", compute("Bad", thrower)],
   ];
 
   it.each(failing)("that %s ends its caller, unless it may be absent", async (_, node) => {
@@ -204,12 +205,6 @@ describe("a nested choreography", () => {
     await untilOver(stage);
     const { facts } = outcomeOf(await absent);
     expect(Object.entries(facts)).toEqual([["Call", undefined]]);
-  });
-
-  it("that breaks is not absent", async () => {
-    const broken = inner("chief", compute("Bad", thrower));
-    const error = errorOf(await play("leader", "alice", call("Call", broken, "absent")));
-    expect(error.code).toBe("ActionFailed");
   });
 
   it("ends with the session around it, and its absence does not hide that", async () => {
