@@ -115,7 +115,7 @@ describe("what everyone computes", () => {
     const [found, ...others] = await says("() => 1");
     bench.write("poll.ts", source);
     expect(found).toContain("everyone computes this, and it uses the device's clock");
-    expect(found).toContain("Compute it from params and turn only");
+    expect(found).toContain("Compute it from params, participants and turn only");
     expect(others).toEqual([]);
   });
 
