@@ -186,11 +186,11 @@ export class Contacts {
       const signal = AbortSignal.any([stop, ended]);
       const [starter] = stored.cards;
       if (starter === undefined || stored.party.session?.protocol !== protocol.name) return;
-      // The ledger is for one session, so the loop ends with the first invitation. A resumed one may come again, to be undone.
+      // The ledger is for one session, so the loop ends with the first invitation.
       const answered = new AbortController();
       await answerInvitations(agent, protocol, {
         answer: (invitation) => {
-          if (invitation.resumed !== true) answered.abort();
+          answered.abort();
           const refusal = invitation.undoes ? undefined : refusalOf(invitation, agent.time.epoch());
           if (refusal !== undefined) return agent.decline(invitation, refusal);
           return answer(agent, { ...invitation, from: starter.id, ...stored.parties }, signal, () =>
@@ -201,7 +201,15 @@ export class Contacts {
         signal: AbortSignal.any([signal, answered.signal]),
       });
     };
-    const listener = (session: OpenSession): void => void offer(session).catch(onError);
+    // A session with steps to undo is offered again, perhaps while its first loop still waits.
+    const waiting = new WeakSet<OpenSession>();
+    const listener = (session: OpenSession): void => {
+      if (waiting.has(session)) return;
+      waiting.add(session);
+      void offer(session)
+        .catch(onError)
+        .finally(() => waiting.delete(session));
+    };
     if (stop.aborted) return;
     this.#listeners.add(listener);
     stop.addEventListener("abort", () => this.#listeners.delete(listener));

@@ -283,7 +283,7 @@ export interface LocalOptions<At, Combines, Unblinds, Result, Context, Label = n
   /** After a restart, the journalled answer is used and the function is not called again. */
   readonly once?: true;
   /** Compensates the action if the session fails, with its answer under the step's label. It implies `once`. */
-  readonly undo?: Undo<Context, Label, Result> & (At extends Everyone ? NoSharedUndo : unknown);
+  readonly undo?: (At extends Everyone ? NoSharedUndo : unknown) & Undo<Context, Label, Result>;
   /**
    * Only at `everyone`: the label of a `collect` that the action may read although it is a `View`. Every quorum must
    * give the same result, as with Lagrange interpolation or a threshold signature.

@@ -67,6 +67,11 @@ export class Sessions {
       void effects.drained().then(() => this.effects.delete(effects));
     });
     const { effects } = session.agent;
+    const remind = effects.onLeftToUndo;
+    effects.onLeftToUndo = (role) => {
+      remind?.(role);
+      this.#options.onInvitation(session);
+    };
     this.effects.add(effects);
     this.open.set(stored.tag, session);
     return session;

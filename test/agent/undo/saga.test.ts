@@ -188,6 +188,18 @@ describe.each(["account", "contacts"])("a saga (%s)", (kind) => {
     expect(trip.log).toEqual(["flight to Oslo", "seat for Ann"]);
   });
 
+  it.each(NAMES)("leaves nothing booked if the disk of %s is full when it fails", async (name) => {
+    const trip = await Trip.open(kind);
+    const { answer } = await trip.stallAt("deposit");
+    trip.world.device(name).failsWrite = () => true;
+    trip.onBook = soldOut("fare");
+    answer();
+    await trip.world.pass(30);
+    trip.world.device(name).failsWrite = () => false;
+    await trip.world.pass(300);
+    expect([...trip.booked]).toEqual([]);
+  });
+
   it("says so if no handler joins a session that has steps to undo", async () => {
     const trip = await Trip.open(kind);
     const { run } = await trip.stallAt("room in Oslo");
