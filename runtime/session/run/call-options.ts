@@ -8,16 +8,22 @@ import {
   resumedInputs,
   storedInputs,
 } from "../bridge/runtime.ts";
-import type { InstructionResult, InterpreterState } from "../../interpreter/instruction.ts";
+import type {
+  Instruction,
+  InstructionResult,
+  InterpreterState,
+} from "../../interpreter/instruction.ts";
 import type { Task } from "../../task.ts";
 import type { CallPlan, RunCallee } from "../calls/calls.ts";
 import { collectCalls } from "./call-quorum.ts";
-import type * as performing from "./perform.ts";
 import type { Stages } from "./stages.ts";
 
 interface Calling {
   readonly stages: Stages;
-  readonly perform: typeof performing.perform;
+  readonly perform: (
+    stages: Stages,
+    step: Extract<Instruction, { readonly kind: "Compute" }>,
+  ) => Task<InstructionResult>;
   readonly node: CallingNode;
   readonly state: InterpreterState;
 }
