@@ -6,4 +6,4 @@
 export * from "./exports.ts";
 
 /** Only the browser's version needs them. */
-export function provide(_: object): void {}
+export const provide: (values: object) => void = () => undefined;

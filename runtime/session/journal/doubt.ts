@@ -19,7 +19,6 @@ export interface Doubt {
 
 /** The doubt that an error with the reason `InDoubt` reports; `undefined` for any other value. */
 export function doubtOf(error: unknown): Doubt | undefined {
-  const holder: { readonly doubt?: Doubt } =
-    error instanceof Error ? { doubt: Reflect.get(error, "doubt") } : {};
+  const holder: Partial<Error> & { readonly doubt?: Doubt } = error instanceof Error ? error : {};
   return holder.doubt;
 }

@@ -13,7 +13,9 @@ import type { Participant } from "../send/write.ts";
 /** Call it for an aborted session that this device is not running. */
 export function acknowledgeAbort(participant: Omit<Participant, "session">, id: string): void {
   const { ledger, device } = participant;
-  const asking = ledger.events({ session: id }).find((each) => abortCauseOf(each)?.hasUndo);
+  const asking = ledger
+    .events({ session: id })
+    .find((each) => abortCauseOf(each)?.hasUndo === true);
   const session = asking && sessionOn(ledger, id);
   if (asking === undefined || session === undefined) return;
   const aborts = { by: [], left: [], decided: true, cause: abortCauseOf(asking) };

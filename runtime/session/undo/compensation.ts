@@ -168,8 +168,7 @@ export class Compensation implements Undoer {
       steps: [...this.#queue.values()].map(({ orphan }) => orphan),
       missing: [...new Set(open.map(({ device }) => device))],
       settle: (given) => {
-        if (given !== "keep" && given !== "undo")
-          throw new TypeError('settle takes "keep" or "undo"');
+        if (!["keep", "undo"].includes(given)) throw new TypeError('settle takes "keep" or "undo"');
         chosen ??= given;
         this.changed();
       },

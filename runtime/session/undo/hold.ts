@@ -28,7 +28,8 @@ export function* hold(
   const required = requiredRoles(role);
   if (required.length === 0) return undefined;
   const decides = required.includes(env.script.role);
-  const acting = (each: Standing): boolean => !(decides ? each.isThrough : each.completion);
+  const acting = (each: Standing): boolean =>
+    decides ? !each.isThrough : each.completion === undefined;
   const error = yield* awaitPeers(role, label, acting, patience);
   if (error === "late") return timeout(role, label);
   if (error !== undefined) return error;

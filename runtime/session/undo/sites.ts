@@ -143,7 +143,7 @@ export class Sites {
 
   #recover(key: string): KnownSite {
     const { journal } = this.#env.secret;
-    const stored: StoredSite = JSON.parse(journal.recovered(SITE + key) ?? "");
+    const stored = readSite(journal.recovered(SITE + key) ?? "");
     const lost: string[] = [];
     const read = (keys: References, as?: string): Facts =>
       Object.fromEntries(
@@ -162,6 +162,12 @@ export class Sites {
     const session = { ...this.#env.session, ...read(stored.session), id };
     return { session, role, call, to, nonce, turns, facts: read(stored.facts), lost };
   }
+}
+
+function readSite(entry: string): StoredSite;
+// The journal is authenticated, and `add` wrote the entry.
+function readSite(entry: string): unknown {
+  return JSON.parse(entry);
 }
 
 function throwLost(name: string): never {

@@ -15,6 +15,12 @@ export interface NamedScript {
   readonly steps: ReadonlyMap<string, UndoableStep>;
 }
 
+/** A role may pass an `undo` for a decision, too. */
+interface Functions extends Partial<Record<"payload" | "action" | "decide", Action>> {
+  readonly instruction: string;
+  readonly undo?: UndoableStep["undo"];
+}
+
 const named = new WeakMap<Script, NamedScript>();
 
 export function nameSteps(script: Script): NamedScript {
@@ -29,15 +35,15 @@ function withNames(script: Script, path: string, steps: Map<string, UndoableStep
     let name = `${path}.${node.label}`;
     if (node.instruction === "RunSubProtocol")
       return { ...node, script: withNames(node.script, name, steps) };
-    const undo: UndoableStep["undo"] | undefined = Reflect.get(node, "undo");
-    if (undo === undefined) return node;
+    const { undo, payload, action = payload, decide }: Functions = node;
+    const own = action ?? decide;
+    if (undo === undefined || own === undefined) return node;
     // Branches may repeat a label.
     while (steps.has(name)) name += "'";
     const field = "payload" in node ? "payload" : "action" in node ? "action" : "decide";
-    const action: Action = Reflect.get(node, field);
-    steps.set(name, { action, undo });
-    const run = (context: unknown): unknown => callAuthor(action, context);
-    return { ...node, [field]: Object.assign(run, action, { undo: name }) };
+    steps.set(name, { action: own, undo });
+    const run = (context: unknown): unknown => callAuthor(own, context);
+    return { ...node, [field]: Object.assign(run, own, { undo: name }) };
   };
   return { ...script, steps: changedBody(script.steps, (body) => body.map(nameNode)) };
 }

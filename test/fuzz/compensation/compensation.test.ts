@@ -35,7 +35,8 @@ class Bookings {
     const { self, idempotencyKey: key, signal, device } = context;
     const chance = new Chance(this.#seed, "action", key);
     if (chance.happens(0.06)) throw new Error("sold out");
-    if (this.all.get(key)?.isUndone) this.faults.push(`${self} books again after its undo`);
+    if (this.all.get(key)?.isUndone === true)
+      this.faults.push(`${self} books again after its undo`);
     const booking = this.all.get(key) ?? { device: self, isUndone: false, isAnswered: false };
     this.all.set(key, booking);
     const finish = () => ((booking.isAnswered ||= !signal.aborted), answer);
