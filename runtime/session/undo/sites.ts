@@ -167,7 +167,8 @@ export class Sites {
 function readSite(entry: string): StoredSite;
 // The journal is authenticated, and `add` wrote the entry.
 function readSite(entry: string): unknown {
-  return JSON.parse(entry);
+  const site: unknown = JSON.parse(entry);
+  return site;
 }
 
 function throwLost(name: string): never {
