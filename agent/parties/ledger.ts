@@ -3,15 +3,15 @@ import { EVENT_LIMITS, readEvent } from "../../runtime/event/envelope.ts";
 import type { SignedEvent } from "../../runtime/event/envelope.ts";
 import { openedStep, readRecord } from "../../runtime/event/record.ts";
 import type { Session } from "../../runtime/event/session.ts";
+import { FixedLedger } from "../../runtime/ledger/fixed.ts";
 import { assumeCurrentFormat } from "../../runtime/ledger/format-support.ts";
-import { MemoryLedger } from "../../runtime/ledger/memory.ts";
 import type { WriteEvents } from "../../runtime/ledger/memory.ts";
 import { fixSealingKeys } from "../../runtime/parties/sealing.ts";
 import { rosterOf } from "../../runtime/parties/roster.ts";
 import type { Party } from "../../runtime/parties/roster.ts";
 
 export class PartyLedger {
-  readonly ledger: MemoryLedger;
+  readonly ledger: FixedLedger;
   /** In the order of admission. */
   readonly events: SignedEvent[] = [];
   /** Set by the first opening event. */
@@ -25,7 +25,7 @@ export class PartyLedger {
   constructor(parties: readonly Party[], self: string, store?: WriteEvents) {
     [this.#parties, this.#self] = [parties, self];
     this.ledger = assumeCurrentFormat(
-      new MemoryLedger(rosterOf(parties), (events) => {
+      new FixedLedger(rosterOf(parties), (events) => {
         store?.(events);
         for (const event of events) this.#add(event);
       }),
@@ -48,10 +48,7 @@ export class PartyLedger {
   receive(events: readonly SignedEvent[]): boolean {
     const opening = this.session === undefined ? 1 : 0;
     for (const batch of [events.slice(0, opening), events.slice(opening)])
-      this.ledger.receive(
-        batch.filter((event) => this.#belongs(event)).map(({ bytes }) => bytes),
-        [],
-      );
+      this.ledger.receive(batch.filter((event) => this.#belongs(event)).map(({ bytes }) => bytes));
     return events.every(({ hash }) => this.ledger.get(hash) !== undefined);
   }
 

@@ -21,8 +21,7 @@ import { SessionIndex } from "./session-index.ts";
 import { SharedSet } from "./shared-set.ts";
 import { type ClosedSession, eventOfLeaf, keptOf, leafOf } from "./snapshot.ts";
 import type { Change } from "./topics.ts";
-import { type Before, Trails, unknown } from "./trails.ts";
-import { FORMAT_SESSION } from "../format.ts";
+import { type Before, Trails, rankedEnds, unknown } from "./trails.ts";
 import { History, type Link } from "./archive/history.ts";
 import { grouped } from "./archive/finished.ts";
 import type { Checkpoint } from "./archive/checkpoint.ts";
@@ -132,15 +131,9 @@ export class EventIndex {
     this.#retract([candidate], (gone) => this.#drop(gone));
   }
 
-  /**
-   * As {@link Trails.ends}. A format advertisement comes last: it may have been written before catching up. After the
-   * first, the newest come first, because a removal names only a few and a replica with gaps has many.
-   */
+  /** As {@link rankedEnds}. */
   ends(author: string): readonly string[] {
-    const rank = (hash: string): number => (this.find(hash)?.session === FORMAT_SESSION ? 1 : 0);
-    const epoch = (hash: string): number => this.find(hash)?.epoch ?? 0;
-    const ends = this.#trails.ends(author).toSorted((a, b) => rank(a) - rank(b));
-    return [...ends.slice(0, 1), ...ends.slice(1).toSorted((a, b) => epoch(b) - epoch(a))];
+    return rankedEnds(this.#trails.ends(author), (hash) => this.find(hash));
   }
 
   /** Whether the event would be news: it is neither here, nor does it wait, nor was it dropped. */

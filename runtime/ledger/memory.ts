@@ -328,11 +328,11 @@ export class MemoryLedger implements Ledger {
   }
 }
 
-function select(session: SessionIndex, filter: EventFilter): readonly SignedEvent[] {
+export function select(session: SessionIndex, filter: EventFilter): readonly SignedEvent[] {
   return session.ordered(session.candidates(filter).filter((event) => matches(filter, event)));
 }
 
-function unstored(cause: unknown): ProtocolError {
+export function unstored(cause: unknown): ProtocolError {
   if (cause instanceof ProtocolError && cause.code === "Storage") return cause;
   return new ProtocolError({
     code: "Storage",

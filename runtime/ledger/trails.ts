@@ -3,6 +3,7 @@
  * account: its last event, with all that came before. Whatever its keys sign later does not follow from there.
  */
 import type { FormerMember } from "../account/constitution.ts";
+import { FORMAT_SESSION } from "../format.ts";
 import { getOrMake } from "../get-or-make.ts";
 import type { SignedEvent } from "../event/envelope.ts";
 
@@ -155,6 +156,20 @@ export class Trails {
 /** What made the account what it is counts whoever has left since. */
 export function standsApart({ type }: SignedEvent): boolean {
   return type === "AdoptConstitution";
+}
+
+/**
+ * Reorders {@link Trails.ends}. A format advertisement comes last: it may have been written before catching up. After
+ * the first, the newest come first, because a removal names only a few and a replica with gaps has many.
+ */
+export function rankedEnds(
+  hashes: readonly string[],
+  find: (hash: string) => SignedEvent | undefined,
+): readonly string[] {
+  const rank = (hash: string): number => (find(hash)?.session === FORMAT_SESSION ? 1 : 0);
+  const epoch = (hash: string): number => find(hash)?.epoch ?? 0;
+  const ends = hashes.toSorted((a, b) => rank(a) - rank(b));
+  return [...ends.slice(0, 1), ...ends.slice(1).toSorted((a, b) => epoch(b) - epoch(a))];
 }
 
 function newEnds(): Ends {

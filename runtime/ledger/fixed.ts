@@ -1,0 +1,187 @@
+/**
+ * A ledger in memory for a roster without voters. Nobody can join or leave it and no session can be closed, so an
+ * event is admitted or refused for good. It behaves as a `MemoryLedger` with that roster, in far less code for a page.
+ */
+import type { AccountRoster } from "../account/authority.ts";
+import type { SessionState } from "../account/sessions.ts";
+import { AccountState } from "../account/state.ts";
+import { EVENT_LIMITS, type SignedEvent, eventHash, readEvent } from "../event/envelope.ts";
+import { getOrMake } from "../get-or-make.ts";
+import { type Admission, type Candidate, authorRefusal, objectionTo } from "./admission.ts";
+import { type EventFilter, checkFilter } from "./filter.ts";
+import type { Ledger } from "./ledger.ts";
+import { type WriteEvents, select, unstored } from "./memory.ts";
+import { Quarantine, type QuarantineReason, type Quarantined } from "./quarantine.ts";
+import { type Fork, SessionIndex, type Slot } from "./session-index.ts";
+import { type EventListener, EventTopics, type Scope } from "./topics.ts";
+import { Trails, rankedEnds } from "./trails.ts";
+
+export class FixedLedger implements Ledger {
+  readonly account: string;
+  readonly state: AccountState;
+  readonly #store: WriteEvents;
+  readonly #events = new Map<string, SignedEvent>();
+  readonly #sessions = new Map<string, SessionIndex>();
+  readonly #quarantine = new Quarantine();
+  readonly #topics = new EventTopics();
+  readonly #trails = new Trails(
+    (hash, author) => (this.get(hash)?.author === author ? this.get(hash)?.previous : undefined),
+    (hash) => this.#events.has(hash),
+    (author) => [...this.#events.values()].filter((event) => event.author === author),
+  );
+
+  constructor(roster: AccountRoster, store: WriteEvents) {
+    this.account = roster.account;
+    this.state = new AccountState(roster);
+    this.#store = store;
+  }
+
+  get epoch(): number {
+    return [...this.#events.values()].reduce((max, { epoch }) => Math.max(max, epoch), 0);
+  }
+
+  /** @throws ProtocolError `Storage` if the event cannot be stored, and then nothing has changed */
+  append(bytes: Uint8Array): Admission {
+    const added: Candidate[] = [];
+    const admission = this.#admit(bytes, added);
+    this.#commit(added);
+    return admission;
+  }
+
+  /** As {@link append}, for events that are stored together. */
+  receive(events: readonly Uint8Array[]): void {
+    const added: Candidate[] = [];
+    for (const bytes of events) this.#admit(bytes, added);
+    this.#commit(added);
+  }
+
+  /** Loads a stored event. No subscriber is notified. */
+  restore(bytes: Uint8Array): Admission {
+    return this.#admit(bytes, []);
+  }
+
+  get(hash: string): SignedEvent | undefined {
+    return this.#events.get(hash);
+  }
+
+  lacks(hash: string): boolean {
+    return !this.#events.has(hash);
+  }
+
+  events(filter: EventFilter): readonly SignedEvent[] {
+    checkFilter(filter);
+    return this.recentEvents(filter);
+  }
+
+  recentEvents(filter: EventFilter): readonly SignedEvent[] {
+    return select(this.#session(filter.session), filter);
+  }
+
+  recentSessions(): readonly SessionState[] {
+    return this.state.recentSessions();
+  }
+
+  ordered(session: string, events: readonly SignedEvent[]): readonly SignedEvent[] {
+    return this.#session(session).ordered(events);
+  }
+
+  heads(session: string): readonly string[] {
+    return this.#session(session).heads();
+  }
+
+  nextNonce(author: string, session: string): number {
+    return this.#session(session).nextNonce(author);
+  }
+
+  ends(author: string): readonly string[] {
+    return rankedEnds(this.#trails.ends(author), (hash) => this.get(hash));
+  }
+
+  equivocation(slot: Slot): readonly string[] {
+    return this.#session(slot.session).equivocation(slot);
+  }
+
+  forks(session: string): readonly Fork[] {
+    return this.#session(session).forks();
+  }
+
+  closed(): undefined {
+    return undefined;
+  }
+
+  compact(): readonly never[] {
+    return [];
+  }
+
+  unclosed(): readonly never[] {
+    return [];
+  }
+
+  learnClosed(): boolean {
+    return false;
+  }
+
+  quarantined(): readonly Quarantined[] {
+    return this.#quarantine.list();
+  }
+
+  subscribe(listener: EventListener, scope?: Scope): () => void {
+    return this.#topics.subscribe("admitted", listener, scope);
+  }
+
+  /** No event is ever retracted. */
+  onRetract(): () => void {
+    return () => undefined;
+  }
+
+  #session(id: string): SessionIndex {
+    return this.#sessions.get(id) ?? new SessionIndex();
+  }
+
+  #admit(bytes: Uint8Array, added: Candidate[]): Admission {
+    const refuse = (reason: QuarantineReason, detail: string): Admission => {
+      this.#quarantine.add(reason, detail, bytes);
+      return { status: "quarantined", reason };
+    };
+    const hash = eventHash(bytes);
+    const known = this.get(hash);
+    if (known !== undefined) return { status: "known", event: known };
+    const reading = readEvent(bytes, EVENT_LIMITS, hash);
+    if (!reading.ok) return refuse(reading.fault, reading.detail);
+    const { event } = reading;
+    const objection = objectionTo(event, this.account);
+    if ("reason" in objection) return refuse(objection.reason, objection.detail);
+    const candidate = { event, ...objection };
+    const refusal = authorRefusal(candidate, this.state.authority, () => false);
+    if (refusal !== undefined) return refuse(refusal.reason, refusal.detail);
+    this.#events.set(hash, event);
+    this.#trails.add(event);
+    getOrMake(this.#sessions, event.session, () => new SessionIndex()).add(event);
+    this.#apply(candidate, true);
+    added.push(candidate);
+    return { status: "admitted", event };
+  }
+
+  /** Stores the events before any subscriber sees them, or else withdraws them. */
+  #commit(added: readonly Candidate[]): void {
+    const events = added.map(({ event }) => event);
+    try {
+      if (events.length > 0) this.#store(events);
+    } catch (cause) {
+      for (const candidate of added.toReversed()) {
+        const { event } = candidate;
+        this.#events.delete(event.hash);
+        this.#trails.takeBack(event.author);
+        this.#session(event.session).remove(event);
+        this.#apply(candidate, false);
+      }
+      throw unstored(cause);
+    }
+    this.#topics.publish(events.map((event) => ({ kind: "admitted", event })));
+  }
+
+  #apply({ event, fact }: Candidate, isHere: boolean): void {
+    if (fact === undefined) this.state.changeSession(event, isHere);
+    else this.state.change(event, fact, isHere);
+  }
+}
