@@ -20,7 +20,7 @@ const halvesOf = (sealed: Uint8Array): string[] =>
 
 it("depends on the exact versions whose source was read", () => {
   expect(manifest.dependencies).toMatchObject({
-    "@hpke/core": "1.10.1",
+    "@hpke/common": "1.13.0",
     "@hpke/hybridkem-x-wing": "0.7.1",
   });
 });
