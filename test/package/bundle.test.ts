@@ -1,9 +1,12 @@
 /** What an application ships to a device: the language alone, or one role's script. */
+import { execFileSync } from "node:child_process";
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
 import { join, relative } from "node:path";
 import { gzipSync } from "node:zlib";
 import { build } from "esbuild";
 import type { Plugin } from "esbuild";
-import { describe, expect, it } from "vitest";
+import { describe, expect, it, onTestFinished } from "vitest";
 import { root } from "../tidy/source.ts";
 
 interface Bundle {
@@ -62,6 +65,68 @@ async function firstLoad(entry: string, plugins: Plugin[] = []): Promise<number>
   const files = outputFiles.filter(({ path }) => loaded.has(relative(root, path)));
   return files.reduce((sum, { contents }) => sum + gzipSync(contents).length, 0);
 }
+
+/** Plays the saga with a fare that is sold out, and prints the cancelled bookings. */
+const SAGA_PAGE = `
+import { fleet } from "./dist/runtime/simulator/testing.js";
+import { saga } from "./dist/test/fixtures/protocols/saga/generated/saga.protocol.js";
+const cancelled = [];
+const reason = await fleet("ann", "ben", "cat")
+  .play(saga, {
+    participants: { agency: "ann", airline: "ben", hotel: "cat" },
+    params: { city: "Oslo" },
+    inputs: () => ({
+      book: (what) => (what === "fare" ? Promise.reject(new Error("sold out")) : what),
+      cancel: (booking) => cancelled.push(booking),
+    }),
+  })
+  .catch((error) => error.reason);
+console.log(JSON.stringify({ reason, cancelled: cancelled.sort() }));
+`;
+
+describe("the session code that a browser loads on demand", () => {
+  const ON_DEMAND = "dist/runtime/session/run/on-demand.js";
+  const split = {
+    absWorkingDir: root,
+    bundle: true,
+    splitting: true,
+    metafile: true,
+    format: "esm",
+    platform: "browser",
+  } as const;
+
+  it.each(["dist/agent/index.js", "dist/agent/parties/web/client.js"])(
+    "imports no other chunk of %s",
+    async (entry) => {
+      const options = { entryPoints: [entry], outdir: root, write: false };
+      const { metafile } = await build({ ...split, ...options });
+      const chunks = Object.values(metafile.outputs);
+      const chunk = chunks.find(({ entryPoint }) => entryPoint === ON_DEMAND);
+      expect(Object.keys(chunk?.inputs ?? {})).toContain("dist/runtime/session/undo/undoing.js");
+      // Each entry point imports the bundler's own helpers, a chunk without sources.
+      const imported = (chunk?.imports ?? []).flatMap(({ path }) =>
+        Object.keys(metafile.outputs[path]?.inputs ?? { [path]: {} }),
+      );
+      expect(imported).toEqual([]);
+    },
+  );
+
+  it("undoes the steps of a failed session, through the bridge", async () => {
+    const outdir = mkdtempSync(join(tmpdir(), "aura-bundle-"));
+    onTestFinished(() => rmSync(outdir, { recursive: true }));
+    const stdin = { contents: SAGA_PAGE, resolveDir: root };
+    const { metafile } = await build({ ...split, stdin, outdir, outExtension: { ".js": ".mjs" } });
+    const chunk = Object.values(metafile.outputs).find((each) => each.entryPoint === ON_DEMAND);
+    expect(Object.keys(chunk?.inputs ?? {})).toContain(
+      "dist/runtime/session/bridge/runtime.browser.js",
+    );
+    const printed = execFileSync(process.execPath, [join(outdir, "stdin.mjs")]);
+    expect(JSON.parse(String(printed))).toEqual({
+      reason: "ActionFailed",
+      cancelled: ["deposit", "flight to Oslo", "room in Oslo", "seat for Ann"],
+    });
+  });
+});
 
 describe("a bundle", () => {
   it("of the language is only the language", async () => {

@@ -1,5 +1,6 @@
 /** Replaces `runtime.ts` in browser bundles (see package.json). */
 import type * as runtime from "./exports.ts";
+import type { values } from "./values.ts";
 
 export let COMPARE_WITHIN: typeof runtime.COMPARE_WITHIN;
 export let Notifier: typeof runtime.Notifier;
@@ -45,8 +46,8 @@ export let turnIn: typeof runtime.turnIn;
 export let voteStep: typeof runtime.voteStep;
 export let waitFor: typeof runtime.waitFor;
 
-export function provide(values: typeof runtime): void {
-  ({
+export function provide(given: typeof values): void {
+  [
     COMPARE_WITHIN,
     Notifier,
     ProtocolError,
@@ -90,5 +91,5 @@ export function provide(values: typeof runtime): void {
     turnIn,
     voteStep,
     waitFor,
-  } = values);
+  ] = given;
 }

@@ -1,11 +1,11 @@
 /** Replaces `load.ts` in browser bundles (see package.json). */
-import * as runtime from "../bridge/exports.ts";
+import { values } from "../bridge/values.ts";
 import type * as onDemand from "./on-demand.ts";
 
 let loaded: typeof onDemand | undefined;
 
 export async function loadOnDemand(): Promise<typeof onDemand> {
   loaded ??= await import("./on-demand.ts");
-  loaded.provide(runtime);
+  loaded.provide(values);
   return loaded;
 }
