@@ -71,7 +71,7 @@ const bound = {
   protocol: text,
   digest: text,
   params: v.unknown(),
-  cast: byName(v.union([text, family])),
+  cast: byName(v.lazy((players) => (typeof players === "string" ? text : family))),
   groupKey: v.optional(v.instance(Uint8Array)),
 };
 const shapes = Object.freeze({

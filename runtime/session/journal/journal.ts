@@ -16,7 +16,10 @@ const PART_LENGTH = 128 * 1024;
 
 const HEADER = JSON.stringify({ version: FORMAT });
 /** Key, offset of this part, length of the entry, and the part. */
-const lineShape = v.strictTuple([v.string(), v.number(), v.number(), v.string()]);
+const lineShape = v.custom<[string, number, number, string]>(
+  (line) =>
+    Array.isArray(line) && line.map((part) => typeof part).join() === "string,number,number,string",
+);
 
 const encoder = new TextEncoder();
 
