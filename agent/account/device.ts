@@ -32,7 +32,7 @@ import type { LinkOfferOptions, LinkOffers, Links, OfferedLink } from "./operati
 import { keyContext } from "./key-change/context.ts";
 import type { KeyContext } from "./key-change/context.ts";
 import { KeyChanges } from "./operations/key-changes.ts";
-import { Locks } from "./locks/locks.ts";
+import { respondToLocks } from "./locks/member.ts";
 import { Recoveries } from "./operations/recover.ts";
 import type { Sponsor } from "./operations/sponsor.ts";
 import { loadInitiator } from "./operations/load-initiator.ts";
@@ -89,7 +89,6 @@ export class AccountDevice {
   readonly #keyChanges: KeyChanges;
   readonly #recoveries: Recoveries;
   readonly #closing = new AbortController();
-  readonly #locks: Locks;
   readonly #signing: Signing;
   readonly #derivations: Derivations;
   readonly #encryption: Encryption;
@@ -119,9 +118,8 @@ export class AccountDevice {
     this.keeper = keeper;
     this.shares = shares;
 
-    this.#locks = new Locks(context, loadInitiator);
-    this.#locks.respond();
-    this.#context = keyContext(context, this.#locks);
+    respondToLocks(context);
+    this.#context = keyContext(context);
     const rewrap = new Rewrap(this.#context);
     contexts.set(this, { ...this.#context, dataKeys: rewrap.keys });
     this.#rewrap = rewrap;
@@ -255,7 +253,7 @@ export class AccountDevice {
    */
   async lock(operation: string, options: OwnLockOptions = {}): Promise<OwnLock> {
     this.#recoveries.outcomes.requireNotReplaced("take a lock");
-    return this.#locks.lock(operation, options);
+    return (await loadInitiator()).takeLock(this.#context, operation, options);
   }
 
   /**

@@ -101,12 +101,6 @@ export class AccountKeys {
     throw this.refused(`the account has no ${keyset} key; it has ${has}`, todo);
   }
 
-  /** Another device was first. */
-  outdone(keyset: string): ProtocolError {
-    const todo = "Use that key, or call replaceKey if it was stolen too";
-    return this.refused(`another device has made a new ${keyset} key meanwhile`, todo);
-  }
-
   /**
    * This device's share of a key that is to be shared anew.
    *

@@ -15,6 +15,7 @@ import { askPolicy } from "../account/policy.ts";
 import { invite } from "../network/invitation.ts";
 import type { DeviceInvitation, Inviting } from "../network/invitation.ts";
 import { devicesAhead, leftBehind } from "./left-behind.ts";
+import { CATCH_UP_WAIT } from "./lifecycle.ts";
 import type { OpenDevice } from "./lifecycle.ts";
 import { DAY } from "./options.ts";
 import { relayAccess } from "./platform.ts";
@@ -105,7 +106,7 @@ export class DeviceInvitations {
       );
     const add: Record<string, VotingKey> = {};
     const invitation = await this.#start(options, async (member, pending) => {
-      await open.requireRelayRead();
+      await requireRelayRead(open);
       await this.#approve(member, pending);
       await open.account.cancelRecovery();
       this.#requireSideChosen(lost);
@@ -214,4 +215,16 @@ export class DeviceInvitations {
     if (open.isClosed || signal?.aborted === true) await invitation.withdraw();
     return invitation;
   }
+}
+
+/** @throws ProtocolError `Timeout` unless the device has read what the relay holds */
+async function requireRelayRead(open: OpenDevice): Promise<void> {
+  const hasRead = (): boolean => !["disconnected", "loading"].includes(open.relay?.state() ?? "");
+  if (await open.until(hasRead, CATCH_UP_WAIT)) return;
+  open.requireOpen();
+  throw open.error(
+    "Timeout",
+    "this device has not read the account's latest membership from the relay",
+    "Check its connection, and try again",
+  );
 }

@@ -26,7 +26,7 @@ import { isCopy, stampFolder, voidStamp } from "./stamp.ts";
 import type { ProtocolErrorReason } from "../../dsl/errors.ts";
 
 /** Epochs that a call waits for a restored device to catch up. */
-const CATCH_UP_WAIT = 20;
+export const CATCH_UP_WAIT = 20;
 /** Epochs after opening in which the first connection to the relay is expected. */
 const CONNECT_WAIT = 3;
 
@@ -213,18 +213,6 @@ export class OpenDevice {
     if (connecting > 0) await this.until(() => state() !== "disconnected", connecting);
     await this.until(() => state() !== "loading", CATCH_UP_WAIT);
     return this.ready();
-  }
-
-  /** @throws ProtocolError `Timeout` unless the device has read what the relay holds */
-  async requireRelayRead(): Promise<void> {
-    const hasRead = (): boolean => !["disconnected", "loading"].includes(this.relay?.state() ?? "");
-    if (await this.until(hasRead, CATCH_UP_WAIT)) return;
-    this.requireOpen();
-    throw this.error(
-      "Timeout",
-      "this device has not read the account's latest membership from the relay",
-      "Check its connection, and try again",
-    );
   }
 
   /** After a restore: waits briefly until the relay has what the device wrote when it caught up. */

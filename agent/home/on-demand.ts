@@ -9,9 +9,9 @@ export {
   Sponsor,
   Tickets,
   expirableEvents,
-  lockRefusal,
   recoveryFollowedUp,
   respondToLinks,
+  takeLock,
   voteToExpire,
   writeManifest,
 } from "../account/operations/initiator.ts";
@@ -23,5 +23,7 @@ export { DeviceInvitations } from "./invitations.ts";
 export { joinWithCode } from "./join.ts";
 export { moveRelay } from "./move-relay.ts";
 export { LossReporter } from "./report-loss.ts";
-// Already loaded. Naming it here keeps all of a device's first load in one chunk, which saves the imports between two.
+// Already loaded. Naming them here keeps all of a device's first load in one chunk, which saves the imports between two.
+export { deriveFormat0Key, evaluateFormat0Share, format0Account } from "../format0-derivation.ts";
+export { checkPartyReceipt } from "../parties/contacts/receipt.ts";
 export { Home } from "./home.ts";

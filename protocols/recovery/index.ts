@@ -18,4 +18,4 @@ export * from "./events.ts";
 export { recoveryRequest } from "./request.ts";
 
 /** The local scripts of recovery, by role. */
-export const recoveryScripts = Object.freeze({ sponsor, guardian, seeker, owner });
+export const recoveryScripts = /* @__PURE__ */ Object.freeze({ sponsor, guardian, seeker, owner });

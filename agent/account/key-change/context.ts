@@ -7,7 +7,6 @@ import type { KeyPlan } from "../../../protocols/key-change/context.ts";
 import { keyChangeProtocol } from "../../../protocols/key-change/index.ts";
 import { formatOf } from "../../../runtime/ledger/format-support.ts";
 import type { AccountContext } from "../context.ts";
-import type { Locks } from "../locks/locks.ts";
 import { Packages } from "../packages.ts";
 import { RecoverySet } from "../recovery-set/recovery-set.ts";
 import { RecoveryLog } from "../recovery-log.ts";
@@ -24,7 +23,6 @@ export const CATCH_UP = 5;
 export type Plan = LoggedSession<KeyPlan>;
 
 export interface KeyContext extends AccountContext {
-  readonly locks: Locks;
   readonly packages: Packages;
   readonly plans: SessionLog<KeyPlan>;
   readonly lockedResharings: SessionLog<ProtectedParams>;
@@ -32,7 +30,7 @@ export interface KeyContext extends AccountContext {
   readonly recoverySet: RecoverySet;
 }
 
-export function keyContext(context: AccountContext, locks: Locks): KeyContext {
+export function keyContext(context: AccountContext): KeyContext {
   const packages = new Packages(context);
   const plans = new SessionLog(context, {
     protocol: keyChangeProtocol.name,
@@ -46,7 +44,6 @@ export function keyContext(context: AccountContext, locks: Locks): KeyContext {
   });
   return {
     ...context,
-    locks,
     packages,
     plans,
     lockedResharings,

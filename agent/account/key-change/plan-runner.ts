@@ -15,6 +15,7 @@ import type { KeyContext, Plan } from "./context.ts";
 import { answersTo, blockers, quorumsOf, refusersOf, remainingKeys } from "./quorums.ts";
 import { describePlan, planBlockers, readiness } from "./progress.ts";
 import type { Draft, Execution, Proposing } from "./proposer.ts";
+import { outdone } from "./outdone.ts";
 
 const ATTEMPTS = 4;
 /** A peer that failed for one of these may succeed in the next attempt. */
@@ -236,7 +237,7 @@ export class PlanRunner {
     for (const key of remainingKeys(this.#context, plan)) {
       requireSharing(ledger, key, plan.operation === "entrust" ? "guardian" : "device");
       if (!isOutdated(plan, key, keys.named(key.keyset))) continue;
-      if (generatesKey(plan)) throw keys.outdone(key.keyset);
+      if (generatesKey(plan)) throw outdone(keys, key.keyset);
       throw keys.refused(
         `the ${key.keyset} key has changed meanwhile`,
         "Check status(), and try again if the change is still wanted",

@@ -1,4 +1,4 @@
-/** Operation locks. */
+/** Taking operation locks. */
 import { ProtocolError } from "../../../dsl/index.ts";
 import { byMajority, byQuorum } from "../../../protocols/ballot/shown-vote.ts";
 import { takeLockProtocol } from "../../../protocols/common.ts";
@@ -6,11 +6,9 @@ import type { LockParams } from "../../../protocols/index.ts";
 import { MOST_LEASE } from "../../../protocols/locking/context.ts";
 import { epochsOf } from "../../../runtime/time/durations.ts";
 import { Call, devicesIn, voterIds } from "../calls.ts";
-import { respondTo } from "../context.ts";
 import type { AccountContext } from "../context.ts";
-import { AbandonedLocks } from "./abandoned.ts";
 import { OwnLocks } from "./held.ts";
-import type * as refusal from "./refusal.ts";
+import { lockRefusal } from "./refusal.ts";
 import type { OwnLock, OwnLockOptions } from "../options.ts";
 import { upgradedVoters } from "../voting.ts";
 
@@ -19,28 +17,36 @@ const LEASE = 600;
 /** Voters wait three epochs for competing requests, and grant no lease that has ended by then. */
 const MIN_LEASE = 4;
 
-export class Locks {
+export function lockTerms(
+  { ledger }: AccountContext,
+  lease: number,
+): Pick<LockParams, "lease" | "quorum" | "tries"> {
+  return { lease, quorum: ledger.state.constitution.quorum, tries: 3 };
+}
+
+/** By the device's keeper. One serves all of its calls, because it subscribes to the ledger. */
+const instances = new WeakMap<object, Locks>();
+
+export function takeLock(
+  context: AccountContext,
+  operation: string,
+  options: OwnLockOptions,
+): Promise<OwnLock> {
+  const locks = instances.get(context.keeper) ?? new Locks(context);
+  instances.set(context.keeper, locks);
+  return locks.lock(operation, options);
+}
+
+class Locks {
   readonly #context: AccountContext;
   readonly #held: OwnLocks;
-  readonly #loadRefusal: () => Promise<typeof refusal>;
 
-  constructor(context: AccountContext, loadRefusal: () => Promise<typeof refusal>) {
-    this.#loadRefusal = loadRefusal;
+  constructor(context: AccountContext) {
     this.#context = context;
     this.#held = new OwnLocks(context);
   }
 
-  respond(): void {
-    const { agent, keeper, device, signal, onError } = this.#context;
-    respondTo(this.#context, takeLockProtocol, async (invitation) => {
-      const isOwn = invitation.session.participants.holder === device.id;
-      if (isOwn) agent.decline(invitation, "the caller is gone");
-      else agent.join(invitation, { inputs: { keeper } });
-    });
-    new AbandonedLocks(keeper, device.id).watch(signal, onError);
-  }
-
-  async lock(operation: string, options: OwnLockOptions = {}): Promise<OwnLock> {
+  async lock(operation: string, options: OwnLockOptions): Promise<OwnLock> {
     const context = this.#context;
     const call = new Call(context, `the lock "${operation}"`, options);
     const { lease: given = LEASE } = options;
@@ -50,8 +56,8 @@ export class Locks {
       call.requireVoter();
       const { constitution } = context.ledger.state;
       const needed = (options.majority === true ? byMajority : byQuorum)(constitution);
-      const voters = this.votersOn([], devices, needed);
-      const params = { operation, ...this.terms(lease), quorum: needed };
+      const voters = this.#votersIn(devices, needed);
+      const params = { operation, ...lockTerms(context, lease), quorum: needed };
       if (needed < constitution.quorum) {
         const upgraded = await upgradedVoters(context, call, {
           feature: "a majority lock",
@@ -65,14 +71,10 @@ export class Locks {
     });
   }
 
-  /** The voters in `devices`, or all but those in `remove`. Throws if they are too few. */
-  votersOn(
-    remove: readonly string[],
-    devices?: readonly string[],
-    needed: number = this.terms().quorum,
-  ): readonly string[] {
+  /** The voters in `devices`, by default all. Throws if they are too few. */
+  #votersIn(devices: readonly string[] | undefined, needed: number): readonly string[] {
     const all = voterIds(this.#context);
-    const voters = all.filter((id) => devices?.includes(id) ?? !remove.includes(id));
+    const voters = all.filter((id) => devices?.includes(id) ?? true);
     if (voters.length >= needed) return voters;
     const missing = all.filter((id) => !voters.includes(id));
     throw new ProtocolError({
@@ -84,10 +86,6 @@ export class Locks {
     });
   }
 
-  terms(lease: number = LEASE): Pick<LockParams, "lease" | "quorum" | "tries"> {
-    return { lease, quorum: this.#context.ledger.state.constitution.quorum, tries: 3 };
-  }
-
   async #take(call: Call, voter: readonly string[], params: LockParams): Promise<OwnLock> {
     const { agent, keeper, device } = this.#context;
     const { session, result } = agent.start(takeLockProtocol, {
@@ -96,11 +94,9 @@ export class Locks {
       inputs: { keeper },
       signal: call.signal,
     });
-    const { token, until } = await result.catch(async (error: unknown) => {
+    const { token, until } = await result.catch((error: unknown) => {
       const isRefusal = error instanceof ProtocolError && error.reason === "AbortStep";
-      // A page that cannot load the explanation still learns of the refusal.
-      const loaded = isRefusal ? await this.#loadRefusal().catch(() => undefined) : undefined;
-      throw loaded?.lockRefusal(this.#context, call, session.id, params) ?? error;
+      throw (isRefusal ? lockRefusal(this.#context, call, session.id, params) : undefined) ?? error;
     });
     return this.#held.add({ operation: params.operation, token, until });
   }

@@ -9,6 +9,7 @@ import type { Execution } from "../key-change/proposer.ts";
 import { remainingKeys } from "../key-change/quorums.ts";
 import type { Test } from "../key-change/quorums.ts";
 import { isStranded } from "../key-change/targets.ts";
+import { lockTerms } from "../locks/locks.ts";
 import type { Sharing } from "../options.ts";
 import { idsOf } from "../sharing.ts";
 import type { Resharings } from "./reshare.ts";
@@ -45,7 +46,7 @@ export class DeviceDealing {
 
   /** Reshares one key under the lock, and has the account adopt the new package. */
   async run(keyset: string, { members, threshold }: Sharing, options: RunOptions): Promise<void> {
-    const { agent, ledger, device, locks } = this.#context;
+    const { agent, ledger, device } = this.#context;
     const { isReady, remove = [], pace = 1, signal } = options;
     const share = await sourceShare(this.#context, keyset);
     await agent.start(protectedResharingProtocol, {
@@ -57,7 +58,7 @@ export class DeviceDealing {
       },
       params: {
         key: { ...aboutKey(share.publicPackage), nextThreshold: threshold },
-        lock: locks.terms(Math.min(600 * pace, MOST_LEASE)),
+        lock: lockTerms(this.#context, Math.min(600 * pace, MOST_LEASE)),
       },
       pace,
       inputs: { ...this.#resharings.inputs(share), remove },

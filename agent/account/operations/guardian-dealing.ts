@@ -16,7 +16,7 @@ import type { LoggedSession } from "../session-log.ts";
 import { isSameSet } from "../sharing.ts";
 import { sourceShare } from "./device-dealing.ts";
 import type { Resharings } from "./reshare.ts";
-import { endPostponement } from "../key-change/postponed.ts";
+import { endPostponement } from "../key-change/postpone.ts";
 import { readAbort } from "../../../runtime/session/finish/abort-record.ts";
 
 export class GuardianDealing {

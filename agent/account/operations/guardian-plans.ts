@@ -9,7 +9,7 @@ import type { Draft, Proposer } from "../key-change/proposer.ts";
 import type { Sharing } from "../options.ts";
 import { authorsOf } from "../session-log.ts";
 import { guardiansOf } from "../sharing.ts";
-import { postpone } from "../key-change/postponed.ts";
+import { postpone } from "../key-change/postpone.ts";
 import { sourceShare } from "./device-dealing.ts";
 import type { Entrusting } from "./entrust.ts";
 

@@ -8,6 +8,7 @@ import { abortedStep, completedStep, openedStep } from "../../../runtime/event/r
 import { show } from "../../../runtime/event/show.ts";
 import type { SignedEvent } from "../../../runtime/index.ts";
 import { isOutdated } from "../../../protocols/key-change/checks.ts";
+import { takeLock } from "../locks/locks.ts";
 import type { KeyContext } from "../key-change/context.ts";
 import { keysWithout, nextSharing, plannedKey } from "../key-change/drafts.ts";
 import type { Draft, Execution } from "../key-change/proposer.ts";
@@ -17,6 +18,7 @@ import { idsOf, isSameSharing, sharingOf, withoutFormer } from "../sharing.ts";
 import { recentSessions } from "../../../runtime/ledger/live.ts";
 import { genesisInputs } from "./keygen-member.ts";
 import { postponedGuardians } from "../key-change/postponed.ts";
+import { outdone } from "../key-change/outdone.ts";
 
 const MOST_KEYS = 16;
 
@@ -74,7 +76,7 @@ export class KeyGeneration {
   }
 
   async execute(execution: Execution): Promise<void> {
-    const { locks, keeper, keys, ledger } = this.#context;
+    const { keeper, keys, ledger } = this.#context;
     const {
       plan: { params },
       isReady,
@@ -83,11 +85,11 @@ export class KeyGeneration {
     const voters = idsOf(ledger.state.constitution.voters).filter((id) => isReady(id, "votes"));
     const lock =
       params.operation === "replace"
-        ? await locks.lock("resharing", { devices: voters, signal })
+        ? await takeLock(this.#context, "resharing", { devices: voters, signal })
         : undefined;
     try {
       for (const key of params.keys) {
-        if (isOutdated(params, key, keys.named(key.keyset))) throw keys.outdone(key.keyset);
+        if (isOutdated(params, key, keys.named(key.keyset))) throw outdone(keys, key.keyset);
         const made =
           (await this.#resumed(key, execution)) ?? (await this.#generate(key, execution));
         this.#context.packages.record(made);
@@ -146,7 +148,7 @@ export class KeyGeneration {
       signal,
     }).result;
     const made = confirmed && (await shares.of(confirmed.payload.packageHash));
-    if (made === undefined) throw keys.outdone(keyset);
+    if (made === undefined) throw outdone(keys, keyset);
 
     return made.publicPackage;
   }
