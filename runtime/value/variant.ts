@@ -13,5 +13,8 @@ export function variant<const Key extends string, const Options extends readonly
 export function variant(key: string, options: readonly Option<string>[]): v.GenericSchema {
   const literals = options.map(({ entries }) => entries[key]?.literal ?? "");
   const refusal = v.object({ [key]: v.picklist(literals) });
-  return v.lazy((input) => options[literals.indexOf(Object(input)[key])] ?? refusal);
+  return v.lazy((input) => {
+    const given: unknown = Reflect.get(new Object(input), key);
+    return options.find((_, at) => literals[at] === given) ?? refusal;
+  });
 }
