@@ -1,44 +1,82 @@
 /**
- * Single-shot HPKE in base mode (RFC 9180) with X-Wing, HKDF-SHA256 and ChaCha20-Poly1305. The KEM is that of hpke-js. Its
- * `CipherSuite` is not used: it derives keys with WebCrypto, which answers from a thread pool in an order that no seed
- * fixes, and a page would load its other modes too. test/runtime/crypto/hpke-suite.test.ts compares the two.
+ * The HPKE suite with X-Wing, HKDF-SHA256 and ChaCha20-Poly1305: the library's, but for HKDF. The library's own asks
+ * WebCrypto, which answers from a thread pool, in an order that no seed fixes; this one settles in microtasks, so that
+ * a simulator can tell a busy device from an idle one.
  */
 
-import { toUint8Array } from "@hpke/common";
+import { toArrayBuffer, toUint8Array } from "@hpke/common";
 import { XWing } from "@hpke/hybridkem-x-wing";
 import { expand, extract } from "@noble/hashes/hkdf.js";
 import { sha256 } from "@noble/hashes/sha2.js";
 import { chacha20poly1305 } from "@noble/ciphers/chacha.js";
+import { AeadId, type AeadInterface, CipherSuite, KdfId, type KdfInterface } from "@hpke/core";
 import { ProtocolError } from "../../dsl/errors.ts";
 import { concatBytes, utf8ToBytes } from "./hash.ts";
 
+type Bytes = ArrayBufferLike | ArrayBufferView;
+
+/** The labels are those of RFC 9180, section 4. A subclass of the library's would make a page load its WebCrypto code. */
+class Hkdf implements KdfInterface {
+  readonly id = KdfId.HkdfSha256;
+  readonly hashSize = sha256.outputLen;
+  #prefix: Uint8Array = new Uint8Array();
+
+  init(suiteId: Uint8Array): void {
+    this.#prefix = concatBytes(utf8ToBytes("HPKE-v1"), suiteId);
+  }
+  buildLabeledIkm(label: Uint8Array, ikm: Uint8Array): Uint8Array {
+    return concatBytes(this.#prefix, label, ikm);
+  }
+  buildLabeledInfo(label: Uint8Array, info: Uint8Array, length: number): Uint8Array {
+    return concatBytes(Uint8Array.of(length >> 8, length), this.#prefix, label, info);
+  }
+  async extract(salt: Bytes, ikm: Bytes): Promise<ArrayBuffer> {
+    return toArrayBuffer(extract(sha256, toUint8Array(ikm), toUint8Array(salt)));
+  }
+  async expand(prk: Bytes, info: Bytes, length: number): Promise<ArrayBuffer> {
+    return toArrayBuffer(expand(sha256, toUint8Array(prk), toUint8Array(info), length));
+  }
+  async extractAndExpand(
+    salt: Bytes,
+    ikm: Bytes,
+    info: Bytes,
+    length: number,
+  ): Promise<ArrayBuffer> {
+    return this.expand(await this.extract(salt, ikm), info, length);
+  }
+  labeledExtract(salt: Bytes, label: Uint8Array, ikm: Uint8Array): Promise<ArrayBuffer> {
+    return this.extract(salt, this.buildLabeledIkm(label, ikm));
+  }
+  labeledExpand(
+    prk: Bytes,
+    label: Uint8Array,
+    info: Uint8Array,
+    length: number,
+  ): Promise<ArrayBuffer> {
+    return this.expand(prk, this.buildLabeledInfo(label, info, length), length);
+  }
+}
+
+/** hpke-js ships a copy of this cipher, which a page would load beside the original. */
+const aead: AeadInterface = {
+  id: AeadId.Chacha20Poly1305,
+  keySize: 32,
+  nonceSize: 12,
+  tagSize: 16,
+  createEncryptionContext: (key) => {
+    const secret = toUint8Array(key).slice();
+    const run =
+      (operation: "encrypt" | "decrypt") =>
+      async (nonce: Bytes, data: Bytes, aad: Bytes): Promise<ArrayBuffer> => {
+        const cipher = chacha20poly1305(secret, toUint8Array(nonce), toUint8Array(aad));
+        return toArrayBuffer(cipher[operation](toUint8Array(data)));
+      };
+    return { seal: run("encrypt"), open: run("decrypt") };
+  },
+};
+
 export const kem = new XWing();
-
-/** The version label, then `suite_id` with the ids of X-Wing, HKDF-SHA256 and ChaCha20-Poly1305. */
-const PREFIX = concatBytes(utf8ToBytes("HPKE-v1HPKE"), Uint8Array.of(0x64, 0x7a, 0, 1, 0, 3));
-const MODE_BASE = Uint8Array.of(0);
-const EMPTY = new Uint8Array();
-
-function labeledExtract(salt: Uint8Array, label: string, ikm: Uint8Array): Uint8Array {
-  return extract(sha256, concatBytes(PREFIX, utf8ToBytes(label), ikm), salt);
-}
-
-function labeledExpand(prk: Uint8Array, label: string, info: Uint8Array, length: number) {
-  const labeled = concatBytes(Uint8Array.of(length >> 8, length), PREFIX, utf8ToBytes(label), info);
-  return expand(sha256, prk, labeled, length);
-}
-
-/** `KeySchedule` of section 5.1 without a PSK. The only message has sequence number 0, so its nonce is `base_nonce`. */
-function cipherOf(sharedSecret: ArrayBuffer, info: string, aad: Uint8Array) {
-  const context = concatBytes(
-    MODE_BASE,
-    labeledExtract(EMPTY, "psk_id_hash", EMPTY),
-    labeledExtract(EMPTY, "info_hash", utf8ToBytes(info)),
-  );
-  const secret = labeledExtract(toUint8Array(sharedSecret), "secret", EMPTY);
-  const key = labeledExpand(secret, "key", context, 32);
-  return chacha20poly1305(key, labeledExpand(secret, "base_nonce", context, 12), aad);
-}
+const suite = new CipherSuite({ kem, kdf: new Hkdf(), aead });
 
 const SECRET_BYTES = 32;
 const ENTROPY_BYTES = 64;
@@ -71,23 +109,26 @@ export interface Sealed {
 export async function sealingKeyOf(secretKey: Uint8Array): Promise<Uint8Array> {
   requireLength("the secret of a sealing key", secretKey, SECRET_BYTES);
   const { publicKey } = await kem.generateKeyPairDerand(secretKey);
-  return new Uint8Array(await kem.serializePublicKey(publicKey));
+  return new Uint8Array(await suite.kem.serializePublicKey(publicKey));
 }
 
 export async function seal(message: Sealing): Promise<Uint8Array> {
   requireLength("a recipient's sealing key", message.recipient, kem.publicKeySize);
   requireLength("the entropy of a sealed message", message.entropy, ENTROPY_BYTES);
   if (message.plaintext.length > MAX_PLAINTEXT_BYTES) throw tooLong(message.plaintext.length);
-  const recipientPublicKey = await kem.deserializePublicKey(message.recipient);
+  const recipientPublicKey = await suite.kem.deserializePublicKey(message.recipient);
   try {
     // hpke-js marks `ekm` as for testing only, because a repeated or guessable value repeats or reveals the key. Without
     // it the library draws its own randomness, and a role that restarts would seal one step to different bytes, which
     // is equivocation. For X-Wing, `ekm` is the `eseed` of EncapsulateDerand (draft-connolly-cfrg-xwing-kem): its halves
     // replace the library's two random draws, and nothing else changes. Each caller passes fresh random bytes, or derives
     // them from a secret, the message's place and its plaintext. test/runtime/crypto/hpke-entropy.test.ts pins all that.
-    const { enc, sharedSecret } = await kem.encap({ recipientPublicKey, ekm: message.entropy });
-    const cipher = cipherOf(sharedSecret, message.info, message.aad);
-    return concatBytes(new Uint8Array(enc), cipher.encrypt(message.plaintext));
+    const { enc, ct } = await suite.seal(
+      { recipientPublicKey, info: utf8ToBytes(message.info), ekm: message.entropy },
+      message.plaintext,
+      message.aad,
+    );
+    return concatBytes(new Uint8Array(enc), new Uint8Array(ct));
   } catch {
     throw new ProtocolError({
       code: "NotAdmitted",
@@ -102,14 +143,14 @@ export async function open(
   { info, aad, sealed }: Sealed,
 ): Promise<Uint8Array> {
   requireLength("the secret of a sealing key", secretKey, SECRET_BYTES);
-  const recipientKey = await kem.deserializePrivateKey(secretKey);
-  const { encSize } = kem;
+  const recipientKey = await suite.kem.deserializePrivateKey(secretKey);
+  const { encSize } = suite.kem;
   const length = sealed.length - encSize - TAG_BYTES;
   if (length < 0 || length > MAX_PLAINTEXT_BYTES) throw doesNotOpen();
   const enc = sealed.subarray(0, encSize);
   try {
-    const sharedSecret = await kem.decap({ recipientKey, enc });
-    return cipherOf(sharedSecret, info, aad).decrypt(sealed.subarray(encSize));
+    const receiver = { recipientKey, enc, info: utf8ToBytes(info) };
+    return new Uint8Array(await suite.open(receiver, sealed.subarray(encSize), aad));
   } catch {
     throw doesNotOpen();
   }

@@ -20,7 +20,7 @@ const halvesOf = (sealed: Uint8Array): string[] =>
 
 it("depends on the exact versions whose source was read", () => {
   expect(manifest.dependencies).toMatchObject({
-    "@hpke/common": "1.13.0",
+    "@hpke/core": "1.10.1",
     "@hpke/hybridkem-x-wing": "0.7.1",
   });
 });
