@@ -19,6 +19,7 @@ import { sessionOf } from "./opening.ts";
 import type { Roster } from "./opening.ts";
 import { hasOnceStep } from "./roles.ts";
 import type { Frame } from "./web-frames.ts";
+import { SERVER } from "./roles.ts";
 
 interface ClientRolesOptions {
   /** With all versions. */
@@ -83,6 +84,8 @@ export class ClientRoles {
           link.backlog.isUnread() || (stored !== undefined && isOffline() && this.isOverdue),
       },
       isInDoubt: given.isInDoubt,
+      server: SERVER,
+      isServerDone: () => link.isPeerDone,
       keepsDeadlines: stored !== undefined,
       // Only a paused session stays in the folder.
       get isVolatile() {

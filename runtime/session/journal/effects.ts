@@ -25,6 +25,10 @@ export interface EffectsOptions extends OrphanHandlers {
   readonly stored?: () => Promise<void>;
   /** @internal Whether the session may have a result elsewhere, so that orphans go to `onOrphan` and not to `undo`. */
   readonly isInDoubt?: () => boolean;
+  /** @internal The id of the server, in a session of `serve` and `connect`. */
+  readonly server?: string;
+  /** @internal For a client: the server's roles have stopped, perhaps without a record. */
+  readonly isServerDone?: () => boolean;
   /** @internal The device runs built-in protocols, whose answers hold key shares: `onOrphan` gets only `once` actions. */
   readonly hasBuiltIns?: boolean;
 }

@@ -14,7 +14,7 @@ import type { Watch } from "../../wait/watch.ts";
 import type { Finishing } from "../finish/complete.ts";
 import type { Orphan } from "../journal/orphan.ts";
 import type { Site, Undoable, Undoer } from "../journal/undo.ts";
-import { hasEnded, outlookOf, requiredRoles } from "./decision.ts";
+import { hasEnded, outlookOf, requiredRoles, serverDecision, serverRoles } from "./decision.ts";
 import type { Decision } from "./decision.ts";
 import { completedElsewhere, inDoubt, undoFailed } from "./reports.ts";
 import { Sites } from "./sites.ts";
@@ -23,6 +23,8 @@ import type { UndoableStep } from "./steps.ts";
 const DECISION = "undo decision";
 /** Seconds: for peers to answer an abort, for a running action to answer, and the longest pause between attempts. */
 const [ANSWER_WITHIN, ACTION_WITHIN, MAX_PAUSE] = [2, 30, 3600];
+/** Seconds: for the decision to reach a web client, and for an `undo` to answer. */
+const [SERVER_WITHIN, UNDO_WITHIN] = [10, 600];
 /** For a device that does not stay open. The pauses between them double from a second. */
 const ATTEMPTS = 3;
 
@@ -63,9 +65,9 @@ export class Compensation implements Undoer {
     return this.#queue.size > 0;
   }
 
-  /** Between a client and its server, the server's end is the decision, and the host asks for it. */
-  get isHosted(): boolean {
-    return this.#role.env.effects.device.options.isInDoubt !== undefined;
+  /** The role is a server's or a client's, whose host does not keep a session for long after its end. */
+  get #isHosted(): boolean {
+    return this.#role.env.effects.device.options.server !== undefined;
   }
 
   intend(key: string, site: Site): void {
@@ -123,9 +125,10 @@ export class Compensation implements Undoer {
   *#next(): Task<boolean> {
     const { effects, secret } = this.#role.env;
     const isUndecided = [...this.#queue.values()].every(({ isUnused }) => !isUnused);
-    if (isUndecided && !this.isHosted) this.#decision ??= yield* this.#decide();
+    if (isUndecided)
+      this.#decision ??= yield* this.#isHosted ? this.#decideOnWeb() : this.#decide();
     if (this.remark?.reason === "InDoubt") return false;
-    const isOpen = this.#decision === undefined && !this.isHosted;
+    const isOpen = this.#decision === undefined;
     const ready = new Map([...this.#queue].filter(([, { isUnused }]) => isUnused || !isOpen));
     const undoable = this.#queue.get(this.#sites.latest(ready) ?? "");
     if (undoable === undefined) return true;
@@ -147,6 +150,20 @@ export class Compensation implements Undoer {
     if (isUnused || this.#decision !== "keep") return false;
     const isRequired = requiredRoles(this.#role).includes(this.#role.env.script.role);
     return isRequired || this.#sites.isPublished(call.key);
+  }
+
+  /** A client's connection ends soon after its role. If no decision has come by then, its steps go to `onOrphan`. */
+  *#decideOnWeb(): Task<Decision | undefined> {
+    const role = this.#role;
+    if (role.env.device.id === role.env.effects.device.options.server) return "undo";
+    const hasServer = serverRoles(role).length > 0;
+    const known = (): Decision | undefined =>
+      hasServer ? serverDecision(role) : outlookOf(role).decision;
+    yield* this.#wait(() => known() !== undefined, this.#after(SERVER_WITHIN));
+    const decision = known() ?? (outlookOf(role).decision === "undo" ? "undo" : undefined);
+    if (decision === undefined)
+      for (const [key, { isUnused }] of this.#queue) if (!isUnused) this.#pass(key);
+    return decision;
   }
 
   /** `undefined` if a step has arrived meanwhile that needs no decision. */
@@ -188,21 +205,27 @@ export class Compensation implements Undoer {
       return true;
     }
     const { isVolatile } = this.#role.env.effects.device.options;
-    const isEndless = this.#options.off !== undefined && !this.isHosted;
+    const isEndless = this.#options.off !== undefined && !this.#isHosted;
     for (let attempt = 1; this.#queue.has(key); attempt += 1) {
-      const end = yield* answerOf((signal) => {
+      const run = (signal: () => AbortSignal): unknown => {
         const context = this.#sites.contextAt(key, signal, { [orphan.step]: orphan.answer });
         return callAuthor(step.undo, context, orphan);
-      }, this.#watch(orphan.step));
-      if (end.status !== "threw") {
+      };
+      const end = yield* answerOf<unknown, Error>(run, {
+        ...this.#watch(orphan.step),
+        deadline: this.#after(UNDO_WITHIN),
+        atDeadline: () => new Error(`it did not return within ${UNDO_WITHIN} seconds`),
+      });
+      if (end.status === "answered") {
         this.#role.notices.tell(orphan.step, { kind: "computed", undone: true });
         break;
       }
       const isLast = !isEndless && attempt >= ATTEMPTS;
-      this.#tell(undoFailed(orphan, end.error, !isLast || isVolatile !== true));
+      const cause = end.status === "threw" ? end.error : end.over;
+      this.#tell(undoFailed(orphan, cause, !isLast || isVolatile !== true));
       if (isLast) return false;
       // A host forgets a session that is not busy, but a device that closes must not wait for the next attempt.
-      this.#setBusy(this.isHosted);
+      this.#setBusy(this.#isHosted);
       const pause = this.#after(Math.min(2 ** (attempt - 1), MAX_PAUSE));
       yield* this.#wait(() => !this.#queue.has(key), pause);
       this.#setBusy(true);

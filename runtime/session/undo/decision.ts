@@ -32,6 +32,8 @@ export interface Standing {
   /** Its abort shows that the session cannot reach its end. */
   readonly hasFailed: boolean;
   readonly lastMessage: SignedEvent | undefined;
+  /** It may have sent messages in nested sessions, too. */
+  readonly hasCalls: boolean;
 }
 
 export interface Outlook {
@@ -60,6 +62,23 @@ export function outlookOf(role: Role): Outlook {
   return { decision: decisionOf(role, deciders), deciders };
 }
 
+/** The roles of the session's server. If it has any, their end decides. */
+export function serverRoles({ env }: Role): readonly string[] {
+  const { server } = env.effects.device.options;
+  const { participants } = env.session;
+  return Object.keys(participants).filter((role) => participants[role] === server);
+}
+
+export function serverDecision(role: Role): Decision | undefined {
+  const { server = "", isServerDone } = role.env.effects.device.options;
+  const ends = serverRoles(role).map((name) => standingOf(role, name, server));
+  const reasons = ends.flatMap(({ abort }) => (abort ? [abortCauseOf(abort)?.reason] : []));
+  // The server has cut off a `save` that may still succeed.
+  if (reasons.includes("OutcomeUnknown")) return undefined;
+  if (ends.every(({ completion }) => completion !== undefined)) return "keep";
+  return reasons.length > 0 || isServerDone?.() === true ? "undo" : undefined;
+}
+
 export function hasEnded({ abort, completion }: Standing): boolean {
   return (abort ?? completion) !== undefined;
 }
@@ -68,13 +87,15 @@ function decisionOf({ env: { past } }: Role, deciders: readonly Standing[]): Dec
   if (deciders.some(({ hasFailed }) => hasFailed)) return "undo";
   if (!deciders.every((each) => each.isThrough || hasEnded(each))) return undefined;
   // A role that completed early says nothing about the steps after it.
-  const isFinal = ({ hash }: SignedEvent): boolean =>
-    deciders.every(
-      ({ lastMessage, abort, isThrough }) =>
-        (lastMessage === undefined || past.isBefore(lastMessage.hash, hash)) &&
-        (abort === undefined || isThrough || !past.isBefore(hash, abort.hash)),
-    );
-  if (deciders.some(({ completion }) => completion !== undefined && isFinal(completion)))
+  const isFinal = (peer: Standing, { hash }: SignedEvent): boolean =>
+    deciders.every(({ lastMessage, abort, isThrough }) => {
+      if (lastMessage !== undefined && !past.isBefore(lastMessage.hash, hash)) return false;
+      if (abort === undefined || isThrough) return true;
+      // It timed out with a step left. Only the peer whose message it missed can overrule that.
+      const missed = peer.hasCalls ? peer.completion : peer.lastMessage;
+      return missed !== undefined && !past.isBefore(missed.hash, abort.hash);
+    });
+  if (deciders.some((each) => each.completion !== undefined && isFinal(each, each.completion)))
     return "keep";
   return deciders.every(hasEnded) ? "undo" : undefined;
 }
@@ -90,7 +111,7 @@ function standingOf({ env }: Role, role: string, device: string, script?: Script
   const hasFinished = (completion ?? record(confirmedStep(role))) !== undefined;
   const known = { device, role, abort, completion, hasFinished };
   if (script === undefined)
-    return { ...known, isThrough: true, hasFailed: false, lastMessage: undefined };
+    return { ...known, isThrough: true, hasFailed: false, lastMessage: undefined, hasCalls: false };
   const writes = allNodes(script.steps).filter(isEventWrite);
   const labels = new Set(writes.map(({ label }) => label));
   const sent = ledger
@@ -104,5 +125,6 @@ function standingOf({ env }: Role, role: string, device: string, script?: Script
   // The message that it timed out on may be the session's last, and its author may have completed.
   const isTimeout = abort !== undefined && abortCauseOf(abort)?.code === "Timeout";
   const hasFailed = abort !== undefined && !isThrough && (mustSend || !isTimeout);
-  return { ...known, isThrough, hasFailed, lastMessage: sent.at(-1) };
+  const hasCalls = allNodes(script.steps).some((node) => node.instruction === "RunSubProtocol");
+  return { ...known, isThrough, hasFailed, lastMessage: sent.at(-1), hasCalls };
 }

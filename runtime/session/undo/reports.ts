@@ -28,7 +28,7 @@ export function completedElsewhere(orphan: Orphan): ProtocolError {
 export function undoFailed(orphan: Orphan, cause: unknown, isRetried: boolean): ProtocolError {
   return about(orphan, {
     reason: "Orphaned",
-    what: `the undo of the action with the idempotency key ${orphan.idempotencyKey} threw, in session ${orphan.session.id}`,
+    what: `the undo of the action with the idempotency key ${orphan.idempotencyKey} failed, in session ${orphan.session.id}`,
     todo: isRetried
       ? "See this error's cause; it will be called again"
       : "See this error's cause, and undo the side effect another way",

@@ -13,6 +13,7 @@ import type { Task } from "../../task.ts";
 import type { Finishing } from "../finish/complete.ts";
 import { Compensation } from "./compensation.ts";
 import type { CompensationOptions } from "./compensation.ts";
+import { serverRoles } from "./decision.ts";
 import { hold } from "./hold.ts";
 import type { NamedScript } from "./steps.ts";
 
@@ -31,7 +32,7 @@ export function* withUndo<Result>(
   const { effects } = role.env;
   const { off, maxDoubt } = options;
   const compensation = (effects.undoer = new Compensation(role, steps, options));
-  if (!compensation.isHosted) role.hold = (label) => hold(role, label, maxDoubt);
+  if (serverRoles(role).length === 0) role.hold = (label) => hold(role, label, maxDoubt);
   if (maxDoubt === undefined) {
     drive(compensation.work(), off).catch((error: unknown) => {
       if (off?.aborted !== true) tellError(storageError(role, error), effects.device.options);

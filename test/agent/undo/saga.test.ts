@@ -200,6 +200,20 @@ describe.each(["account", "contacts"])("a saga (%s)", (kind) => {
     expect([...trip.booked]).toEqual([]);
   });
 
+  it("reports an undo that hangs, and calls it again", async () => {
+    const trip = await Trip.open(kind);
+    trip.onBook = soldOut("flight to Oslo");
+    trip.onCancel = never;
+    trip.start();
+    await trip.world.pass(30);
+    trip.onCancel = () => undefined;
+    await trip.world.pass(700);
+    expect(trip.errorsOf("airline").map(({ cause }) => String(cause))).toEqual([
+      expect.stringMatching(/did not return/),
+    ]);
+    expect([...trip.booked]).toEqual([]);
+  });
+
   it("says so if no handler joins a session that has steps to undo", async () => {
     const trip = await Trip.open(kind);
     const { run } = await trip.stallAt("room in Oslo");

@@ -96,6 +96,7 @@ export class ServerRole {
       ...(stored === undefined ? { isVolatile: true } : { off, stored, keepsDeadlines: true }),
       onError: (error) => reporter.error(error, client),
       isInDoubt: () => this.#isInDoubt,
+      server: SERVER,
       onOrphan: options.mayHaveSaved
         ? (orphan) => this.#reportAfterCut(orphan, onOrphan)
         : onOrphan,
