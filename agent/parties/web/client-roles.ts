@@ -35,6 +35,8 @@ interface ClientRolesOptions {
   /** Whether the server may have events that cannot be fetched now. */
   readonly isOffline: () => boolean;
   readonly isInDoubt: () => boolean;
+  /** The server has ended the session, and has said that it has no result. */
+  readonly isRefused: () => boolean;
   readonly observe: (notice: Notice) => void;
   /** Resolves when the server has completed. The answers of `once` actions are orphans unless it does. */
   readonly save: () => Promise<void>;
@@ -85,7 +87,7 @@ export class ClientRoles {
       },
       isInDoubt: given.isInDoubt,
       server: SERVER,
-      isServerDone: () => link.isPeerDone,
+      isServerDone: () => link.isPeerDone || given.isRefused(),
       keepsDeadlines: stored !== undefined,
       // Only a paused session stays in the folder.
       get isVolatile() {

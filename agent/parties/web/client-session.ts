@@ -66,6 +66,7 @@ export class ClientSession {
   #isOnline = false;
   /** The roles have nothing left to do but wait for the server. */
   #isSaving = false;
+  #isRefused = false;
   /** Every party of the room has ended its roles. */
   #isOver = false;
   /** The run's outcome is decided. */
@@ -252,7 +253,9 @@ export class ClientSession {
       const wanted = versionOf(this.#protocol, frame.digest);
       if (wanted !== undefined && wanted !== version) return this.#applyAgain(wanted);
       this.#hasEffects = frame.hasActed ?? this.#hasEffects;
-      throw refused(frame);
+      const refusal = refused(frame);
+      this.#isRefused = finalError(refusal, this.#hasEffects !== false).reason !== "OutcomeUnknown";
+      throw refusal;
     }
     if (frame.type === "welcome") this.#admitted(applicant, frame, send);
     // A run that has ended without a session only waits to say so.
@@ -308,6 +311,7 @@ export class ClientSession {
       off: this.#pausing.signal,
       isOffline: () => !this.#isOnline && !this.#isClosed,
       isInDoubt: () => this.#isInDoubt(),
+      isRefused: () => this.#isRefused,
       observe: (notice) => this.#observe(notice),
       save: async () => {
         this.#isSaving = true;
