@@ -13,7 +13,7 @@ import { addDefaults } from "./defaults.ts";
 import { fixDefaults } from "./fix-defaults.ts";
 import { NOT_SYNCHRONOUS, awaited, parse, parseTask } from "./parse.ts";
 import type { Unparsed } from "./parse.ts";
-import { Unencodable, fieldName, isCopyOf, mutableCopy } from "./plain.ts";
+import { Unencodable, fieldName, isCopyOf, mutableCopy, partOf } from "./plain.ts";
 import type { Path } from "./plain.ts";
 import { boxCount, secretsIn } from "./secret.ts";
 import { removeStripped } from "./stripped.ts";
@@ -28,6 +28,8 @@ export interface Sending extends CborLimits, Pick<WireOptions, "format1"> {
   readonly isShared?: boolean;
   /** Only its receiver can read the value, so it may hold secrets. */
   readonly isSealed?: boolean;
+  /** The schema's output, if the value holds secrets. An error names only the fields that this shows. */
+  readonly boxed?: unknown;
 }
 
 const unstable: Unparsed = {
@@ -58,9 +60,19 @@ export function* outgoingTask(given: unknown, sending: Sending): Task<Outgoing> 
       return { issue: `${fieldName(path)} is a secret`, todo: "Wrap its schema in secret(…)" };
   }
   if (hasBoxed && isSealed !== true) return exposed([]);
-  const revealed = (part: unknown): unknown =>
-    hasBoxed || secrets.size > 0 ? mutableCopy(part, undefined, true) : part;
-  return yield* wireFor(revealed(given), revealed(parsed.value), parsed.value, sending);
+  const boxed = parsed.value;
+  if (!hasBoxed && secrets.size === 0) return yield* wireFor(given, boxed, boxed, sending);
+  const revealed = (part: unknown): unknown => mutableCopy(part, undefined, true);
+  return yield* wireFor(revealed(given), revealed(boxed), boxed, { ...sending, boxed });
+}
+
+/** The keys inside a secret are secret too, so the name stops at its box. */
+function nameOf(path: Path, sending: Sending): string {
+  let part = sending.boxed;
+  const end = path.findIndex((key) => (part = partOf(part, String(key))) === undefined);
+  return "boxed" in sending && end >= 0
+    ? `a part of ${fieldName(path.slice(0, end))}`
+    : fieldName(path);
 }
 
 export function exposed(path: Path): Unparsed {
@@ -104,7 +116,7 @@ function* wireFor(
     const undecided = yield* removeStripped(schema, input, output, mayOmit);
     if (undecided === undefined) return yield* candidate(yield* fix(input), output, sending);
     return {
-      issue: `its schema returns a class instance or function, which hides whether ${fieldName(undecided)} is used or stripped`,
+      issue: `its schema returns a class instance or function, which hides whether ${nameOf(undecided, sending)} is used or stripped`,
       todo: "Omit that field, give it a specific type in the schema, or create the instance in an action",
     };
   };
@@ -135,7 +147,7 @@ function* candidate(value: unknown, output: unknown, sending: Sending): Task<Out
   return refusal;
 }
 
-function encoded(value: unknown, options: WireOptions & CborLimits): Outgoing {
+function encoded(value: unknown, options: WireOptions & Sending): Outgoing {
   try {
     const bytes = encode(toWire(value, options));
     if (bytes.length <= options.maxBytes) return { wire: decode(bytes, options) };
@@ -146,7 +158,7 @@ function encoded(value: unknown, options: WireOptions & CborLimits): Outgoing {
   } catch (error) {
     if (!(error instanceof Unencodable)) throw error;
     return {
-      issue: `${error.message}, which cannot be sent`,
+      issue: `${nameOf(error.path, options)} is ${error.kind}, which cannot be sent`,
       todo: "Use finite numbers, bigints, strings, booleans, null, Uint8Arrays, Dates, arrays and plain objects",
     };
   }

@@ -17,8 +17,13 @@ export function fieldName(path: Path): string {
 
 /** A part of a value has no encoding. The message names the field and never quotes its content. */
 export class Unencodable extends Error {
+  declare readonly path: Path;
+  declare readonly kind: string;
+
   constructor(path: Path, kind: string) {
     super(`${fieldName(path)} is ${kind}`);
+    this.path = path;
+    this.kind = kind;
   }
 }
 

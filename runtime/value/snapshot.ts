@@ -25,7 +25,15 @@ export function snapshotOf(value: unknown, withCollections = true): string | Une
     if (Array.isArray(part)) return ["array", ...Array.from(part, at)];
     if (isPlainObject(part))
       return ["object", ...Object.keys(part).flatMap((key) => [key, at(part[key], key)])];
-    if (isSecret(part)) return ["secret", treeOf(part.reveal())];
+    if (isSecret(part)) {
+      const { length } = path;
+      try {
+        return ["secret", treeOf(part.reveal())];
+      } catch {
+        // The keys inside a secret are secret too.
+        throw new Unencodable(path.slice(0, length), "a secret that is not plain data");
+      }
+    }
     if (withCollections && part instanceof Set) return ["set", ...Array.from(part, at)];
     if (withCollections && part instanceof Map) return ["map", ...[...part].flat().map(at)];
     return scalarOf(part, path);

@@ -24,6 +24,7 @@ import { runScenario, swarm, trialOf } from "../../../runtime/simulator/index.ts
 import { differing } from "../../../runtime/simulator/runs/properties.ts";
 import { fleet } from "../../../runtime/simulator/testing.ts";
 import { conceal, isSecret } from "../../../runtime/value/secret.ts";
+import { snapshotOf } from "../../../runtime/value/snapshot.ts";
 import { ORDER, awaits, openShop, shopProtocol } from "../../agent/parties/shop.ts";
 import { compute, hear, protocolOf, say, sleep } from "../scripts.ts";
 import { found } from "../stage.ts";
@@ -173,6 +174,26 @@ describe("a schema's refusal does not quote the secret", () => {
     const played = await exchange(schema, { pin: PIN });
     expect(played.error?.code).toBe("InvalidInput");
     expect(ledgerText(played) + printed(played.ends)).not.toContain(PIN);
+  });
+
+  const loose = secret(z.record(z.string(), z.any()));
+  const odd = { [PIN]: { deep: new Map() } };
+  it.each<readonly [string, Schema, unknown]>([
+    ["a part of it", loose, odd],
+    ["a part of it", loose, conceal(odd)],
+    ["a part of the field 'keys.0'", z.object({ keys: z.array(loose) }), { keys: [odd] }],
+    ["a part of it", z.object({ key: loose }).transform(({ key }) => [key]), { key: odd }],
+    ["the field 'open.deep'", z.object({ key: loose, open: z.any() }), { key: {}, open: odd[PIN] }],
+  ])("in the path of what cannot be sent: %s (%#)", async (name, schema, payload) => {
+    const played = await exchange(schema, payload);
+    expect(played.error?.what).toContain(`: ${name} is an instance of Map`);
+    expect(ledgerText(played) + printed(played.ends)).not.toContain(PIN);
+  });
+
+  it("in the path of what cannot be journalled", () => {
+    expect(snapshotOf({ keys: [conceal({ [PIN]: () => 1 })] })).toMatchObject({
+      message: "the field 'keys.0' is a secret that is not plain data",
+    });
   });
 
   it("in its issues", () => {
