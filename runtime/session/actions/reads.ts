@@ -1,22 +1,28 @@
 /** Observes which facts a user function reads from its context, through any helper. */
 import type { Facts } from "../../interpreter/instruction.ts";
 
-/** A copy of `context` that calls `onRead` when one of `labels` is read, directly or from `last`. */
+/**
+ * A copy of `context` that calls `onRead` when one of `labels` is read, directly or from `last`.
+ *
+ * @param withAbsent whether finding that the context lacks a label is a read too
+ */
 export function watchReads(
   context: Facts,
   labels: ReadonlySet<string>,
   onRead: (label: string) => void,
+  withAbsent = false,
 ): Facts {
   if (labels.size === 0) return context;
   // Copying descriptors leaves lazy getters such as `signal` unread.
   const fields: PropertyDescriptorMap = Object.getOwnPropertyDescriptors(context);
   for (const label of labels) {
-    if (!Object.hasOwn(context, label)) continue;
+    const enumerable = Object.hasOwn(context, label);
+    if (!enumerable && !withAbsent) continue;
     const get = (): unknown => {
       onRead(label);
       return context[label];
     };
-    fields[label] = { enumerable: true, get };
+    fields[label] = { enumerable, get };
   }
   const { last } = context;
   if (typeof last === "object") {

@@ -36,7 +36,7 @@ export class Views {
     labels.add(label);
     const tracked = (context: Facts): unknown => {
       labels.delete(label);
-      const watched = watchReads(context, labels, () => labels.add(label));
+      const watched = watchReads(context, labels, () => labels.add(label), true);
       return callAuthor(action, watched);
     };
     // A passed action has fields, such as the name of its `undo`.
@@ -46,7 +46,7 @@ export class Views {
   /** Runs `accept`. If it reads a View and rejects, the event does not count and nobody is blamed. */
   judge(accept: AnyAccept, payload: unknown, context: Facts): Awaitable<Verdict> {
     let view: string | undefined;
-    const watched = watchReads(context, this.#labels, (label) => (view ??= label));
+    const watched = watchReads(context, this.#labels, (label) => (view ??= label), true);
     const withoutBlame = (verdict: Verdict): Verdict | Explained => {
       if (view === undefined || verdict.accepted || verdict.reason === undefined) return verdict;
       const explanation = `accept rejected it as ${verdict.reason} after reading '${view}', which can differ between honest devices; compare with a pin or a broadcast instead`;
@@ -62,18 +62,20 @@ export class Views {
 }
 
 function givesView({ instruction, state }: Step): boolean {
+  const node = nodeOf(state.frames);
+  const isWrite = node?.instruction === "WriteToLedger";
+  // The members that get no event hold `undefined`. Within one family, that includes the sender.
+  if ("toOnly" in (node ?? {}) || (isWrite && node.addressed)) return true;
   switch (instruction.kind) {
     case "AwaitEvent":
     case "AwaitThreshold":
       return dependsOnTiming(quorumOf(instruction, state.session.participants));
     case "Compute":
-    case "WriteToLedger": {
+    case "WriteToLedger":
       // The author of an optional event knows it, but its receivers may have timed out.
-      const node = nodeOf(state.frames);
-      return node?.instruction === "WriteToLedger" && node.onTimeout !== undefined;
-    }
+      return isWrite && node.onTimeout !== undefined;
     case "RunSubProtocol":
-      return instruction.onAbort !== undefined || "each" in (nodeOf(state.frames) ?? {});
+      return instruction.onAbort !== undefined || "each" in (node ?? {});
     default:
       return instruction.kind === "CheckForEvent";
   }

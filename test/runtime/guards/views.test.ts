@@ -56,6 +56,41 @@ it.each([
   expect(ends[3]?.error?.what).toContain(`Miscount after reading '${view}'`);
 });
 
+const member = (id: string) => () => id;
+const key = { ...said, to: "v", payload: () => ({ text: "key" }) } as const;
+const keyed = choreography("keyed", { ...av, session: "Key . Echo*" });
+const echo = {
+  ...said,
+  by: "v",
+  to: "v",
+  atLeast: "all",
+  payload: ({ Key }: Keyed) => ({ text: Key?.text ?? "" }),
+  accept: ({ text }: { text: string }, { Key }: Keyed) => same(text, Key?.text ?? ""),
+} as const;
+
+interface Keyed {
+  readonly Key: { readonly text: string } | undefined;
+}
+
+it.each([
+  keyed
+    .send("Key", { ...key, by: "v", only: member("x") })
+    .distribute("Echo", echo)
+    .returns("nothing"),
+  keyed
+    .send("Key", { ...key, by: "a", toOnly: member("y") })
+    .distribute("Echo", echo)
+    .returns("nothing"),
+  keyed
+    .send("Key", { ...key, by: "v", only: member("x"), toOnly: member("y") })
+    .distribute("Echo", echo)
+    .returns("nothing"),
+])("blames no member for a send that only some of them got (%#)", async (program) => {
+  const { ends, blamed } = await play(program);
+  expect(blamed).toEqual([]);
+  expect(ends.map(({ error }) => error?.what).join()).toContain("Miscount after reading 'Key'");
+});
+
 it("still blames if the accept reads no View", async () => {
   const program = counted
     .send("Tally", { ...tally, to: "v", accept: ({ text }, { Fixed }) => same(text, Fixed) })
