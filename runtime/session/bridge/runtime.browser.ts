@@ -18,6 +18,7 @@ export let answerOf: typeof runtime.answerOf;
 export let bodiesIn: typeof runtime.bodiesIn;
 export let callAuthor: typeof runtime.callAuthor;
 export let changedBody: typeof runtime.changedBody;
+export let childSession: typeof runtime.childSession;
 export let completedStep: typeof runtime.completedStep;
 export let confirmedStep: typeof runtime.confirmedStep;
 export let detached: typeof runtime.detached;
@@ -25,6 +26,7 @@ export let drive: typeof runtime.drive;
 export let instructionOf: typeof runtime.instructionOf;
 export let isDue: typeof runtime.isDue;
 export let isEventWrite: typeof runtime.isEventWrite;
+export let isPromise: typeof runtime.isPromise;
 export let labelOf: typeof runtime.labelOf;
 export let majorityOf: typeof runtime.majorityOf;
 export let membersOf: typeof runtime.membersOf;
@@ -64,6 +66,7 @@ export function provide(given: typeof values): void {
     bodiesIn,
     callAuthor,
     changedBody,
+    childSession,
     completedStep,
     confirmedStep,
     detached,
@@ -71,6 +74,7 @@ export function provide(given: typeof values): void {
     instructionOf,
     isDue,
     isEventWrite,
+    isPromise,
     labelOf,
     majorityOf,
     membersOf,

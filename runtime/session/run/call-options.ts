@@ -16,6 +16,8 @@ import type {
 import type { Task } from "../../task.ts";
 import type { CallPlan, RunCallee } from "../calls/calls.ts";
 import { collectCalls } from "./call-quorum.ts";
+import { MemberCall } from "./member-call.ts";
+import type { Limit, Prepare } from "./member-call.ts";
 import type { Stages } from "./stages.ts";
 
 interface Calling {
@@ -43,19 +45,18 @@ export function* runWithOptions(
     return plan.kind === "Failed" ? plan : yield* run(plan);
   }
   const isMember = each === script.role;
-  const plans: CallPlan[] = [];
+  const prepare: Prepare = (plan, limit) => withInputs(calling, plan, limit);
+  const calls: MemberCall[] = [];
   for (const id of isMember ? [device.id] : membersOf(session.participants, each)) {
     const own = { ...call, member: { family: each, id }, onAbort: "absent" } as const;
-    const parametrised = yield* withParams(calling, own);
-    const plan =
-      parametrised.kind === "Failed" ? parametrised : yield* withInputs(calling, parametrised);
+    const plan = yield* withParams(calling, own);
     if (plan.kind === "Failed") return plan;
-    plans.push(plan);
+    calls.push(new MemberCall(stages, plan, node.inputs && prepare, run));
   }
-  const [plan] = plans;
-  if (!isMember || plan === undefined)
-    return yield* collectCalls({ stages, node, state, family: each }, plans, run);
-  const end = yield* run(plan);
+  const [own] = calls;
+  if (!isMember || own === undefined)
+    return yield* collectCalls({ stages, node, state, family: each }, calls, call.iteration);
+  const end = yield* own.run();
   return end.kind === "Failed" ? end : { kind: "SubProtocol", result: undefined };
 }
 
@@ -84,9 +85,10 @@ function* withParams(
 function* withInputs(
   { stages, node, state, perform }: Calling,
   plan: CallPlan,
+  limit?: Limit,
 ): Task<CallPlan | Failed> {
-  const { inputs: action } = node;
-  if (action === undefined) return plan;
+  if (node.inputs === undefined) return plan;
+  const action = limit?.wrap(node.inputs) ?? node.inputs;
   const { session, secret } = stages.env;
   const { label, facts } = scopeOf(plan);
   const known = { facts: { ...state.facts, ...facts }, turns: state.turns };
@@ -97,7 +99,9 @@ function* withInputs(
     action,
     ...known,
   });
+  stages.step = node.label;
   if (given.kind === "Failed") return given;
+  if (limit?.isOver() === true) return plan;
   const value = given.kind === "Computed" ? given.value : undefined;
   const key = `inputs ${session.id} ${label} ${plan.iteration}`;
   const earlier = secret.journal.recovered(key);

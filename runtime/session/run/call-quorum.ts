@@ -7,14 +7,13 @@ import {
   nowOf,
   placeOf,
   sideBySide,
-  startAgain,
   turnIn,
   waitFor,
 } from "../bridge/runtime.ts";
 import type { CallingNode } from "../../../dsl/projection/script.ts";
 import type { InstructionResult, InterpreterState } from "../../interpreter/instruction.ts";
 import type { Task } from "../../task.ts";
-import type { CallPlan, OpenCallee, RunCallee } from "../calls/calls.ts";
+import type { MemberCall } from "./member-call.ts";
 import type { Stages } from "./stages.ts";
 
 interface Collecting {
@@ -24,63 +23,25 @@ interface Collecting {
   readonly family: string;
 }
 
-/** One member's session. */
-class MemberCall {
-  readonly member: string;
-  end: InstructionResult | undefined;
-  readonly #plan: CallPlan;
-  #callee: OpenCallee | undefined;
-  #stop: string | undefined;
-
-  constructor(plan: CallPlan) {
-    [this.#plan, this.member] = [plan, plan.member?.id ?? ""];
-  }
-
-  get isCompleted(): boolean {
-    return this.end?.kind === "SubProtocol" && !("isAbsent" in this.end);
-  }
-
-  get hasJoined(): boolean {
-    const { ledger, session } = this.#callee?.env ?? {};
-    return ledger?.events({ session: session?.id ?? "", authors: [this.member] }).length !== 0;
-  }
-
-  *run(run: RunCallee, onEnd: () => void): Task<void> {
-    const onOpen = (callee: OpenCallee): void => {
-      this.#callee = callee;
-      if (this.#stop !== undefined) this.stop(this.#stop);
-    };
-    this.end = yield* run({ ...this.#plan, onOpen });
-    onEnd();
-  }
-
-  /** The abort record also ends the member's wait or action. */
-  stop(what: string): void {
-    this.#stop = what;
-    const callee = this.#callee;
-    if (callee === undefined || this.end !== undefined) return;
-    const { protocol, role } = callee.env.script;
-    const init = { code: "Aborted", reason: "Cancelled", what, todo: startAgain } as const;
-    callee.abort(new ProtocolError({ ...init, where: { protocol, role } }));
-  }
-}
-
 /** The members whose sessions completed, each with its result. */
 export function* collectCalls(
   collecting: Collecting,
-  plans: readonly CallPlan[],
-  run: RunCallee,
+  calls: readonly MemberCall[],
+  iteration: number,
 ): Task<InstructionResult> {
   const { stages, node, state } = collecting;
   const { env } = stages;
   const amounts = amountsOf(node, state.session, turnIn(state));
   const where = placeOf(env, node.label);
   if ("what" in amounts) return { kind: "Failed", error: new ProtocolError({ ...amounts, where }) };
-  const calls = plans.map((plan) => new MemberCall(plan));
-  const slot = `${node.label} ${plans[0]?.iteration}`;
+  const slot = `${node.label} ${iteration}`;
   const key = `calls ${env.session.id} ${slot}`;
   const listeners = new Set<() => void>();
-  const tasks = calls.map((call) => call.run(run, () => listeners.forEach((wake) => wake())));
+  const earlier = env.secret.journal.recovered(key);
+  const tasks = calls.map(function* (call): Task<void> {
+    yield* call.run(earlier?.includes(JSON.stringify(call.member)));
+    for (const wake of listeners) wake();
+  });
   let shortfall: ProtocolError | undefined;
   const supervise = function* (): Task<void> {
     const earliest = node.onTimeout === undefined ? (env.minDeadline ?? 0) : 0;
@@ -89,18 +50,17 @@ export function* collectCalls(
     shortfall = yield* awaitQuorum(collecting, calls, quorum);
     // The abort of the caller ends its callees, with its own reason.
     if (stages.abort.aborts().decided) return;
-    for (const call of calls) call.stop("the caller no longer needs this session");
+    for (const call of calls) call.stop();
   };
-  // A replay needs no supervisor: the journal says which sessions had failed, and the others complete again.
-  const isReplay = env.secret.journal.recovered(key) !== undefined;
   stages.step = node.label;
-  yield* sideBySide(isReplay ? tasks : [...tasks, supervise()]);
+  // A replay needs no supervisor: the journal says which sessions had failed, and the others complete again.
+  yield* sideBySide(earlier === undefined ? [...tasks, supervise()] : tasks);
   const failed = calls.find(({ end }) => end?.kind === "Failed")?.end;
   if (failed !== undefined) return failed;
   const completed = calls.filter((call) => call.isCompleted);
   if (completed.length < amounts.atLeast && node.onTimeout === undefined)
     return { kind: "Failed", error: shortfall ?? tooFew(collecting, calls, amounts.atLeast) };
-  env.secret.journal.record(key, "ended");
+  env.secret.journal.record(key, JSON.stringify(completed.map(({ member }) => member)));
   const result = completed.map(({ member, end }) => ({
     member,
     result: end?.kind === "SubProtocol" ? end.result : undefined,

@@ -12,9 +12,11 @@ import {
 import type { Trial } from "../../../runtime/simulator/index.ts";
 import { fleet } from "../../../runtime/simulator/testing.ts";
 import { trip } from "../../fixtures/protocols/booking/generated/trip.protocol.ts";
+import { orders } from "../../fixtures/protocols/sealed-ballot/generated/commit-reveal-orders.protocol.ts";
 import { sale } from "../../fixtures/protocols/sealed-ballot/generated/sale.protocol.ts";
 import { trial as sealedBallot } from "../../fixtures/protocols/sealed-ballot/trial.ts";
 import { estimate } from "../../fixtures/protocols/workers/generated/estimate.protocol.ts";
+import { poll } from "../../fixtures/protocols/workers/generated/poll.protocol.ts";
 import { survey } from "../../fixtures/protocols/workers/generated/survey.protocol.ts";
 import { trial as workers } from "../../fixtures/protocols/workers/trial.ts";
 import { seedOfRun, sized } from "../../seed.ts";
@@ -137,6 +139,22 @@ describe("a call's inputs", () => {
   });
 });
 
+it("commit and reveal blames nobody for a value that its schema changes", async () => {
+  const values = {
+    a: { item: " x ", extra: 1, tags: { long: 1n, b: 2n }, price: 1 },
+    b: { price: 2, count: 3, item: "y", tags: {}, note: undefined },
+  };
+  const { result, blamed } = await fleet("a", "b").play(orders, {
+    participants: { member: ["a", "b"] },
+    inputs: (device) => ({ value: device === "a" ? values.a : values.b }),
+  });
+  expect(blamed).toEqual([]);
+  expect(result.map(({ payload }) => payload.value)).toEqual([
+    { price: 100, item: "x", count: 1, tags: { long: 1n, b: 2n } },
+    { price: 200, item: "y", count: 3, tags: {} },
+  ]);
+});
+
 describe("a call with each", () => {
   const participants = { master: "m", worker: ["x", "y", "z"] };
   const devices = ["m", "x", "y", "z"];
@@ -188,6 +206,68 @@ describe("a call with each", () => {
     expect(indexes.get("y")).toEqual({ index: 1 });
     const bytes = eventsIn(world, "m").map(({ payload }) => JSON.stringify(payload));
     expect(bytes.join()).not.toContain(String(chunks.x[0]));
+  });
+
+  describe("whose inputs hang for one member", () => {
+    type Inputs = (context: { signal: AbortSignal }) => object | Promise<object>;
+    async function hanging(at: "master" | "worker", slow: string, isHeld = false) {
+      const signals: AbortSignal[] = [];
+      const hang: Inputs = (context) => (signals.push(context.signal), tooLate(context));
+      const inputsOf = (role: string, id: string): Inputs =>
+        role === at && id === slow ? hang : () => ({});
+      const counts: unknown[] = [];
+      const trial = trialOf({
+        scripts: poll.scripts,
+        actions: {
+          master: {
+            Map: { inputs: (context) => inputsOf("master", context.member)(context) },
+            Who: async (context) => {
+              counts.push(context.Map.map(({ member }) => member));
+              return isHeld && counts.length === 1
+                ? tooLate(context)
+                : context.Map.map(({ member }) => member);
+            },
+          },
+          worker: {
+            Map: { inputs: (context) => inputsOf("worker", context.self)(context), Sum: sum },
+          },
+        },
+        begin: () => ({ participants }),
+      });
+      return { ...(await started(trial, devices)), signals, counts };
+    }
+
+    it.each([
+      ["master", "x", ["y", "z"]],
+      ["master", "z", ["x", "y"]],
+      ["worker", "z", ["x", "y"]],
+    ] as const)("at the %s, for %s, completes without it", async (at, slow, others) => {
+      const { world, roles, signals } = await hanging(at, slow);
+      const ends = await world.run(roles);
+      expect(ends.map(({ result }) => result)).toEqual(devices.map(() => others));
+      expect(signals.map(({ aborted }) => aborted)).toEqual([true]);
+      expect(world.scheduler.epoch).toBeLessThan(10);
+    });
+
+    it("does not ask for them again after a restart", async () => {
+      const { world, roles, signals, counts } = await hanging("master", "x", true);
+      await world.advanceTime(3);
+      world.crash("m");
+      await world.heal();
+      const ends = await world.run(roles);
+      expect(ends.map(({ result }) => result)).toEqual(devices.map(() => ["y", "z"]));
+      expect([signals.length, counts.length]).toEqual([1, 2]);
+    });
+
+    it("times out at the call's deadline if the quorum needs it", async () => {
+      const { world, roles, signals } = await hanging("master", "x");
+      world.crash("z");
+      await world.advanceTime(12);
+      expect(signals.map(({ aborted }) => aborted)).toEqual([true]);
+      await world.heal();
+      const master = (await world.run(roles)).find(({ role }) => role === "master");
+      expect(master?.error).toMatchObject({ code: "Timeout", missing: ["x", "z"] });
+    });
   });
 
   it("leaves out a worker whose action throws", async () => {

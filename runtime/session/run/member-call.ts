@@ -1,0 +1,128 @@
+/** One member's session of a call with `each`, from its `inputs` to its end. */
+import {
+  ProtocolError,
+  abortedStep,
+  callAuthor,
+  childSession,
+  completedStep,
+  isPromise,
+  membersOf,
+  startAgain,
+} from "../bridge/runtime.ts";
+import type { Session } from "../../event/session.ts";
+import type { Action, Facts, InstructionResult } from "../../interpreter/instruction.ts";
+import type { Task } from "../../task.ts";
+import type { CallPlan, OpenCallee, RunCallee } from "../calls/calls.ts";
+import type { Stages } from "./stages.ts";
+
+type Failed = Extract<InstructionResult, { readonly kind: "Failed" }>;
+
+/** Ends the wait for a user's function once its session is over. */
+export interface Limit {
+  wrap(action: Action): Action;
+  isOver(): boolean;
+}
+
+/** Adds the callee's inputs to the plan. */
+export type Prepare = (plan: CallPlan, limit: Limit) => Task<CallPlan | Failed>;
+
+export class MemberCall {
+  readonly member: string;
+  end: InstructionResult | undefined;
+  readonly #stages: Stages;
+  readonly #plan: CallPlan;
+  readonly #prepare: Prepare | undefined;
+  readonly #run: RunCallee;
+  #callee: OpenCallee | undefined;
+  #isStopped = false;
+  #dropInputs: (() => void) | undefined;
+
+  constructor(stages: Stages, plan: CallPlan, prepare: Prepare | undefined, run: RunCallee) {
+    [this.#stages, this.#plan, this.#prepare, this.#run] = [stages, plan, prepare, run];
+    this.member = plan.member?.id ?? "";
+  }
+
+  get isCompleted(): boolean {
+    return this.end?.kind === "SubProtocol" && !("isAbsent" in this.end);
+  }
+
+  get hasJoined(): boolean {
+    if (this.#callee === undefined) return false;
+    const { ledger, session } = this.#callee.env;
+    return ledger.events({ session: session.id, authors: [this.member] }).length > 0;
+  }
+
+  /** @param hadCompleted in a collector's replay: how the session ended before the restart */
+  *run(hadCompleted?: boolean): Task<InstructionResult> {
+    if (hadCompleted === false) this.stop();
+    const plan = yield* this.#withInputs(hadCompleted === undefined);
+    const onOpen = (callee: OpenCallee): void => {
+      this.#callee = callee;
+      if (this.#isStopped) this.stop();
+    };
+    this.end = plan.kind === "Failed" ? plan : yield* this.#run({ ...plan, onOpen });
+    return this.end;
+  }
+
+  /** The abort record also ends the member's wait or action, so a session that has not begun is opened for it. */
+  stop(): void {
+    this.#isStopped = true;
+    this.#dropInputs?.();
+    const callee = this.#callee;
+    if (callee === undefined || this.end !== undefined) return;
+    const { protocol, role } = callee.env.script;
+    const what = "the caller no longer needs this session";
+    const init = { code: "Aborted", reason: "Cancelled", what, todo: startAgain } as const;
+    callee.abort(new ProtocolError({ ...init, where: { protocol, role } }));
+  }
+
+  *#withInputs(isWatched: boolean): Task<CallPlan | Failed> {
+    if (this.#prepare === undefined) return this.#plan;
+    const session = isWatched ? yield* this.#session() : undefined;
+    const check = (): void => {
+      if (session !== undefined && this.#isAborted(session)) this.stop();
+    };
+    const unsubscribe =
+      session && this.#stages.env.ledger.subscribe(check, { session: session.id });
+    try {
+      check();
+      const wrap =
+        (action: Action): Action =>
+        (context: Facts) =>
+          this.#ask(action, context);
+      return yield* this.#prepare(this.#plan, { wrap, isOver: () => this.#isStopped });
+    } finally {
+      unsubscribe?.();
+    }
+  }
+
+  /** Answering in the function's place fires its `signal`. */
+  #ask(action: Action, context: Facts): unknown {
+    if (this.#isStopped) return undefined;
+    const dropped = new Promise<void>((resolve) => void (this.#dropInputs = resolve));
+    const answer = callAuthor(action, context);
+    return isPromise(answer) ? Promise.race([answer, dropped]) : answer;
+  }
+
+  /** `undefined` for a wrong call, which fails when it is run. */
+  *#session(): Task<Session | undefined> {
+    const { calls, env } = this.#stages;
+    try {
+      return (yield* calls.callee(this.#plan, childSession(env.session, this.#plan))).session;
+    } catch (error) {
+      if (error instanceof ProtocolError) return undefined;
+      throw error;
+    }
+  }
+
+  /** Whether all devices of one role have aborted the session, unless this device completed it before a restart. */
+  #isAborted({ id, participants }: Session): boolean {
+    const { ledger, device } = this.#stages.env;
+    const hasWritten = (author: string, step: string): boolean =>
+      ledger.events({ session: id, step, authors: [author] }).length > 0;
+    if (hasWritten(device.id, completedStep(this.#plan.script.role))) return false;
+    return Object.keys(participants).some((role) =>
+      membersOf(participants, role).every((each) => hasWritten(each, abortedStep(role))),
+    );
+  }
+}
