@@ -195,7 +195,9 @@ export interface CallVerb<
         : CalleeOption | "atLeast" | "within" | Rest["option"] extends Given
           ? CallLabel<H, Rest["star"], Open, Declared, G, L, Exclude<M[keyof M], Fed>>
           : "an option is missing: give a call with each its choreography, roles, params, atLeast and within, and onTimeout to a step with '?'"
-      : `inputs lists '${Exclude<Fed, M[keyof M]>}', which takes no part in this call: list the roles here that do`,
+      : Inputs extends number | string | boolean
+        ? "inputs is an object with a function for each role: write inputs: { role: (context) => value }"
+        : `inputs lists '${Exclude<Fed, M[keyof M]>}', which takes no part in this call: list the roles here that do`,
     options: OptionsOf<"call", CalleeOption | CallOption, Given> &
       CallOptions<
         G,

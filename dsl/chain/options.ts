@@ -90,9 +90,9 @@ export interface BroadcastOptions<
   /** After a restart, the journalled answer is used and the function is not called again. */
   readonly once?: true;
   /** Compensates the action if the session fails, with its answer under the step's label. It implies `once`. */
-  readonly undo?: [E] extends [OfPin<unknown>]
-    ? "a pin has no action to undo: leave undo out"
-    : Undo<OwnContext<H, Facts, By>, Rest["label"], InputOf<E>>;
+  readonly undo?: string extends Pins
+    ? Undo<OwnContext<H, Facts, By>, Rest["label"], InputOf<E>>
+    : "a pin has no action to undo: leave undo out";
   /**
    * The label of an earlier M-of-N `collect`. The sender's view of it is broadcast, so that everyone counts the same
    * contributions.

@@ -36,6 +36,7 @@ const sent: Row = {
   within: ["5", '"soon"'],
   accept: ["isFair", "() => true"],
   once: ["true", '"yes"'],
+  undo: ["() => 0", "5"],
 };
 const family: Row = { ...sent, by: ['"voter"', '"chair"', '"guest"'] };
 const late: Row = { onTimeout: ['"absent"', '"later"'] };
@@ -49,6 +50,7 @@ const nested: Row = {
   ],
   params: ["() => ({ year: 1 })", '() => ({ year: "one" })'],
 };
+const jobs = 'choreography: job, roles: { leader: "chair", helper: "voter" }, params: () => ({})';
 const keys =
   '{ lock: "keys", choreography: audit, roles: { leader: "chair", helper: "voter" }, params: () => ({ year: 1 }) }';
 const branches = `{
@@ -85,8 +87,8 @@ const samples: readonly Sample[] = [
     session: "Plan",
     verb: "local",
     label: "Plan",
-    options: { action: ['() => 1, at: "chair"'], once: ["true", '"yes"'] },
-    optional: ["once"],
+    options: { action: ['() => 1, at: "chair"'], once: ["true", '"yes"'], undo: ["() => 0", "5"] },
+    optional: ["once", "undo"],
   },
   {
     session: "Ask",
@@ -107,7 +109,7 @@ const samples: readonly Sample[] = [
     verb: "broadcast",
     label: "Ask",
     options: sent,
-    optional: ["once", "accept", "payload"],
+    optional: ["once", "undo", "accept", "payload"],
   },
   {
     session: "Vote* . Pin",
@@ -126,21 +128,21 @@ const samples: readonly Sample[] = [
     verb: "broadcast",
     label: "Ask",
     options: { ...sent, ...late },
-    optional: ["once", "accept", "payload"],
+    optional: ["once", "undo", "accept", "payload"],
   },
   {
     session: "Ask?",
     verb: "send",
     label: "Ask",
     options: { ...sent, ...late, to: ['"clerk"', '"chair"', '"guest"'], sealed: ["true", "false"] },
-    optional: ["once", "accept", "payload", "sealed"],
+    optional: ["once", "undo", "accept", "payload", "sealed"],
   },
   {
     session: "Ask*?",
     verb: "collect",
     label: "Ask",
     options: { ...family, ...late, atLeast: ['"all"', '"most"', "true"] },
-    optional: ["once", "accept", "payload"],
+    optional: ["once", "undo", "accept", "payload"],
   },
   {
     session: "Ask*?",
@@ -153,7 +155,7 @@ const samples: readonly Sample[] = [
       atLeast: ['"all"', '"most"'],
       sealed: ["true", "false"],
     },
-    optional: ["once", "accept", "payload", "sealed"],
+    optional: ["once", "undo", "accept", "payload", "sealed"],
   },
   {
     session: "Vote* . Count",
@@ -224,6 +226,64 @@ const samples: readonly Sample[] = [
       No: (b) => b.broadcast("No", { by: "chair", event: Asked, payload: ask, within: 5 }),
     } })`,
   },
+  {
+    session: "rec Loop { Ask . Loop }",
+    verb: "rec",
+    label: "Loop",
+    options: { until: ['"cancelled"', '"done"'] },
+    after: `, (turn) => turn
+    .broadcast("Ask", { by: "chair", event: Asked, payload: ask, within: 5 }).again("Loop")`,
+  },
+  {
+    session: "Ask?",
+    verb: "broadcast",
+    label: "Ask",
+    options: {
+      within: [`5, by: "voter", only: ${chosen[0]}, onTimeout: "absent"`],
+      failover: ["true", '"yes"'],
+    },
+    optional: ["within", "failover"],
+  },
+  {
+    session: "Ask",
+    verb: "send",
+    label: "Ask",
+    options: { within: ['5, by: "chair", to: "voter"'], toOnly: chosen },
+    optional: ["within", "toOnly"],
+  },
+  {
+    session: "{ Yes | No }",
+    verb: "choice",
+    label: "Yes | No",
+    options: {
+      only: chosen,
+      branches: [`${branches.replaceAll('"chair"', `"voter", only: ${chosen[0]}`)}, by: "voter"`],
+    },
+    optional: ["branches"],
+  },
+  {
+    session: "Job*?",
+    verb: "call",
+    label: "Job",
+    options: {
+      each: [`"voter", ${jobs}`, `"guest", ${jobs}`],
+      atLeast: ["2", '"most"'],
+      within: ["5", '"soon"'],
+      ...late,
+    },
+    // Leaving one out breaks AURA1520, which has its own tests.
+    optional: ["each", "atLeast", "within"],
+  },
+  {
+    session: "Job",
+    verb: "call",
+    label: "Job",
+    options: {
+      params: ['() => ({}), choreography: job, roles: { leader: "chair", helper: "clerk" }'],
+      inputs: ["{ clerk: () => ({}) }", "5"],
+    },
+    optional: ["params", "inputs"],
+  },
   { session: "Audit", verb: "call", label: "Audit", options: nested },
   {
     session: "Audit?",
@@ -278,13 +338,16 @@ export const audit = choreography("audit", {
 })
   .broadcast("Found", { by: "leader", event: Asked, payload: ask, within: 5 })
   .returns("Found");
+export const job = choreography("job", { roles: { leader: one, helper: one }, session: "Found" })
+  .broadcast("Found", { by: "helper", event: Asked, payload: ask, within: 5 })
+  .returns("Found");
 `;
 
 function program(sample: Sample, options: readonly string[]): string {
   const { session, verb, label, before = "", after = "" } = sample;
   return `import { choreography, everyone, type } from "aura-choreography/dsl";
-import { Asked, ask, audit, head, isFair } from "./example-0.ts";
-export const used = [Asked, ask, audit, everyone, isFair, type];
+import { Asked, ask, audit, head, isFair, job } from "./example-0.ts";
+export const used = [Asked, ask, audit, everyone, isFair, job, type];
 export const poll = choreography("poll", { session: "${session}", ...head })
   ${before}
   .${verb}("${label}", {
