@@ -55,7 +55,7 @@ export interface EventOptions<
   /** After a restart, the journalled answer is used and the function is not called again. */
   readonly once?: true;
   /** Compensates the action if the session fails, with its answer under the step's label. It implies `once`. */
-  readonly undo?: Undo<PayloadContext<H, Facts, By, Beside>, Rest["label"], InputOf<E>>;
+  readonly undo?: Undo<Rest["label"], InputOf<E>, H["own"] & Facts[By] & Beside>;
   /**
    * `"absent"` continues at the deadline instead of aborting. The value is then `undefined`, or for `distribute` the
    * contributions that arrived. The step needs `?` in the session type.
@@ -91,7 +91,7 @@ export interface BroadcastOptions<
   readonly once?: true;
   /** Compensates the action if the session fails, with its answer under the step's label. It implies `once`. */
   readonly undo?: string extends Pins
-    ? Undo<OwnContext<H, Facts, By>, Rest["label"], InputOf<E>>
+    ? Undo<Rest["label"], InputOf<E>, OwnContext<H, Facts, By>>
     : "a pin has no action to undo: leave undo out";
   /**
    * The label of an earlier M-of-N `collect`. The sender's view of it is broadcast, so that everyone counts the same
@@ -192,7 +192,7 @@ export interface CollectOptions<
   /** After a restart, the journalled answer is used and the function is not called again. */
   readonly once?: true;
   /** Compensates the action if the session fails, with its answer under the step's label. It implies `once`. */
-  readonly undo?: Undo<OwnContext<H, Facts, By>, Rest["label"], InputOf<E>>;
+  readonly undo?: Undo<Rest["label"], InputOf<E>, OwnContext<H, Facts, By>>;
   /**
    * The number of distinct authors to wait for: a number, `"all"`, the name of a numeric parameter, or a function of
    * the parameters.
@@ -267,7 +267,7 @@ type OnlyAtEveryone = "combines is for what everyone computes: leave it out, or 
 type NoSharedUndo =
   "what everyone computes has no side effect to undo: move the action to the role that owns the side effect";
 
-type Undo<Context, Label, Answer> = (
+type Undo<Label, Answer, Context> = (
   context: Context & Readonly<Record<Label & string, Answer>>,
 ) => unknown;
 
@@ -283,7 +283,7 @@ export interface LocalOptions<At, Combines, Unblinds, Result, Context, Label = n
   /** After a restart, the journalled answer is used and the function is not called again. */
   readonly once?: true;
   /** Compensates the action if the session fails, with its answer under the step's label. It implies `once`. */
-  readonly undo?: (At extends Everyone ? NoSharedUndo : unknown) & Undo<Context, Label, Result>;
+  readonly undo?: (At extends Everyone ? NoSharedUndo : unknown) & Undo<Label, Result, Context>;
   /**
    * Only at `everyone`: the label of a `collect` that the action may read although it is a `View`. Every quorum must
    * give the same result, as with Lagrange interpolation or a threshold signature.
