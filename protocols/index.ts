@@ -3,5 +3,6 @@ export * from "./common.ts";
 export * from "./link/index.ts";
 export { planRecovery } from "./recovery/plan.ts";
 export type { RecoveryPlan } from "./recovery/plan.ts";
+export { countersigning } from "./signing/countersign.ts";
 
 export * from "./deprecated.ts";

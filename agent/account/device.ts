@@ -1,7 +1,8 @@
 /** A device of an account. It assembles the operations in `operations/` and delegates to them. */
 import type { Verdict } from "../../dsl/action.ts";
 import type { ProtocolError } from "../../dsl/errors.ts";
-import { KeptShares, NonceVault, countersigning } from "../../protocols/common.ts";
+import { KeptShares, NonceVault } from "../../protocols/common.ts";
+import { countersigner } from "../../protocols/signing/countersigner.ts";
 import type {
   Asking,
   CountedValues,
@@ -105,7 +106,10 @@ export class AccountDevice {
     const shares = new KeptShares(device.erasable);
     const nonces = new NonceVault({ marks: options.marks, random: device.random });
     const keys = new AccountKeys({ device: device.id, ledger, time, shares, signal });
-    const group = countersigning({ key: () => keys.present("sig"), nonces, onError, signal });
+    const group = countersigner(
+      { key: () => keys.present("sig"), nonces, onError, signal },
+      loadInitiator,
+    );
     const agent = new DeviceAgent({ ...options, off: signal, group, hasBuiltIns: true });
     const approve = (proposal: Proposal, asking: Asking): Promise<boolean | Verdict> =>
       this.#keyChanges.consent.toVote(proposal, asking);
@@ -252,8 +256,9 @@ export class AccountDevice {
    * @throws ProtocolError `Aborted` if another device holds the lock or wins it, or too few devices answer
    */
   async lock(operation: string, options: OwnLockOptions = {}): Promise<OwnLock> {
-    this.#recoveries.outcomes.requireNotReplaced("take a lock");
-    return (await loadInitiator()).takeLock(this.#context, operation, options);
+    const initiator = await loadInitiator();
+    initiator.requireNotReplaced(this.#context, this.#recoveries.outcomes, "take a lock");
+    return initiator.takeLock(this.#context, operation, options);
   }
 
   /**
@@ -330,8 +335,8 @@ export class AccountDevice {
 
   /** Takes the next value of a named counter, or a range of values. A quorum of devices must be online. */
   async count(name: string, options?: CountOptions): Promise<CountedValues> {
-    this.#recoveries.outcomes.requireNotReplaced("count");
     const initiator = await loadInitiator();
+    initiator.requireNotReplaced(this.#context, this.#recoveries.outcomes, "count");
     return (this.#counters ??= new initiator.Counters(this.#context)).count(name, options);
   }
 

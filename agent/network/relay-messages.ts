@@ -27,7 +27,7 @@ const bytes = v.custom<Uint8Array>((value) => value instanceof Uint8Array);
 const aboutDocument = { senderId: peerId, targetId: peerId, documentId };
 
 /** Fields that are not named here are dropped: the library makes a file's path of `peerMetadata`. */
-const message = v.variant("type", [
+const message = v.union([
   v.object({ type: v.literal("join"), senderId: peerId }),
   v.object({ type: v.literal("peer"), senderId: peerId }),
   v.object({
@@ -55,7 +55,8 @@ export const PING_DOCUMENT: DocumentId = v.parse(documentId, bs58check.encode(ne
 /** Nothing where it is malformed. */
 export function readRelayMessage(encoded: Uint8Array): RelayMessage | undefined {
   try {
-    return v.parse(message, decodeSmall(encoded));
+    // Without `abortEarly`, the data of an ephemeral message would also be decoded as a sync message, which throws.
+    return v.parse(message, decodeSmall(encoded), { abortEarly: true });
   } catch {
     return undefined;
   }

@@ -60,14 +60,7 @@ export function isRecovering({ state }: Ledger, { add }: AccountRecovery): boole
   return add.every(({ device }) => state.member(device) !== undefined);
 }
 
-/** @throws ProtocolError `InvalidInput` where it does not belong to the account */
-export function newMember({ state }: Ledger, id: string): DeviceMember {
-  const member = state.member(id);
-  if (member?.kind === "device") return member;
-  throw misplaced(`${id} is not a device of the account`);
-}
-
-function misplaced(what: string): ProtocolError {
+export function misplaced(what: string): ProtocolError {
   const todo = "Call recoveringRoster once per guardian, with only the new devices";
   return new ProtocolError({ code: "InvalidInput", what, todo });
 }

@@ -1,10 +1,11 @@
 /** What a guardian asks the others for. */
 import { MAX_ENDS } from "../../runtime/account/constitution-schema.ts";
 import type { VotingKey } from "../../runtime/crypto/voting-key.ts";
+import type { DeviceMember } from "../../runtime/event/device.ts";
 import type { Ledger } from "../../runtime/ledger/ledger.ts";
 import { aboutKey } from "../shared-key.ts";
 import type { PublicPackage } from "../shared-key.ts";
-import { newMember, termsOf } from "./account.ts";
+import { misplaced, termsOf } from "./account.ts";
 import type { RecoveryParams } from "./context.ts";
 
 export interface RecoveryPlan {
@@ -47,4 +48,11 @@ export function planRecovery(
   const owner = ledger.state.constitution.voters.map(({ id }) => id);
   const participants = { sponsor, guardian: guardians, seeker: Object.keys(add), owner };
   return { params, participants };
+}
+
+/** @throws ProtocolError `InvalidInput` where it does not belong to the account */
+function newMember({ state }: Ledger, id: string): DeviceMember {
+  const member = state.member(id);
+  if (member?.kind === "device") return member;
+  throw misplaced(`${id} is not a device of the account`);
 }

@@ -1,7 +1,7 @@
 /** Node's modules for code that browsers load but never call. */
-import { ProtocolError } from "../../dsl/errors.ts";
 import { nodeModule } from "../node-module.ts";
 import type { NodeModules } from "../node-module.ts";
+import { noFileSystem } from "./no-file-system.ts";
 
 export const OWNER_ONLY = 0o600;
 
@@ -9,14 +9,6 @@ export const fs = (): NodeModules["node:fs"] => needed("node:fs");
 
 export function needed<Name extends keyof NodeModules>(name: Name): NodeModules[Name] {
   return nodeModule(name) ?? noFileSystem();
-}
-
-export function noFileSystem(): never {
-  throw new ProtocolError({
-    code: "Storage",
-    what: "this platform has no file system",
-    todo: "In a browser, open the device with `Home`, which uses IndexedDB",
-  });
 }
 
 export function errorCode(error: unknown): string {

@@ -1,15 +1,11 @@
 /** The work after a recovery's constitution is adopted: fetching the other entrusted keys, and ending old tickets. */
-import { aboutKey, resharingProtocol } from "../../../protocols/common.ts";
-import { publicPackageOf } from "../../../protocols/shared-key.ts";
 import { equalBytes } from "../../../runtime/crypto/hash.ts";
-import { WEEK, isUpgraded } from "../key-change/context.ts";
+import { isUpgraded } from "../key-change/context.ts";
 import type { KeyContext } from "../key-change/context.ts";
 import { isStranded } from "../key-change/targets.ts";
 import { loadInitiator } from "./load-initiator.ts";
 import type { Resharings } from "./reshare.ts";
 import type { Rewrap } from "./rewrap.ts";
-import type { Sharing } from "../options.ts";
-import type { GuardianPackage } from "../packages.ts";
 import type { DueWork } from "../reconcile.ts";
 import { authorsOf } from "../session-log.ts";
 import { idsOf } from "../sharing.ts";
@@ -66,7 +62,14 @@ export class RecoveryCompletion {
         : dealers;
       const run =
         isLeader && areEnough && session === undefined
-          ? () => this.#fetch(shared, dealers, newDevices)
+          ? async () =>
+              (await loadInitiator()).fetchKey(
+                this.#context,
+                this.#resharings,
+                shared,
+                dealers,
+                newDevices,
+              )
           : undefined;
       work.push({
         subject: keyset,
@@ -75,27 +78,6 @@ export class RecoveryCompletion {
       });
     }
     return work;
-  }
-
-  /** The new device proposes, so that each guardian has to come online only once. */
-  async #fetch(
-    shared: GuardianPackage,
-    dealer: readonly string[],
-    { members, threshold }: Sharing,
-  ): Promise<void> {
-    const { agent, device, time } = this.#context;
-    // A proposer that does not deal reads only the public package.
-    const key = {
-      publicPackage: publicPackageOf(shared, shared.commitments),
-      secret: new Uint8Array(),
-    };
-    await agent.start(resharingProtocol, {
-      participants: { proposer: device.id, dealer, member: members },
-      params: { ...aboutKey(shared), nextThreshold: threshold },
-      expires: time.epoch() + 2 * WEEK,
-      untilExpiry: true,
-      inputs: this.#resharings.inputs(key),
-    }).result;
   }
 
   #dueBump(): readonly DueWork[] {

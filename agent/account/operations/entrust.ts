@@ -3,7 +3,7 @@ import type { PlannedKey } from "../../../protocols/key-change/context.ts";
 import { show } from "../../../runtime/event/show.ts";
 import { onlineMembers } from "../context.ts";
 import { isOutdated } from "../../../protocols/key-change/checks.ts";
-import { ROUND_TRIP, generatesKey, isUpgraded } from "../key-change/context.ts";
+import { generatesKey, isUpgraded } from "../key-change/context.ts";
 import type { KeyContext } from "../key-change/context.ts";
 import { answersTo, blockers, refusersOf } from "../key-change/quorums.ts";
 import { dueSharing, isStranded, sourceOf } from "../key-change/targets.ts";
@@ -27,14 +27,7 @@ export class Entrusting {
   constructor(context: KeyContext, requests: () => Promise<KeyRequests>) {
     this.#context = context;
     this.#requests = requests;
-    context.reconciler.add({ kind: "guardians", due: () => this.#due() });
-  }
-
-  /** Gives a refresh whose participants are all online the time to finish. */
-  async settle(): Promise<void> {
-    const { reconciler, time } = this.#context;
-    const isSettled = (): boolean => this.#due().every(({ waitingFor }) => waitingFor.length > 0);
-    await reconciler.until(isSettled, { deadline: time.epoch() + ROUND_TRIP });
+    context.reconciler.add({ kind: "guardians", due: () => this.due() });
   }
 
   planned(keyset: string, guardians: Sharing): PlannedKey {
@@ -48,7 +41,7 @@ export class Entrusting {
     return { keyset, ...sharingOf(guardians), before };
   }
 
-  #due(): readonly DueWork[] {
+  due(): readonly DueWork[] {
     const { ledger, device } = this.#context;
     return ledger.state.constitution.keys.flatMap(({ keyset }) => {
       const target = this.target(keyset);

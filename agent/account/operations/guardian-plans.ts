@@ -4,8 +4,10 @@ import { equalBytes } from "../../../runtime/crypto/hash.ts";
 import { membersOf } from "../../../runtime/event/session.ts";
 import { onlineMembers } from "../context.ts";
 import { standBy } from "../key-change/stand-by.ts";
+import { ROUND_TRIP } from "../key-change/context.ts";
 import type { KeyContext } from "../key-change/context.ts";
-import type { Draft, Proposer } from "../key-change/proposer.ts";
+import type { PlanQueue } from "../key-change/plan-queue.ts";
+import type { Draft } from "../key-change/proposer.ts";
 import type { Sharing } from "../options.ts";
 import { authorsOf } from "../session-log.ts";
 import { guardiansOf } from "../sharing.ts";
@@ -16,12 +18,12 @@ import type { Entrusting } from "./entrust.ts";
 export class GuardianPlans {
   readonly #context: KeyContext;
   readonly #entrusting: Entrusting;
-  readonly #proposer: Proposer;
+  readonly #queue: PlanQueue;
 
-  constructor(context: KeyContext, entrusting: Entrusting, proposer: Proposer) {
+  constructor(context: KeyContext, entrusting: Entrusting, queue: PlanQueue) {
     this.#context = context;
     this.#entrusting = entrusting;
-    this.#proposer = proposer;
+    this.#queue = queue;
   }
 
   async draft(keysets: readonly string[], guardians: Sharing): Promise<Draft> {
@@ -57,10 +59,18 @@ export class GuardianPlans {
       postpone(this.#context, keyset, absent);
       return this.draft([keyset], first);
     };
-    await this.#proposer.propose(draft, { automatic: true }).catch((error: unknown) => {
+    await this.#queue.propose(draft, { automatic: true }).catch((error: unknown) => {
       // The removal of a receiver only changes the target.
       if (receivers.every((id) => guardiansOf(this.#context.ledger).includes(id))) throw error;
     });
+  }
+
+  /** Gives a refresh whose participants are all online the time to finish. */
+  async settle(): Promise<void> {
+    const { reconciler, time } = this.#context;
+    const isSettled = (): boolean =>
+      this.#entrusting.due().every(({ waitingFor }) => waitingFor.length > 0);
+    await reconciler.until(isSettled, { deadline: time.epoch() + ROUND_TRIP });
   }
 
   /** A dealing needs all its receivers. A key that no guardian has yet goes to those who answer, if they are enough. */

@@ -6,7 +6,8 @@ import type { Rewrap } from "./rewrap.ts";
 import { Consent } from "../key-change/consent.ts";
 import type { KeyContext } from "../key-change/context.ts";
 import type { PlanRunner } from "../key-change/plan-runner.ts";
-import { Proposer } from "../key-change/proposer.ts";
+import type { PlanQueue } from "../key-change/plan-queue.ts";
+import { resumePlans } from "../key-change/proposer.ts";
 import { loadInitiator } from "./load-initiator.ts";
 import type { KeyRequests } from "./key-requests.ts";
 import { respondToKeyGeneration } from "./keygen-member.ts";
@@ -14,11 +15,11 @@ import { respondToKeyGeneration } from "./keygen-member.ts";
 export class KeyChanges {
   readonly consent: Consent;
   readonly resharings: Resharings;
-  readonly proposer: Proposer;
   readonly removals: Removals;
   readonly entrusting: Entrusting;
   readonly #context: KeyContext;
   readonly #rewrap: Rewrap;
+  #queue: PlanQueue | undefined;
 
   constructor(context: KeyContext, rewrap: Rewrap) {
     this.#context = context;
@@ -26,19 +27,20 @@ export class KeyChanges {
     this.consent = new Consent(context);
     this.resharings = new Resharings(context, this.consent);
     respondToKeyGeneration(context, this.consent);
-    this.proposer = new Proposer(context, () => this.#runner());
+    resumePlans(context, () => this.#runner());
     this.removals = new Removals(context, () => this.requests());
     this.entrusting = new Entrusting(context, () => this.requests());
   }
 
   async requests(): Promise<KeyRequests> {
     const initiator = await loadInitiator();
-    return new initiator.KeyRequests(this.#context, this, this.#rewrap);
+    this.#queue ??= new initiator.PlanQueue(this.#context, () => this.#runner());
+    return new initiator.KeyRequests(this.#context, this, this.#queue, this.#rewrap);
   }
 
   async #runner(): Promise<PlanRunner> {
     const initiator = await loadInitiator();
-    const requests = new initiator.KeyRequests(this.#context, this, this.#rewrap);
+    const requests = await this.requests();
     return new initiator.PlanRunner(this.#context, (execution) => requests.execute(execution));
   }
 }

@@ -10,6 +10,7 @@ import { standBy } from "../key-change/stand-by.ts";
 import type { KeyContext } from "../key-change/context.ts";
 import { recordOwnPackages } from "../key-change/drafts.ts";
 import { afterChoosing, beforeForcing } from "../key-change/intended-threshold.ts";
+import type { PlanQueue } from "../key-change/plan-queue.ts";
 import type { Draft, Execution } from "../key-change/proposer.ts";
 import { ProtocolError } from "../../../dsl/index.ts";
 import { keysWithout } from "../key-change/drafts.ts";
@@ -26,20 +27,20 @@ import type { KeyChanges } from "./key-changes.ts";
 export class KeyRequests {
   readonly guardianPlans: GuardianPlans;
   readonly #context: KeyContext;
-  readonly #changes: KeyChanges;
+  readonly #queue: PlanQueue;
   readonly #rewrap: Rewrap;
   readonly #generation: KeyGeneration;
   readonly #guardianDealing: GuardianDealing;
   readonly #deviceDealing: DeviceDealing;
 
-  constructor(context: KeyContext, changes: KeyChanges, rewrap: Rewrap) {
+  constructor(context: KeyContext, changes: KeyChanges, queue: PlanQueue, rewrap: Rewrap) {
     this.#context = context;
-    this.#changes = changes;
+    this.#queue = queue;
     this.#rewrap = rewrap;
     this.#generation = new KeyGeneration(context);
     this.#guardianDealing = new GuardianDealing(context, changes.resharings);
     this.#deviceDealing = new DeviceDealing(context, changes.resharings);
-    this.guardianPlans = new GuardianPlans(context, changes.entrusting, changes.proposer);
+    this.guardianPlans = new GuardianPlans(context, changes.entrusting, queue);
   }
 
   async makeKey(keyset: string, key: NewKey): Promise<void> {
@@ -80,7 +81,7 @@ export class KeyRequests {
   /** Reshares a key that a removal or a recovery has left behind, unless an earlier leader does. */
   async reshareDue(keyset: string, leaders: readonly string[]): Promise<void> {
     await standBy(this.#context, leaders, () => dueSharing(this.#context, keyset) === undefined);
-    return this.#changes.proposer.inTurn(async () => {
+    return this.#queue.inTurn(async () => {
       const [target, online] = [dueSharing(this.#context, keyset), onlineMembers(this.#context)];
       if (target === undefined) return;
       beforeForcing(this.#context, keyset, target.threshold);
@@ -102,7 +103,7 @@ export class KeyRequests {
     const options = { signal, pace, devices: listed ?? devicesIn(given) };
     const { ledger, device } = this.#context;
     let changed: Draft["keys"] = [];
-    await this.#changes.proposer.propose(async () => {
+    await this.#queue.propose(async () => {
       await recordOwnPackages(this.#context);
       const drafted = await draft();
       if (drafted === undefined) return undefined;
@@ -118,7 +119,7 @@ export class KeyRequests {
     }, options);
     if (ledger.state.member(device.id) === undefined) return;
     for (const { keyset } of changed) if (isChosen(keyset)) afterChoosing(this.#context, keyset);
-    await this.#changes.entrusting.settle();
+    await this.guardianPlans.settle();
     await this.#rewrap.settle();
   }
 

@@ -12,8 +12,7 @@ import {
 import type { KeyShare, RecoveryDevice } from "../../../protocols/index.ts";
 import { membersOf } from "../../../runtime/event/session.ts";
 import { votingKeyMade } from "../../../runtime/index.ts";
-import type { Invitation, SessionRun } from "../../../runtime/index.ts";
-import { because } from "../../../runtime/membership/proposal-notes.ts";
+import type { Invitation } from "../../../runtime/index.ts";
 import { askWhileWanted } from "../asking.ts";
 import { CATCH_UP } from "../key-change/context.ts";
 import { respondTo } from "../context.ts";
@@ -27,20 +26,14 @@ import { abortedBy, authorsOf } from "../session-log.ts";
 import { guardiansOf, idsOf } from "../sharing.ts";
 import type { Resharings } from "./reshare.ts";
 import type { Rewrap } from "./rewrap.ts";
-import { lossReports } from "../../../runtime/membership/loss.ts";
+import { loadInitiator } from "./load-initiator.ts";
 import { SponsorAdmission } from "../recovery/admission.ts";
-import { isSuperseded } from "../recovery/superseded.ts";
-import { abortReasons } from "../../../protocols/recovery/account.ts";
-import { PACKAGES_SESSION } from "../packages.ts";
-import { readAbort } from "../../../runtime/session/finish/abort-record.ts";
-import { cancelRun } from "../../../runtime/session/run/cancel.ts";
+import { SUPERSEDED, isSuperseded } from "../recovery/superseded.ts";
 
 type RecoveryInvitation =
   typeof recoveryProtocol extends Protocol<infer Params, infer Who, infer Inputs, infer Result>
     ? Invitation<Params, Who, Inputs, Result>
     : never;
-
-const SUPERSEDED = "the owner's devices have changed the account since the recovery began";
 
 export class Recoveries {
   readonly outcomes: RecoveryOutcomes;
@@ -87,56 +80,7 @@ export class Recoveries {
     return membersOf(attempt.participants, "guardian").filter((id) => !left.includes(id));
   }
 
-  /**
-   * Lets the sponsor end a session that cannot succeed, instead of waiting for it to expire.
-   *
-   * @returns a signal that fires when this device's part has ended
-   */
-  supervise(run: SessionRun<unknown>, attempt: Attempt): AbortSignal {
-    const { reconciler, ledger, device, recoveries } = this.#context;
-    const ended = new AbortController();
-    const stops = [attempt.id, ledger.account, lossReports.session, PACKAGES_SESSION].map(
-      (session) =>
-        ledger.subscribe(
-          ({ author }) => author !== device.id && void Promise.resolve().then(check),
-          {
-            session,
-          },
-        ),
-    );
-    const check = (): void => {
-      if (attempt.leader !== device.id || recoveries.isCommitted(attempt)) return;
-      const able = new Set([...this.remainingGuardians(attempt), ...recoveries.dealersOf(attempt)]);
-      const role = able.size < attempt.params.threshold ? "guardian" : "seeker";
-      const refusers = abortedBy(ledger, attempt, role);
-      if (
-        this.#isVetoed(attempt) &&
-        recoveries.dealersOf(attempt).length < attempt.params.threshold
-      )
-        cancelRun(
-          run,
-          "Vetoed",
-          `the user of ${abortedBy(ledger, attempt, "owner").join(", ")} does not want it${because(abortReasons(ledger, attempt, "owner")[0])}`,
-        );
-      else if (refusers.length > 0)
-        cancelRun(
-          run,
-          "Declined",
-          `${refusers.join(", ")} refused the recovery or left it (${JSON.stringify(readAbort(abortReasons(ledger, attempt, role)[0] ?? "").sentence)})`,
-        );
-      else if (this.#isSuperseded(attempt)) cancelRun(run, "Conflict", SUPERSEDED);
-    };
-    const end = (): void => {
-      for (const stop of stops) stop();
-      ended.abort();
-      reconciler.wake();
-    };
-    run.result.then(end, end);
-    check();
-    return ended.signal;
-  }
-
-  #isSuperseded(attempt: Attempt): boolean {
+  isSuperseded(attempt: Attempt): boolean {
     const { ledger, recoveries, packages } = this.#context;
     if (packages.isReplaced(attempt.params.packageHash)) return true;
     const base = recoveries.baseOf(attempt);
@@ -144,7 +88,7 @@ export class Recoveries {
   }
 
   /** Only an approved attempt counts as vetoed, because that is what raises the terms of the next one. */
-  #isVetoed(attempt: Attempt): boolean {
+  isVetoed(attempt: Attempt): boolean {
     const { ledger } = this.#context;
     const { vetoes, threshold } = attempt.params;
     return (
@@ -178,15 +122,15 @@ export class Recoveries {
     if ((approval?.epoch ?? 0) < this.#startedAt)
       await reconciler.until(() => false, { deadline: this.#startedAt + CATCH_UP });
     const attempt = recoveries.sessions.get(session);
-    if (attempt !== undefined && this.#isSuperseded(attempt))
+    if (attempt !== undefined && this.isSuperseded(attempt))
       return rejected("AccountChanged", SUPERSEDED);
-    return attempt === undefined || this.#isVetoed(attempt)
+    return attempt === undefined || this.isVetoed(attempt)
       ? rejected("Vetoed", "the owner has vetoed the recovery")
       : accepted;
   }
 
   async #respond(invitation: RecoveryInvitation): Promise<void> {
-    const { agent, recoveries, shares, ledger, device, signal } = this.#context;
+    const { agent, recoveries, reconciler, shares, ledger, device, signal } = this.#context;
     const { session, roles } = invitation;
     const attempt = recoveries.sessions.get(session.id);
     // Guardians refuse a session that its sponsor has not opened; an owner's refusal is a veto.
@@ -201,9 +145,13 @@ export class Recoveries {
       else if (roles.includes("guardian") && !(await this.#admit(invitation, attempt))) return;
     }
     const inputs = await this.inputs(await shares.of(session.params.packageHash), () => session.id);
+    const isSponsoring = attempt.leader === device.id && !recoveries.isCommitted(attempt);
+    const initiator = isSponsoring ? await loadInitiator() : undefined;
     if (signal.aborted) return;
     const run = agent.join(invitation, { inputs, untilExpiry: true });
-    this.supervise(run, attempt);
+    const wake = (): void => reconciler.wake();
+    if (initiator === undefined) run.result.then(wake, wake);
+    else new initiator.Sponsor(this.#context, this).supervise(run, attempt);
     if (roles.includes("guardian") || recoveries.isCommitted(attempt)) return;
     const isSurvivor =
       roles.includes("owner") && session.params.remove.every((one) => one.device !== device.id);

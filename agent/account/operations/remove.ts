@@ -1,7 +1,6 @@
 /** Removing a member, and resharing the keys that a removal or a recovery has left behind. */
-import { ProtocolError } from "../../../dsl/index.ts";
 import { onlineMembers } from "../context.ts";
-import { WEEK, isUpgraded } from "../key-change/context.ts";
+import { isUpgraded } from "../key-change/context.ts";
 import type { KeyContext } from "../key-change/context.ts";
 import { blockers } from "../key-change/quorums.ts";
 import type { Quorum } from "../key-change/quorums.ts";
@@ -9,6 +8,7 @@ import { dueSharing, isStranded, sourceOf } from "../key-change/targets.ts";
 import type { DueWork } from "../reconcile.ts";
 import { idsOf } from "../sharing.ts";
 import type { KeyRequests } from "./key-requests.ts";
+import { loadInitiator } from "./load-initiator.ts";
 
 export class Removals {
   readonly #context: KeyContext;
@@ -22,17 +22,11 @@ export class Removals {
 
   /** Waits until no former member holds a share of a usable key. */
   async reshared(signal?: AbortSignal): Promise<void> {
-    const { reconciler, time } = this.#context;
-    const isDone = async (): Promise<boolean> => (await this.#due()).length === 0;
-    if (await reconciler.until(isDone, { deadline: time.epoch() + WEEK, signal })) return;
-    const due = await this.#due();
-    const missing = [...new Set(due.flatMap(({ waitingFor }) => waitingFor))];
-    throw new ProtocolError({
-      code: "Timeout",
-      what: `these keys are not reshared yet: ${due.map(({ subject }) => subject).join(", ")}`,
-      todo: `Bring ${missing.join(", ") || "their holders"} online; resharing then continues by itself`,
-      missing,
-    });
+    const due = (): Promise<readonly DueWork[]> => this.#due();
+    const isDone = async (): Promise<boolean> => (await due()).length === 0;
+    // With nothing to wait for, a page needs no download.
+    if (await this.#context.reconciler.until(isDone, { deadline: 0, signal })) return;
+    await (await loadInitiator()).keysReshared(this.#context, due, signal);
   }
 
   async #due(): Promise<readonly DueWork[]> {

@@ -46,3 +46,5 @@ function lossSigners(ledger: Ledger, base: Constitution): readonly string[] {
       .map(({ author }) => author);
   });
 }
+
+export const SUPERSEDED = "the owner's devices have changed the account since the recovery began";

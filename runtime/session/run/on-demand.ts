@@ -4,3 +4,4 @@ export { nameSteps } from "../undo/steps.ts";
 export { withUndo } from "../undo/undoing.ts";
 export { runWithOptions } from "./call-options.ts";
 export { awaitMajority } from "./failover.ts";
+export { writeForGroup } from "./group-write.ts";

@@ -10,6 +10,7 @@ import { settled } from "../../task.ts";
 import type { Task } from "../../task.ts";
 import { complete, finalAbort } from "../finish/complete.ts";
 import { send } from "../send/send.ts";
+import type { StepContent } from "../send/write.ts";
 import { loadOnDemand } from "./load.ts";
 import { untilSessionEnd } from "./session-end.ts";
 import type { Stages } from "./stages.ts";
@@ -66,13 +67,17 @@ function* dispatch(
       return yield* actions.run(instruction, state);
     case "WriteToLedger": {
       const { label, event } = instruction;
-      const outlet = {
-        writer,
-        group: options.group,
-        sign: options.account?.signedByGroup,
-        wait: abort.waitAt(label),
+      const wait = abort.waitAt(label);
+      const writeForGroup = function* (content: StepContent): Task<unknown> {
+        const code = yield* settled(loadOnDemand());
+        return yield* code.writeForGroup(content, env, {
+          writer,
+          group: options.group,
+          account: options.account,
+          wait,
+        });
       };
-      const payload = yield* send(instruction, env, outlet);
+      const payload = yield* send(instruction, env, { writer, writeForGroup, wait });
       notices.tell(label, { kind: "wrote", event: event.name });
       return { kind: "Written", payload };
     }

@@ -1,12 +1,10 @@
 /** Events that the account signs with its threshold key, as a group. */
 import type { Awaitable } from "../../../dsl/action.ts";
 import { ProtocolError } from "../../../dsl/errors.ts";
-import type { AnyEvent } from "../../../dsl/event.ts";
 import type { Script } from "../../../dsl/projection/script.ts";
 import type { Constitution } from "../../account/constitution.ts";
 import { edwardsOf } from "../../crypto/edwards.ts";
 import { equalBytes } from "../../crypto/hash.ts";
-import { readSigned } from "../../event/group-signed.ts";
 import type { GroupEvent, GroupSigned } from "../../event/group-signed.ts";
 import type { Session } from "../../event/session.ts";
 import type { Ledger } from "../../ledger/ledger.ts";
@@ -14,11 +12,7 @@ import { nodesWithin } from "../../monitor/local-types.ts";
 import type { Task } from "../../task.ts";
 import type { TimeSource } from "../../time/time-source.ts";
 import { waitUntil } from "../../time/wait-until.ts";
-import { abortWatch } from "../../wait/aborts.ts";
 import type { SessionWait } from "../../wait/aborts.ts";
-import { answerOf } from "../../wait/user-function.ts";
-import type { RoleEnv } from "../role/role-env.ts";
-import { judgeOf } from "./draft-approval.ts";
 
 /** Makes threshold signatures with the devices of an account. */
 export interface Group {
@@ -104,40 +98,4 @@ export async function groupKeyFault(
     deadline: { time, epoch: time.epoch() + KEY_PATIENCE },
   });
   return isKnown() ? undefined : "the session's group key is not the account's";
-}
-
-/**
- * Gets the group's signature for an event that this device is about to write.
- *
- * @returns the signed payload
- * @throws ProtocolError `InvalidState` if the agent has no group signer or gets an invalid signature; the signer's
- *   error; `Aborted` if the session ends meanwhile
- */
-export function* signedByGroup(
-  type: AnyEvent,
-  event: GroupEvent,
-  { session, scripts }: RoleEnv,
-  { group, wait }: { readonly group: Group | PollingGroup | undefined; readonly wait: SessionWait },
-): Task<unknown> {
-  const refused = (what: string, todo: string): ProtocolError =>
-    new ProtocolError({ code: "InvalidState", what, todo, where: wait.place });
-  if (group === undefined) {
-    const what = `${type.name} needs a threshold signature, but this agent has no group signer`;
-    throw refused(what, "Use Home, or pass group: countersigning(…) to the DeviceAgent");
-  }
-  const judge = judgeOf(event, { session, scripts });
-  if ("awaitApproval" in group) yield* group.awaitApproval({ event, session, judge, wait });
-  const end = yield* answerOf(
-    (signal) => group.sign(event, session, signal(), judge),
-    abortWatch(wait),
-  );
-  if (end.status !== "answered") throw end.status === "over" ? end.over : end.error;
-  const payload = end.answer;
-  // Peers would blame this device for an invalid signature.
-  const reading = readSigned(type, { ...event, payload }, session.groupKey);
-  if ("value" in reading) return payload;
-  throw refused(
-    `the group signer returned an invalid signature for ${type.name}`,
-    "Check the agent's group option",
-  );
 }

@@ -8,7 +8,6 @@ import { validatePayload } from "../../event/record.ts";
 import { sealedEvent } from "../../event/sealed.ts";
 import { membersOf } from "../../event/session.ts";
 import type { Instruction } from "../../interpreter/instruction.ts";
-import { anything } from "../../schema.ts";
 import { settled } from "../../task.ts";
 import type { Task } from "../../task.ts";
 import { awaited } from "../../value/parse.ts";
@@ -17,7 +16,6 @@ import { pinnedContributions } from "../role/pin-value.ts";
 import type { RoleEnv } from "../role/role-env.ts";
 import { requireSameCiphertext, seal } from "../sealing/seal.ts";
 import { commitBeforeStep } from "./computed-record.ts";
-import type { Group, signedByGroup } from "./group.ts";
 import { encodePayload } from "./payload.ts";
 import type { EventWriter, StepContent } from "./write.ts";
 
@@ -25,10 +23,8 @@ type Write = Extract<Instruction, { readonly kind: "WriteToLedger" }>;
 
 interface Outlet {
   readonly writer: EventWriter;
-  readonly group: Group | undefined;
-  /** Absent without an account. */
-  readonly sign: typeof signedByGroup | undefined;
-  /** For the waits on the way: for the receiver's sealing key, and for the group's signature. */
+  readonly writeForGroup: (content: StepContent) => Task<unknown>;
+  /** For the wait for the receiver's sealing key. */
   readonly wait: SessionWait;
 }
 
@@ -62,39 +58,20 @@ export function* send(instruction: Write, env: RoleEnv, outlet: Outlet): Task<un
   if (rules.comparesResults && earlier === undefined)
     yield* commitBeforeStep(slot, isTransformed ? { value, wire } : undefined, env, outlet.writer);
   if (sealedTo === undefined) {
-    yield* signAndWrite({ ...slot, event, wire }, env, outlet);
+    yield* signAndWrite({ ...slot, event, wire }, outlet);
     return pins === undefined ? value : yield* settled(pinnedContributions(value, pins, ledger));
   }
   const receiver = to ?? membersOf(env.session.participants, sealedTo)[0] ?? "";
   const sealed = yield* seal(wire, { step, iteration, event, to: receiver }, env, wait);
-  const written = yield* signAndWrite(
-    { ...slot, event: sealedEvent(event), wire: sealed },
-    env,
-    outlet,
-  );
+  const written = yield* signAndWrite({ ...slot, event: sealedEvent(event), wire: sealed }, outlet);
   requireSameCiphertext(written, sealed, wait.place);
   return value;
 }
 
 /** @returns the payload on the ledger, which an earlier run may have written, without a group's signature */
-function* signAndWrite(content: StepContent, env: RoleEnv, outlet: Outlet): Task<unknown> {
-  const { event, step, iteration, wire } = content;
-  if (event.authorization === "device") return outlet.writer.writeStep(content).payload;
-  if (outlet.sign === undefined) throw new TypeError("a group signs only within an account");
-  const { session, device, ledger } = env;
-  const slot = { session: session.id, step, iteration };
-  const [earlier] = ledger.events({ ...slot, authors: [device.id] });
-  const draft = {
-    ...slot,
-    account: session.account,
-    author: device.id,
-    type: event.name,
-    payload: wire,
-  };
-  // The payload is already validated, and the check of the signature cannot wait for an asynchronous schema.
-  const type = { ...event, schema: anything() };
-  const signed = earlier?.payload ?? (yield* outlet.sign(type, draft, env, outlet));
-  return saidIn(outlet.writer.writeStep({ ...content, wire: signed }).payload);
+function* signAndWrite(content: StepContent, outlet: Outlet): Task<unknown> {
+  if (content.event.authorization === "device") return outlet.writer.writeStep(content).payload;
+  return yield* outlet.writeForGroup(content);
 }
 
 function* readBack(event: AnyEvent, wire: unknown, where: ErrorPlace): Task<unknown> {

@@ -1,0 +1,78 @@
+/** Writes an event that the account's group must sign. */
+import type { AnyEvent } from "../../../dsl/event.ts";
+import type { GroupEvent } from "../../event/group-signed.ts";
+import type { Task } from "../../task.ts";
+import type { SessionWait } from "../../wait/aborts.ts";
+import { ProtocolError, abortWatch, answerOf } from "../bridge/runtime.ts";
+import type { RoleEnv } from "../role/role-env.ts";
+import type { AccountSteps } from "./account-steps.ts";
+import type { Group, PollingGroup } from "../send/group.ts";
+import type { EventWriter, StepContent } from "../send/write.ts";
+
+interface Outlet {
+  readonly writer: EventWriter;
+  readonly group: Group | undefined;
+  /** Absent without an account. */
+  readonly account: AccountSteps | undefined;
+  /** For the wait for the group's signature. */
+  readonly wait: SessionWait;
+}
+
+/** @returns the payload on the ledger, which an earlier run may have written, without the signature */
+export function* writeForGroup(content: StepContent, env: RoleEnv, outlet: Outlet): Task<unknown> {
+  const { event, step, iteration, wire } = content;
+  if (outlet.account === undefined) throw new TypeError("a group signs only within an account");
+  const { anything, saidIn } = outlet.account;
+  const { session, device, ledger } = env;
+  const slot = { session: session.id, step, iteration };
+  const [earlier] = ledger.events({ ...slot, authors: [device.id] });
+  const draft = {
+    ...slot,
+    account: session.account,
+    author: device.id,
+    type: event.name,
+    payload: wire,
+  };
+  // The payload is already validated, and the check of the signature cannot wait for an asynchronous schema.
+  const type = { ...event, schema: anything() };
+  const signed =
+    earlier?.payload ?? (yield* signedByGroup(type, draft, env, outlet, outlet.account));
+  return saidIn(outlet.writer.writeStep({ ...content, wire: signed }).payload);
+}
+
+/**
+ * Gets the group's signature for an event that this device is about to write.
+ *
+ * @returns the signed payload
+ * @throws ProtocolError `InvalidState` if the agent has no group signer or gets an invalid signature; the signer's
+ *   error; `Aborted` if the session ends meanwhile
+ */
+function* signedByGroup(
+  type: AnyEvent,
+  event: GroupEvent,
+  { session, scripts }: RoleEnv,
+  { group, wait }: { readonly group: Group | PollingGroup | undefined; readonly wait: SessionWait },
+  { judgeOf, readSigned }: AccountSteps,
+): Task<unknown> {
+  const refused = (what: string, todo: string): Error =>
+    new ProtocolError({ code: "InvalidState", what, todo, where: wait.place });
+  if (group === undefined) {
+    const what = `${type.name} needs a threshold signature, but this agent has no group signer`;
+    throw refused(what, "Use Home, or pass group: countersigning(…) to the DeviceAgent");
+  }
+  const judge = judgeOf(event, { session, scripts });
+  if ("awaitApproval" in group) yield* group.awaitApproval({ event, session, judge, wait });
+  const end = yield* answerOf(
+    (signal) => group.sign(event, session, signal(), judge),
+    abortWatch(wait),
+  );
+  if (end.status !== "answered") throw end.status === "over" ? end.over : end.error;
+  const payload = end.answer;
+  // Peers would blame this device for an invalid signature.
+  const reading = readSigned(type, { ...event, payload }, session.groupKey);
+  if ("value" in reading) return payload;
+  throw refused(
+    `the group signer returned an invalid signature for ${type.name}`,
+    "Check the agent's group option",
+  );
+}
