@@ -2,6 +2,7 @@
 import { ts } from "ts-morph";
 import { keyOf, unwrapped } from "../reach/syntax.ts";
 import { valueOf } from "../reach/targets.ts";
+import { requireChecks } from "./checks.ts";
 import { Copier } from "./copier.ts";
 import type { Name, Uses } from "./copier.ts";
 import { Evaluator, localOf, termOf } from "./evaluate.ts";
@@ -81,6 +82,7 @@ export function expand(first: Frame, naming: Naming, site: Site): Expansion {
   // A fragment may return an instance of another.
   for (let frame: Frame | undefined = first; frame !== undefined;) {
     const result = resultOf(frame.fragment);
+    requireChecks(frame, first, new Evaluator(site.graph));
     const links = linksOf(result, frame.fragment.code, site.graph);
     if (links !== undefined) return new Expander(frame, naming, site).run(links, first);
     frame = frameOf(termOf(result, frame), site);

@@ -106,6 +106,49 @@ describe("the generator", () => {
     expect((await bench.aura("generate", "p.ts")).code).toBe(0);
   });
 
+  it.each([
+    ["k < 1", "0", "1"],
+    ["k < 1", "-2", "2"],
+    ["!Number.isInteger(k) || k > most", "1.5", "9"],
+    ["!Number.isInteger(k) || k > most", "most + 1", "most"],
+    ["k !== undefined && k % 2 === 0", "4", "undefined"],
+    ['k === ""', '""', "String(1)"],
+  ])("applies the fragment's check %s to %s", async (condition, wrong, right) => {
+    const generated = (k: string) => {
+      const body = `if (${condition}) throw new Error("no");`;
+      const given = `z.string(), () => "hi", ${k}`;
+      write({ top: "export const most = 9;", parameters: "schema, say, k", body, given });
+      return bench.aura("generate", "p.ts");
+    };
+    expect((await generated(wrong)).errors.join("\n")).toContain(
+      `p.ts:10:21: the fragment 'tell' throws for these arguments, at its check '${condition}' on line 5`,
+    );
+    expect((await generated(right)).code).toBe(0);
+  });
+
+  it.each([
+    ["outer(0)", "outer(1)"],
+    ["calling(0)", "calling(1)"],
+  ])("applies the check of a fragment inside %s", async (wrong, right) => {
+    const generated = (instance: string) => {
+      bench.write(
+        "p.ts",
+        `import { choreography, one } from "aura-choreography";
+export function inner(n) {
+  if (n < 2) throw new Error("no");
+  return choreography("inner", { roles: { a: one }, session: "Nap" }).wait("Nap", { at: "a", epochs: n }).returns("nothing");
+}
+export const outer = (n) => inner(n + 1);
+export const calling = (n) => choreography("calling", { roles: { a: one }, session: "In" })
+  .call("In", { choreography: outer(n), roles: { a: "a" }, params: () => ({}) }).returns("nothing");
+export const p = ${instance};`,
+      );
+      return bench.aura("generate", "p.ts");
+    };
+    expect((await generated(wrong)).errors.join("\n")).toContain("at its check 'n < 2'");
+    expect(await generated(right)).toMatchObject({ code: 0, errors: [] });
+  });
+
   it("refuses a fragment that calls itself", async () => {
     bench.write(
       "p.ts",

@@ -1,0 +1,80 @@
+/** Applies a fragment's checks to an instance, as far as their conditions follow from literals. */
+import { ts } from "ts-morph";
+import { unwrapped } from "../reach/syntax.ts";
+import { termOf } from "./evaluate.ts";
+import type { Evaluator, Frame, Literal } from "./evaluate.ts";
+import { originOf, unexpandable } from "./origin.ts";
+
+type Known = { readonly is: Literal } | undefined;
+
+/**
+ * @param instance the outermost call, which has the author's arguments
+ * @throws ProtocolError `NotProjectable` if a check of the frame's fragment would throw
+ */
+export function requireChecks(frame: Frame, instance: Frame, evaluator: Evaluator): void {
+  const { code, name } = frame.fragment;
+  for (const check of ts.isBlock(code.body) ? code.body.statements : []) {
+    if (ts.isReturnStatement(check)) return;
+    if (!ts.isIfStatement(check) || !isTrue(valueOf(check.expression, frame, evaluator))) continue;
+    const condition = check.expression.getText().replaceAll(/\s+/g, " ");
+    const what = `the fragment '${name}' throws for these arguments, at its check '${condition}' on line ${originOf(check).line}`;
+    throw unexpandable(instance.call, what, "Pass arguments that the fragment accepts");
+  }
+}
+
+function isTrue(value: Known): boolean {
+  return Boolean(value?.is);
+}
+
+function valueOf(code: ts.Node, around: Frame | undefined, evaluator: Evaluator): Known {
+  const known = evaluator.resolved(termOf(code, around));
+  const literal = evaluator.literal(known);
+  if (literal !== undefined || known.kind !== "term") return literal;
+  const [node, of] = [
+    unwrapped(known.node),
+    (part: ts.Node): Known => valueOf(part, known.frame, evaluator),
+  ];
+  if (ts.isPrefixUnaryExpression(node)) return unary(node.operator, of(node.operand));
+  if (ts.isBinaryExpression(node))
+    return binary(node.operatorToken.getText(), of(node.left), of(node.right));
+  const [argument] = ts.isCallExpression(node) ? node.arguments : [];
+  const test = ts.isCallExpression(node) ? tests.get(node.expression.getText()) : undefined;
+  const given = test && argument && of(argument);
+  return given && { is: test(given.is) };
+}
+
+const tests: ReadonlyMap<string, (value: unknown) => boolean> = new Map([
+  ["Number.isInteger", Number.isInteger],
+  ["Number.isSafeInteger", Number.isSafeInteger],
+  ["Number.isFinite", Number.isFinite],
+]);
+
+function unary(operator: ts.PrefixUnaryOperator, operand: Known): Known {
+  if (operand === undefined) return undefined;
+  if (operator === ts.SyntaxKind.ExclamationToken) return { is: !isTrue(operand) };
+  const isNegated = operator === ts.SyntaxKind.MinusToken && typeof operand.is === "number";
+  return isNegated ? { is: -operand.is } : undefined;
+}
+
+const onNumbers: Readonly<Record<string, (a: number, b: number) => Literal>> = {
+  "<": (a, b) => a < b,
+  "<=": (a, b) => a <= b,
+  ">": (a, b) => a > b,
+  ">=": (a, b) => a >= b,
+  "+": (a, b) => a + b,
+  "-": (a, b) => a - b,
+  "*": (a, b) => a * b,
+  "/": (a, b) => a / b,
+  "%": (a, b) => a % b,
+};
+
+function binary(operator: string, left: Known, right: Known): Known {
+  if (left === undefined) return undefined;
+  if (operator === "||") return isTrue(left) ? left : right;
+  if (operator === "&&") return isTrue(left) ? right : left;
+  if (right === undefined) return undefined;
+  const [a, b] = [left.is, right.is];
+  if (operator === "===" || operator === "!==") return { is: (a === b) === (operator === "===") };
+  const apply = onNumbers[operator];
+  return apply && typeof a === "number" && typeof b === "number" ? { is: apply(a, b) } : undefined;
+}
