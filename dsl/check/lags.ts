@@ -57,6 +57,16 @@ export class Lags {
     });
   }
 
+  /** After one member of `family` received an event of `author`, and the others ran ahead. */
+  receiveAtOne(family: string, author: string): Lags {
+    return this.#map((a, b, lag) => (a === family ? Math.max(lag, this.behind(author, b)) : lag));
+  }
+
+  /** After one member of `family` waited in vain for `span`, and the others ran ahead. */
+  timeOutAtOne(family: string, span: number): Lags {
+    return this.#map((a, b, lag) => (a === family && b === family ? lag + span : lag));
+  }
+
   /** Either of two ways led here. */
   or(other: Lags | undefined): Lags {
     if (other === undefined) return this;

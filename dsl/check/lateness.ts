@@ -2,7 +2,15 @@
 import { numberOf } from "../code.ts";
 import { delaysIn } from "../delay/delays.ts";
 import type { Delays } from "../delay/delays.ts";
-import { collectorsOf, ownerOf, partsOf, receiversOf, rolesAt } from "../global.ts";
+import {
+  allSteps,
+  calleesIn,
+  collectorsOf,
+  ownerOf,
+  partsOf,
+  receiversOf,
+  rolesAt,
+} from "../global.ts";
 import type {
   Abort,
   Acquire,
@@ -14,6 +22,7 @@ import type {
   Release,
   Steps,
 } from "../global.ts";
+import { earliestEnds } from "./earliest.ts";
 import { Lags } from "./lags.ts";
 import { problemAt } from "./problem.ts";
 import type { Problem } from "./problem.ts";
@@ -41,18 +50,40 @@ export function checkLateness<Code>(
 ): readonly Problem<Code>[] {
   const roles = Object.keys(global.roles);
   const players = Object.fromEntries(roles.map((role) => [role, role]));
-  const walk = new TimeWalk<Code>();
+  const found: Found<Code> = new Map();
   const delayAt: Played["delayAt"] = (path, player) => delays.at(path, player).literal();
-  walk.sequence(global.steps, Lags.none(roles), { roles, players, agains: new Map(), delayAt });
-  return [...walk.found.values()].map(({ problem }) => problem);
+  const selects = [global.steps, ...calleesIn(global.steps).map(({ steps }) => steps)]
+    .flatMap((steps) => allSteps<unknown>(steps))
+    .some((step) => "toOnly" in step);
+  for (const follows of selects ? (["selected", "all"] as const) : (["all"] as const)) {
+    const played = { roles, players, agains: new Map(), delayAt };
+    new TimeWalk(follows, found).sequence(global.steps, Lags.none(roles), played);
+  }
+  return [...found.values()].map(({ problem }) => problem);
 }
 
+/** By step, at its latest: a body that is walked again says it once. */
+type Found<Code> = Map<
+  GlobalStep<Code>,
+  { readonly late: number; readonly problem: Problem<Code> }
+>;
+
+/**
+ * The members that a walk follows. Every `toOnly` may select the same member, who then keeps pace with its senders, so
+ * only the `"selected"` walk judges those steps. The other members run ahead.
+ */
+type Follows = "selected" | "all";
+
+/** A failover fails after this many times its `within`. */
+const FAILOVER_SPANS = 3;
+
 class TimeWalk<Code> {
-  /** By step, at its latest: a body that is walked again says it once. */
-  readonly found = new Map<
-    GlobalStep<Code>,
-    { readonly late: number; readonly problem: Problem<Code> }
-  >();
+  readonly found: Found<Code>;
+  readonly #follows: Follows;
+
+  constructor(follows: Follows, found: Found<Code> = new Map()) {
+    [this.#follows, this.found] = [follows, found];
+  }
 
   /** How far the roles are apart after `steps`; `undefined` where no way comes to their end. */
   sequence(steps: Steps<Code>, lags: Lags, played: Played): Lags | undefined {
@@ -129,7 +160,7 @@ class TimeWalk<Code> {
     const players = Object.fromEntries(
       Object.entries(step.roles).map(([theirs, ours]) => [theirs, playerOf(ours, played)]),
     );
-    const inner = new TimeWalk<unknown>();
+    const inner = new TimeWalk<unknown>(this.#follows);
     const delayAt: Played["delayAt"] = (path, player) =>
       played.delayAt([step.label, ...path], player);
     const own = { roles: Object.keys(roles), players, agains: new Map(), name, delayAt };
@@ -151,23 +182,64 @@ class TimeWalk<Code> {
   ): Lags {
     const collectors = collectorsOf(step);
     if (step.onTimeout === undefined) {
-      for (const role of collectors) this.#judge(step, role, lags, played, by);
+      for (const role of collectors) {
+        this.#judge(step, role, lags, played, by);
+        this.#judgeLength(step, role, lags, played);
+      }
       return lags;
     }
     const waiting = collectors.map((role) => playerOf(role, played));
     return lags.sleep(waiting, numberOf(step.within) ?? 0);
   }
 
+  /** A collector's deadline must allow for the shortest run of the callee. */
+  #judgeLength(step: Call<Code>, collector: string, lags: Lags, played: Played): void {
+    const role = playerOf(collector, played);
+    const cast = Object.entries(step.roles);
+    // A role that is ahead of the collector has begun earlier.
+    const starts = cast.map(
+      ([theirs, ours]) =>
+        [theirs, ours === collector ? 0 : -lags.behind(role, playerOf(ours, played))] as const,
+    );
+    const ends = earliestEnds(step.callee.steps, new Map(starts));
+    const late = Math.max(
+      ...cast.map(([theirs, ours]) => (ours === collector ? (ends?.get(theirs) ?? 0) : 0)),
+    );
+    const within = numberOf(step.within);
+    if (within === undefined || late <= Math.max(within, this.found.get(step)?.late ?? 0)) return;
+    const what = `'${role}' waits ${within} epochs for '${step.label}', and each session of ${step.callee.name} takes at least ${late}`;
+    const todo = `Make within more than ${late} epochs, or the waits of ${step.callee.name} shorter`;
+    this.found.set(step, {
+      late,
+      problem: problemAt(step, { code: "AURA1602", what, todo, role }),
+    });
+  }
+
   #received(step: EventStep<Code>, lags: Lags, played: Played): Lags {
     const receivers = receiversOf(step, played.roles);
     const [author, ...waiting] = [step.by, ...receivers].map((role) => playerOf(role, played));
     if (author === undefined) return lags;
-    const received = (before: Lags): Lags =>
-      waiting.reduce((now, role) => now.receive(role, author), before);
+    const received = (before: Lags, roles = waiting): Lags =>
+      roles.reduce((now, role) => now.receive(role, author), before);
+    const spanOf = (role: string): number =>
+      (numberOf(step.within) ?? 0) + played.delayAt([step.label], role);
+    if ("toOnly" in step && this.#follows === "all") {
+      const family = playerOf(step.to, played);
+      if (step.onTimeout === undefined) return lags.receiveAtOne(family, author);
+      return lags.mayTimeOut(waiting, author, spanOf).or(lags.timeOutAtOne(family, spanOf(family)));
+    }
     if (step.onTimeout === "absent") {
-      const spanOf = (role: string): number =>
-        (numberOf(step.within) ?? 0) + played.delayAt([step.label], role);
       const after = lags.mayTimeOut(waiting, author, spanOf);
+      if ("failover" in step) {
+        // The other roles cannot continue without the family's votes.
+        const outsiders = receivers.filter((role) => role !== step.by);
+        for (const role of outsiders) this.#judge(step, role, lags, played);
+        if (!("isHeadWithin" in step))
+          return received(
+            after,
+            waiting.filter((role) => role !== author),
+          );
+      }
       // With the head's within, the receivers wait for as long as the author can be late.
       return "isHeadWithin" in step ? received(after) : after;
     }
@@ -183,7 +255,9 @@ class TimeWalk<Code> {
     author = ownerOf(step) ?? "",
   ): void {
     if ("isHeadWithin" in step) return;
-    const within = numberOf(step.within);
+    const spans = "failover" in step ? FAILOVER_SPANS : 1;
+    const written = numberOf(step.within);
+    const within = written === undefined ? undefined : spans * written;
     const [by, role] = [playerOf(author, played), playerOf(receiver, played)];
     const late = lags.behind(by, role);
     if (within === undefined || late <= Math.max(within, this.found.get(step)?.late ?? 0)) return;

@@ -102,7 +102,10 @@ function writerFault<Code>(
   { by, only }: { readonly by: string; readonly only?: Code },
   global: RolesOf,
 ): readonly Fault<Code>[] {
-  return roleFault(by, only === undefined ? "one" : "many", global);
+  const faults = roleFault<Code>(by, only === undefined ? "one" : "many", global);
+  if (roleKind(by, global) !== "many") return faults;
+  const todo = `Add only to select one member of '${by}', or name a role that one device plays`;
+  return faults.map((fault) => ({ ...fault, todo }));
 }
 
 const onlyOfEveryone = Object.freeze({

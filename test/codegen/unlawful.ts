@@ -73,7 +73,7 @@ export const unlawful: readonly Wrong[] = [
     name: "a family in the place of one",
     edits: [['by: "chair"', 'by: "voter"']],
     says: [
-      "poll.ts:10:14, protocol poll, step Ask: 'voter' is declared as many, and the step needs one. Name a role that one device plays.",
+      "poll.ts:10:14, protocol poll, step Ask: 'voter' is declared as many, and the step needs one. Add only to select one member of 'voter', or name a role that one device plays.",
     ],
   },
   {

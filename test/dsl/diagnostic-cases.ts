@@ -229,7 +229,7 @@ export const diagnosticCases: readonly DiagnosticCase[] = [
     code: "AURA1105",
     name: "a family in the place of one",
     global: s.poll("Ask", [s.broadcast("Ask", { by: "voter" })]),
-    says: "Ask, role voter: 'voter' is declared as many, and the step needs one. Name a role that one device plays.",
+    says: "Ask, role voter: 'voter' is declared as many, and the step needs one. Add only to select one member of 'voter', or name a role that one device plays.",
   },
   {
     code: "AURA1105",

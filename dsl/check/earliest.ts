@@ -1,0 +1,56 @@
+/** A lower bound on when each role finishes some steps. Messages, and spans that are not literals, take no time. */
+import { numberOf } from "../code.ts";
+import { isEventStep, partsOf, receiversOf, rolesAt } from "../global.ts";
+import type { GlobalStep, Steps } from "../global.ts";
+
+/** Epochs, by role. */
+type Times = ReadonlyMap<string, number>;
+
+/** `undefined` if no path reaches the end of the steps. */
+export function earliestEnds(steps: Steps<unknown>, starts: Times): Times | undefined {
+  let now: Times | undefined = starts;
+  for (const step of steps) now &&= after(step, now);
+  return now;
+}
+
+function after(step: GlobalStep<unknown>, times: Times): Times | undefined {
+  const roles = [...times.keys()];
+  if (isEventStep(step)) {
+    if (step.onTimeout !== undefined || "toOnly" in step) return times;
+    const [receivers, written] = [receiversOf(step, roles), times.get(step.by) ?? -Infinity];
+    return changed(times, (role, at) => (receivers.includes(role) ? Math.max(at, written) : at));
+  }
+  switch (step.verb) {
+    case "wait": {
+      const [asleep, span] = [rolesAt(step.at, roles), numberOf(step.epochs) ?? 0];
+      return changed(times, (role, at) => (asleep.includes(role) ? at + span : at));
+    }
+    case "rec":
+      // Further iterations only add time.
+      return earliestEnds(step.steps, times);
+    case "again":
+    case "abort":
+      return undefined;
+    case "choice":
+    case "parallel": {
+      const ends = partsOf(step).flatMap((part) => earliestEnds(part.steps, times) ?? []);
+      const pick = step.verb === "choice" ? Math.min : Math.max;
+      if (ends.length === 0) return undefined;
+      return changed(times, (role, at) => pick(...ends.map((end) => end.get(role) ?? at)));
+    }
+    case "call": {
+      if (step.onAbort !== undefined || step.each !== undefined) return times;
+      const cast = Object.entries(step.roles);
+      const starts = cast.map(([theirs, ours]) => [theirs, times.get(ours) ?? -Infinity] as const);
+      const ends = earliestEnds(step.callee.steps, new Map(starts));
+      const played = new Map(cast.map(([theirs, ours]) => [ours, ends?.get(theirs)]));
+      return ends && changed(times, (role, at) => played.get(role) ?? at);
+    }
+    default:
+      return times;
+  }
+}
+
+function changed(times: Times, change: (role: string, at: number) => number): Times {
+  return new Map([...times].map(([role, at]) => [role, change(role, at)]));
+}
