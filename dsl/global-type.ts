@@ -66,8 +66,13 @@ export interface HeadType {
   readonly abort: AbortEvent;
 }
 
+/** Advice among the roles that `by` takes. As a pattern, it is not offered as a completion. */
+type NeedsOnly<Families> = [Families] extends [never]
+  ? never
+  : `a family needs the option only${string}`;
+
 interface Writers<Ones, Families> {
-  readonly by: Ones;
+  readonly by: Ones | NeedsOnly<Families>;
   readonly event: Ones;
   readonly schema: Ones;
   readonly payload: Ones;

@@ -43,7 +43,7 @@ type PartOf<T> = T extends { forEach(visit: (item: infer Item) => void): void } 
 export type WithPlainSecrets<T> =
   true extends HasSecret<T>
     ? T extends Secret<infer Content>
-      ? Secret<Content> | WithPlainSecrets<Content>
+      ? Secret<Content> | Content | WithPlainSecrets<Content>
       : { [K in keyof T]: WithPlainSecrets<T[K]> }
     : T;
 

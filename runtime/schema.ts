@@ -163,6 +163,13 @@ type ZodField =
 export interface SecretSchema<out Value, out Input> extends Schema<Secret<Value>> {
   readonly "~standard": StandardSchema<Secret<Value>, "valibot", Input>;
   readonly _zod: Record<ZodField, never> & { output: Secret<Value>; input: Input };
+  // What Valibot requires of a nested schema.
+  readonly kind: "schema";
+  readonly type: "secret";
+  readonly expects: string;
+  readonly reference: never;
+  readonly "~run": never;
+  readonly "~types"?: { input: Input; output: Secret<Value>; issue: never } | undefined;
 }
 
 /**

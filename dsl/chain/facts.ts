@@ -158,11 +158,18 @@ export type CheckedValue<Declared, Of extends string> = Of extends keyof Declare
  * The same of a step that computes a value; where that is nothing, what to do. A value of a type that
  * is not known, or of none, has its own message or needs none.
  */
-export type LabelOfValue<Expected extends string, L, T> = [T] extends [void]
-  ? unknown extends T | ([T] extends [never] ? unknown : T)
-    ? Expected | (L & null)
-    : `'${Expected}' computes nothing: return from its action what it made`
-  : Expected | (L & null);
+export type LabelOfValue<Expected extends string, L, T> =
+  | (L & null)
+  | ValueLabels<Expected>[[T] extends [void]
+      ? unknown extends T | ([T] extends [never] ? unknown : T)
+        ? string
+        : "nothing"
+      : string];
+
+/** For a type parameter the key falls back to `string`, so that a generic fragment can compute a value of that type. */
+type ValueLabels<Expected extends string> = Readonly<Record<string, Expected>> & {
+  readonly nothing: `'${Expected}' computes nothing: return from its action what it made`;
+};
 
 /**
  * The label `L`, where it can be the result; otherwise what to do. In tuples, so that the compiler

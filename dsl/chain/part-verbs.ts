@@ -185,7 +185,7 @@ export interface ChoiceVerb<
    * @param options the deciding role, its `decide` function, and the branches
    */
   <
-    const By extends Decider<"only" extends Given ? H["roles"] : H["ones"]> & Rest["by"],
+    const By extends Decider<"only" extends Given ? H["roles"] : H["writers"]["by"]> & Rest["by"],
     const Given extends string,
     const B,
     const L extends string = Rest["label"],

@@ -90,3 +90,11 @@ expectError(
     },
   }),
 );
+
+// The sender of a step to a family does not learn its value, but keeps that of a local step.
+const told = key.send("Key", { ...ask, by: "chair", to: "node", toOnly: only });
+expectError(told.local("Use", { at: "chair", action: ({ Key }) => Key }));
+choreography("kept", { roles, session: "Made . Key . Use", within: 5 })
+  .local("Made", { at: "chair", action: (): Question => ({ text: "" }) })
+  .send("Key", { event: Ask, by: "chair", to: "node", toOnly: only, payload: ({ Made }) => Made })
+  .local("Use", { at: "chair", action: ({ Made }) => (expectType<string>(Made.text), 1) });

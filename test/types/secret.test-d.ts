@@ -1,4 +1,5 @@
 import { expectAssignable, expectError, expectNotAssignable, expectType } from "tsd";
+import * as v from "valibot";
 import { z } from "zod";
 import { choreography, event, everyone, many, one, type } from "../../dsl/index.ts";
 import type { InputOf, PayloadOf } from "../../dsl/index.ts";
@@ -84,3 +85,35 @@ export const ofValue = <T>(schema: Schema<T>) =>
     .returns("A");
 export const ofSchema = <S extends PayloadSchema<unknown>>(schema: S) =>
   single.send("Pin", { by: "a", to: "b", schema });
+
+// A secret nests in Valibot.
+const Nested = event(
+  "Nested",
+  v.object({ keys: v.array(secret(v.string())), old: v.optional(secret(z.int())) }),
+  "device",
+);
+declare const nestedKeys: PayloadOf<typeof Nested>;
+expectType<Secret<string>[]>(nestedKeys.keys);
+expectType<number | undefined>(nestedKeys.old?.reveal());
+expectAssignable<InputOf<typeof Nested>>({ keys: [box, "2"], old: 1 });
+expectNotAssignable<InputOf<typeof Nested>>({ keys: [1] });
+
+// A generic fragment sends a secret of its type parameter, and computes a value of that type.
+export function handOver<T>(schema: z.ZodType<T, T>) {
+  const sealed = { by: "a", to: "b", sealed: true } as const;
+  return choreography("hand-over", {
+    roles: { a: one, b: one },
+    session: "Whole . Field . Open . Use",
+    within: 5,
+    device: type<{ value: T }>(),
+  })
+    .send("Whole", { ...sealed, schema: secret(schema), payload: ({ device }) => device.value })
+    .send("Field", {
+      ...sealed,
+      schema: z.object({ value: secret(schema) }),
+      payload: ({ device }) => ({ value: device.value }),
+    })
+    .local("Open", { at: "b", action: ({ Field }): T => Field.value.reveal() })
+    .local("Use", { at: "b", action: ({ Whole, Open }): T[] => [Whole.reveal(), Open] })
+    .returns("nothing");
+}

@@ -28,3 +28,8 @@ choreography("vote", { roles, session: "{ Yes | No }", within: 5 }).choice(
     No: (b) => b.broadcast("No", { by: "chair" }),
   },
 });
+
+key.send("Key", { by: "node", to: "node", toOnly: only }); // mistake
+choreography("ring", { roles: { node: many }, session: "Key", within: 5 }).broadcast("Key", {
+  by: "node", // mistake
+});
