@@ -156,7 +156,7 @@ export const jobs = choreography("jobs", { roles: { chair: one, node: many }, se
     );
     const { refused } = generate({ cwd: bench.folder, files: ["jobs.ts"] });
     expect(refused.map(({ message }) => message)).toEqual(
-      says ? [expect.stringContaining(says)] : [],
+      says === undefined ? [] : [expect.stringContaining(says)],
     );
   },
 );
