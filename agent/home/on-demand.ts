@@ -28,7 +28,5 @@ export { DeviceInvitations } from "./invitations.ts";
 export { joinWithCode } from "./join.ts";
 export { moveRelay } from "./move-relay.ts";
 export { LossReporter } from "./report-loss.ts";
-// Already loaded. Naming them here keeps all of a device's first load in one chunk, which saves the imports between two.
-export { deriveFormat0Key, evaluateFormat0Share, format0Account } from "../format0-derivation.ts";
-export { checkPartyReceipt } from "../parties/contacts/receipt.ts";
+// Already loaded. Naming it here keeps all of a device's first load in one chunk, which saves the imports between two.
 export { Home } from "./home.ts";
