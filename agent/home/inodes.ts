@@ -1,9 +1,10 @@
 /** Tells a folder whose change time has moved, after `chown` for example, from a copy: it still has the same inodes. */
 import { utf8ToBytes } from "../../runtime/crypto/hash.ts";
+import { nodeModule } from "../../runtime/node-module.ts";
 import { writeWhole } from "../../runtime/store/files.ts";
 import type { Files } from "../../runtime/store/files.ts";
 import type { HomeFolder } from "./folder.ts";
-import { platformOf } from "./platform.ts";
+import { PLATFORM } from "./platform.ts";
 import type { Inode } from "./platform.ts";
 
 /** A separate file, because earlier releases compare the whole stamp. */
@@ -29,13 +30,26 @@ export function isOriginal(target: Stamped, stamp: string): boolean {
   return hasStampedInodes(target, stamp) && !wasOverwritten(target);
 }
 
+/** Without `statx`, Node reports the change time as the birth time. A file then looks new after each change, which is safe. */
+export function nodeInode(path: string): Inode | undefined {
+  const stats = nodeModule("node:fs")?.statSync(path, { bigint: true, throwIfNoEntry: false });
+  if (stats === undefined) return undefined;
+  return {
+    number: stats.ino,
+    links: stats.nlink,
+    born: stats.birthtimeNs,
+    modified: stats.mtimeNs,
+    canSetBirth: nodeModule("node:os")?.platform() !== "linux",
+  };
+}
+
 interface Inodes {
   readonly folder: Inode;
   readonly marker: Inode;
 }
 
 function inodesOf({ home, marker: name }: Stamped): Inodes | undefined {
-  const { inode } = platformOf(home);
+  const { inode } = home[PLATFORM] ?? { inode: nodeInode };
   const [folder, marker] = [inode?.(home.folder), inode?.(`${home.folder}/${name}`)];
   if (folder === undefined || marker === undefined || marker.born === 0n) return undefined;
   return { folder, marker };
@@ -70,7 +84,7 @@ function hasStampedInodes(target: Stamped, stamp: string): boolean {
  */
 function wasOverwritten(target: Stamped): boolean {
   const { home, files } = target;
-  const { inode } = platformOf(home);
+  const { inode } = home[PLATFORM] ?? { inode: nodeInode };
   const stamped = inodesOf(target)?.marker.born ?? 0n;
   return ["keys", "ledger"]
     .map((name) => `${home.folder}/${name}`)

@@ -16,7 +16,7 @@ export interface Platform extends Pick<RelayAccess, "connect"> {
   readonly clock: TimeSource;
   /** When a file's inode last changed. Empty in a browser. */
   readonly changeTime: (path: string) => string;
-  /** Returns nothing for a missing file, and in a browser. */
+  /** Replaces the file system's inodes. Returns nothing for a missing file. */
   readonly inode?: (path: string) => Inode | undefined;
 }
 
@@ -40,7 +40,7 @@ export interface PlatformOptions extends Pick<RelayAccess, "relayAdapter"> {
 
 export function platformOf(options: PlatformOptions): Platform {
   const clock = wallClock({ epochMs: 1 });
-  return options[PLATFORM] ?? { openDisk, random: systemEntropy, clock, changeTime, inode };
+  return options[PLATFORM] ?? { openDisk, random: systemEntropy, clock, changeTime };
 }
 
 /**
@@ -68,19 +68,6 @@ export function isBrowser(): boolean {
 
 function changeTime(path: string): string {
   return String(nodeModule("node:fs")?.statSync(path, { bigint: true }).ctimeNs ?? "");
-}
-
-/** Without `statx`, Node reports the change time as the birth time. A file then looks new after each change, which is safe. */
-function inode(path: string): Inode | undefined {
-  const stats = nodeModule("node:fs")?.statSync(path, { bigint: true, throwIfNoEntry: false });
-  if (stats === undefined) return undefined;
-  return {
-    number: stats.ino,
-    links: stats.nlink,
-    born: stats.birthtimeNs,
-    modified: stats.mtimeNs,
-    canSetBirth: nodeModule("node:os")?.platform() !== "linux",
-  };
 }
 
 export function relayAccess(

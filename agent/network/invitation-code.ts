@@ -2,10 +2,15 @@
 import { ProtocolError } from "../../dsl/errors.ts";
 import { encode, readCbor } from "../../runtime/value/cbor.ts";
 import { refuseNewerMessage } from "../../runtime/value/newer-message.ts";
-import { fits } from "../../runtime/schema.ts";
+import { bytes, fits, record, text } from "../../runtime/schema.ts";
 import { WRAPPING, codesIn, readWords } from "./pasted.ts";
-import { relayPlace } from "./place.ts";
+import { MAX_URL_LENGTH, ROOM_KEY_BYTES } from "./place.ts";
 import type { RelayPlace } from "./place.ts";
+
+const relayPlace = record<RelayPlace>({
+  url: text({ max: MAX_URL_LENGTH }),
+  roomKey: bytes(ROOM_KEY_BYTES),
+});
 
 /** Unpadded base64url. */
 export function invitationCode(meeting: RelayPlace): string {

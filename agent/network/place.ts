@@ -1,7 +1,7 @@
 /** Where two devices meet. */
 import type { NetworkAdapterInterface } from "@automerge/automerge-repo/slim";
 import { ProtocolError } from "../../dsl/errors.ts";
-import { bytes, integer, optional, record, text } from "../../runtime/schema.ts";
+import { bytes, integer, optional } from "../../runtime/schema.ts";
 import type { AfterWriting } from "../../runtime/store/files.ts";
 import type { NegotiatedClient } from "./log/log-client.ts";
 
@@ -27,7 +27,7 @@ export interface RelayPlace {
 
 export const ROOM_KEY_BYTES = 32;
 /** An invitation has the address, and is to be short enough to copy. */
-const MAX_URL_LENGTH = 500;
+export const MAX_URL_LENGTH = 500;
 
 /** Where an account meets at its relay. */
 export interface RoomSecret {
@@ -46,11 +46,6 @@ export const roomFields = {
   left: integer({ min: 0 }),
   boardKey: optional(bytes(ROOM_KEY_BYTES)),
 };
-
-export const relayPlace = record<RelayPlace>({
-  url: text({ max: MAX_URL_LENGTH }),
-  roomKey: bytes(ROOM_KEY_BYTES),
-});
 
 /** @throws ProtocolError `InvalidInput` for an address that the device could not connect to */
 export function requireAddress(url: string, { relayAdapter }: RelayAccess): void {

@@ -10,6 +10,7 @@ import { Tokenizer, Type } from "cborg";
 import * as v from "valibot";
 import { isEventChange } from "../../runtime/sync/document.ts";
 
+import { variant } from "../../runtime/value/variant.ts";
 import { batches } from "../../runtime/sync/batches.ts";
 
 /** No message has more CBOR items. */
@@ -25,16 +26,14 @@ const peerId = v.custom<PeerId>((id) => v.is(name, id) && !(id in Object.prototy
 const documentId = v.custom<DocumentId>((id) => v.is(name, id) && isValidDocumentId(id));
 const bytes = v.custom<Uint8Array>((value) => value instanceof Uint8Array);
 const aboutDocument = { senderId: peerId, targetId: peerId, documentId };
+const syncing = { ...aboutDocument, data: v.pipe(bytes, v.transform(withLettersOnly)) };
 
 /** Fields that are not named here are dropped: the library makes a file's path of `peerMetadata`. */
-const message = v.union([
+const message = variant("type", [
   v.object({ type: v.literal("join"), senderId: peerId }),
   v.object({ type: v.literal("peer"), senderId: peerId }),
-  v.object({
-    type: v.picklist(["sync", "request"]),
-    ...aboutDocument,
-    data: v.pipe(bytes, v.transform(withLettersOnly)),
-  }),
+  v.object({ type: v.literal("sync"), ...syncing }),
+  v.object({ type: v.literal("request"), ...syncing }),
   v.object({
     type: v.literal("ephemeral"),
     ...aboutDocument,
@@ -55,7 +54,6 @@ export const PING_DOCUMENT: DocumentId = v.parse(documentId, bs58check.encode(ne
 /** Nothing where it is malformed. */
 export function readRelayMessage(encoded: Uint8Array): RelayMessage | undefined {
   try {
-    // Without `abortEarly`, the data of an ephemeral message would also be decoded as a sync message, which throws.
     return v.parse(message, decodeSmall(encoded), { abortEarly: true });
   } catch {
     return undefined;

@@ -16,7 +16,7 @@ const MIN_SECRET_BYTES = 32;
 const MAX_DRAW_BYTES = 1 << 20;
 
 const DERIVED = utf8ToBytes("aura-choreography 2025-11 entropy derived from a secret v1");
-const SEEDED = utf8ToBytes("aura-choreography 2025-11 entropy seeded for simulation v1");
+const SEEDED = "aura-choreography 2025-11 entropy seeded for simulation v1";
 
 /** The streams of one secret. */
 export type SecretStreams = (...path: readonly (string | Uint8Array)[]) => RandomBytes;
@@ -56,7 +56,7 @@ export function seededEntropy(
   seed: string | number,
   ...path: readonly (string | Uint8Array)[]
 ): RandomBytes {
-  return stream(SEEDED, lengthPrefixed(String(seed), ...path));
+  return stream(utf8ToBytes(SEEDED), lengthPrefixed(String(seed), ...path));
 }
 
 function stream(context: Uint8Array, material: Uint8Array): RandomBytes {

@@ -39,26 +39,20 @@ export const utf8ToBytes: (text: string) => Uint8Array = nobleUtf8;
 /** In JavaScript, the same everywhere. */
 export const portableSha256: (message: Uint8Array) => Uint8Array = nobleSha256;
 
+/** Node has had it since 20.12. */
+const nativeHash = nodeModule("node:crypto")?.hash;
+
 /**
  * By Node's OpenSSL where there is one: each event is hashed before it is admitted. In one call, since
  * a hash object an event is garbage that costs more than the hash.
  */
-export const sha256: (message: Uint8Array) => Uint8Array = nativeSha256() ?? portableSha256;
-
-function nativeSha256(): typeof portableSha256 | undefined {
-  // Node has had it since 20.12.
-  const hash = nodeModule("node:crypto")?.hash;
-  if (hash === undefined) return undefined;
-  return (message) => new Uint8Array(hash("sha256", message, "buffer"));
-}
+export const sha256: (message: Uint8Array) => Uint8Array = nativeHash
+  ? (message) => new Uint8Array(nativeHash("sha256", message, "buffer"))
+  : portableSha256;
 
 /** Hex SHA-256. */
-export const sha256Hex: (message: Uint8Array) => string =
-  nativeSha256Hex() ?? ((message) => toHex(portableSha256(message)));
-
-function nativeSha256Hex(): typeof sha256Hex | undefined {
-  const hash = nodeModule("node:crypto")?.hash;
-  return hash === undefined ? undefined : (message) => hash("sha256", message, "hex");
+export function sha256Hex(message: Uint8Array): string {
+  return nativeHash?.("sha256", message, "hex") ?? toHex(portableSha256(message));
 }
 
 /**

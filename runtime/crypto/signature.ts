@@ -2,8 +2,8 @@
 import { ED25519_TORSION_SUBGROUP, ed25519 } from "@noble/curves/ed25519.js";
 import { ProtocolError } from "../../dsl/errors.ts";
 import { bytesToNumberLE, numberToBytesLE } from "@noble/curves/utils.js";
-import { equalBytes, fromHex, labelled, toHex } from "./hash.ts";
-import { nodeModule } from "../node-module.ts";
+import { equalBytes, fromHex, toHex } from "./hash.ts";
+import { opensslEd25519 } from "./openssl.ts";
 import { mulAddUnsafe } from "@noble/curves/abstract/curve.js";
 import { sha512 } from "@noble/hashes/sha2.js";
 
@@ -14,24 +14,33 @@ const { Point } = ed25519;
  * The library's own verification is not used: it multiplies by the cofactor, and native ones do
  * not.
  */
-export const portableSignatures: SignatureScheme = Object.freeze({
-  keyPair: (seed: Uint8Array) => {
-    requireSeed(seed);
-    return { publicKey: ed25519.getPublicKey(seed), secretKey: Uint8Array.from(seed) };
-  },
-  sign: (secretKey: Uint8Array, message: Uint8Array) => {
-    requireSeed(secretKey);
-    return ed25519.sign(message, secretKey);
-  },
-  verify: (publicKey: Uint8Array, message: Uint8Array, signature: Uint8Array) => {
-    if (!wellFormed(publicKey, signature)) return false;
-    try {
-      return holds(publicKey, message, signature);
-    } catch {
-      return false; // The key is not a point of the curve.
-    }
-  },
+export const portableSignatures: SignatureScheme = checked({
+  keyPair: (seed) => ({ publicKey: ed25519.getPublicKey(seed), secretKey: Uint8Array.from(seed) }),
+  sign: (secretKey, message) => ed25519.sign(message, secretKey),
+  verify: holds,
 });
+
+/** Adds the checks of the input that all implementations share. */
+function checked({ keyPair, sign, verify }: SignatureScheme): SignatureScheme {
+  return Object.freeze<SignatureScheme>({
+    keyPair: (seed) => {
+      requireSeed(seed);
+      return keyPair(seed);
+    },
+    sign: (secretKey, message) => {
+      requireSeed(secretKey);
+      return sign(secretKey, message);
+    },
+    verify: (publicKey, message, signature) => {
+      if (!wellFormed(publicKey, signature)) return false;
+      try {
+        return verify(publicKey, message, signature);
+      } catch {
+        return false; // The key is not a point of the curve.
+      }
+    },
+  });
+}
 
 function holds(publicKey: Uint8Array, message: Uint8Array, signature: Uint8Array): boolean {
   const nonce = signature.subarray(0, 32);
@@ -43,78 +52,22 @@ function holds(publicKey: Uint8Array, message: Uint8Array, signature: Uint8Array
   return equalBytes(mulAddUnsafe(Point, [Point.BASE, minusKey], [s, k]).toBytes(), nonce);
 }
 
-/** DER before the 32 bytes of a key, private and public (RFC 8410). */
-const PKCS8_PREFIX = fromHex("302e020100300506032b657004220420");
-const SPKI_PREFIX = fromHex("302a300506032b6570032100");
-
-/** Importing a key costs as much as verifying with it. */
-const CACHED_KEYS = 1024;
-
 /**
  * Ed25519 by Node's OpenSSL: an order of magnitude faster than JavaScript, and synchronous. `undefined`
  * where the host has no Node cryptography: use the portable one.
  */
 export function nativeSignatures(): SignatureScheme | undefined {
-  const crypto = nodeModule("node:crypto");
-  if (crypto === undefined) return undefined;
-  type KeyObject = ReturnType<typeof crypto.createPublicKey>;
-  const publicKeys = boundedCache<KeyObject>(CACHED_KEYS);
-  const privateKeys = boundedCache<KeyObject>(CACHED_KEYS);
-
-  const publicKeyOf = (bytes: Uint8Array): KeyObject =>
-    publicKeys.getOrMake(toHex(bytes), () =>
-      crypto.createPublicKey({ key: der(SPKI_PREFIX, bytes), format: "der", type: "spki" }),
-    );
-  const imported = (seed: Uint8Array): KeyObject => {
-    try {
-      // Node 20 reads a JWK ten times as fast as DER, and works out the public key `x` itself.
-      const key = { kty: "OKP", crv: "Ed25519", d: Buffer.from(seed).toString("base64url"), x: "" };
-      return crypto.createPrivateKey({ key, format: "jwk" });
-    } catch {
-      // Node 26 insists on `x`, and reads DER fast.
-      return crypto.createPrivateKey({
-        key: der(PKCS8_PREFIX, seed),
-        format: "der",
-        type: "pkcs8",
-      });
-    }
-  };
-  // Named by a hash: a map key that is a string could not be wiped.
-  const privateKeyOf = (seed: Uint8Array): KeyObject =>
-    privateKeys.getOrMake(toHex(labelled("aura/signature/cache/v1", seed)), () => imported(seed));
-
-  return Object.freeze({
-    keyPair: (seed: Uint8Array) => {
-      requireSeed(seed);
-      // Not cached: a voting key makes a thousand, which it is to forget one by one.
-      const { x = "" } = crypto.createPublicKey(imported(seed)).export({ format: "jwk" });
-      return {
-        publicKey: Uint8Array.from(Buffer.from(x, "base64url")),
-        secretKey: Uint8Array.from(seed),
-      };
-    },
-    sign: (secretKey: Uint8Array, message: Uint8Array) => {
-      requireSeed(secretKey);
-      return Uint8Array.from(crypto.sign(null, message, privateKeyOf(secretKey)));
-    },
-    verify: (publicKey: Uint8Array, message: Uint8Array, signature: Uint8Array) => {
-      if (!wellFormed(publicKey, signature)) return false;
-      try {
-        // Node 20 applies the equation to an R of small order; Node 26 refuses it. Stored ledgers
-        // may hold such a signature, so the equation decides on every runtime.
-        if (hasSmallOrder(signature.subarray(0, POINT_BYTES))) {
-          return holds(publicKey, message, signature);
-        }
-        return crypto.verify(null, message, publicKeyOf(publicKey), signature);
-      } catch {
-        return false; // The key is not a point of the curve.
-      }
-    },
+  const native = opensslEd25519(boundedCache);
+  if (native === undefined) return undefined;
+  return checked({
+    ...native,
+    // Node 20 applies the equation to an R of small order; Node 26 refuses it. Stored ledgers
+    // may hold such a signature, so the equation decides on every runtime.
+    verify: (publicKey, message, signature) =>
+      hasSmallOrder(signature.subarray(0, POINT_BYTES))
+        ? holds(publicKey, message, signature)
+        : native.verify(publicKey, message, signature),
   });
-}
-
-function der(prefix: Uint8Array, key: Uint8Array): Buffer {
-  return Buffer.concat([prefix, key]);
 }
 
 export interface SignatureKeyPair {

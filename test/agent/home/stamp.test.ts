@@ -5,6 +5,7 @@ import { tmpdir } from "node:os";
 import { setTimeout as sleep } from "node:timers/promises";
 import { describe, expect, it, onTestFinished } from "vitest";
 import type { HomeFolder } from "../../../agent/home/folder.ts";
+import { nodeInode } from "../../../agent/home/inodes.ts";
 import { PLATFORM, platformOf } from "../../../agent/home/platform.ts";
 import type { Inode } from "../../../agent/home/platform.ts";
 import { isCopy, stampFolder, voidStamp } from "../../../agent/home/stamp.ts";
@@ -43,7 +44,7 @@ class Machine {
   reporting(change: (inode: Inode) => Inode | undefined): HomeFolder {
     const real = platformOf({});
     const inode = (path: string): Inode | undefined => {
-      const found = real.inode?.(path);
+      const found = nodeInode(path);
       return found && change(found);
     };
     return { ...this.home, [PLATFORM]: { ...real, inode } };

@@ -1,0 +1,61 @@
+/** Ed25519 by Node's OpenSSL, without the checks that `signature.ts` adds. Browser bundles leave it out (see package.json). */
+import { nodeModule } from "../node-module.ts";
+import { fromHex, labelled, toHex } from "./hash.ts";
+import type { SignatureScheme, boundedCache } from "./signature.ts";
+
+/** DER before the 32 bytes of a key, private and public (RFC 8410). */
+const PKCS8_PREFIX = fromHex("302e020100300506032b657004220420");
+const SPKI_PREFIX = fromHex("302a300506032b6570032100");
+
+/** Importing a key costs as much as verifying with it. */
+const CACHED_KEYS = 1024;
+
+/** `undefined` where the host has no Node cryptography. Its `verify` throws for a key that is not a point of the curve. */
+export function opensslEd25519(makeCache: typeof boundedCache): SignatureScheme | undefined {
+  const crypto = nodeModule("node:crypto");
+  if (crypto === undefined) return undefined;
+  type KeyObject = ReturnType<typeof crypto.createPublicKey>;
+  const publicKeys = makeCache<KeyObject>(CACHED_KEYS);
+  const privateKeys = makeCache<KeyObject>(CACHED_KEYS);
+
+  const publicKeyOf = (bytes: Uint8Array): KeyObject =>
+    publicKeys.getOrMake(toHex(bytes), () =>
+      crypto.createPublicKey({ key: der(SPKI_PREFIX, bytes), format: "der", type: "spki" }),
+    );
+  const imported = (seed: Uint8Array): KeyObject => {
+    try {
+      // Node 20 reads a JWK ten times as fast as DER, and works out the public key `x` itself.
+      const key = { kty: "OKP", crv: "Ed25519", d: Buffer.from(seed).toString("base64url"), x: "" };
+      return crypto.createPrivateKey({ key, format: "jwk" });
+    } catch {
+      // Node 26 insists on `x`, and reads DER fast.
+      return crypto.createPrivateKey({
+        key: der(PKCS8_PREFIX, seed),
+        format: "der",
+        type: "pkcs8",
+      });
+    }
+  };
+  // Named by a hash: a map key that is a string could not be wiped.
+  const privateKeyOf = (seed: Uint8Array): KeyObject =>
+    privateKeys.getOrMake(toHex(labelled("aura/signature/cache/v1", seed)), () => imported(seed));
+
+  return {
+    keyPair: (seed) => {
+      // Not cached: a voting key makes a thousand, which it is to forget one by one.
+      const { x = "" } = crypto.createPublicKey(imported(seed)).export({ format: "jwk" });
+      return {
+        publicKey: Uint8Array.from(Buffer.from(x, "base64url")),
+        secretKey: Uint8Array.from(seed),
+      };
+    },
+    sign: (secretKey, message) =>
+      Uint8Array.from(crypto.sign(null, message, privateKeyOf(secretKey))),
+    verify: (publicKey, message, signature) =>
+      crypto.verify(null, message, publicKeyOf(publicKey), signature),
+  };
+}
+
+function der(prefix: Uint8Array, key: Uint8Array): Buffer {
+  return Buffer.concat([prefix, key]);
+}
