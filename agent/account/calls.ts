@@ -1,4 +1,4 @@
-/** Shared by the everyday operations: cancellation, finding online devices, and retrying after a stale view. */
+/** Shared by the everyday operations: cancellation, waiting, and retrying after a stale view. */
 import type { Awaitable } from "../../dsl/action.ts";
 import { ProtocolError } from "../../dsl/index.ts";
 import type { ProtocolErrorCode, ProtocolErrorReason } from "../../dsl/errors.ts";
@@ -6,7 +6,6 @@ import { unlessAborted } from "../../protocols/approval.ts";
 import type { TimeSource } from "../../runtime/time/time-source.ts";
 import { wallClock } from "../../runtime/time/wall-clock.ts";
 import { waitUntil } from "../../runtime/time/wait-until.ts";
-import { onlineMembers } from "./context.ts";
 import type { AccountContext } from "./context.ts";
 import { isSameSet } from "./sharing.ts";
 
@@ -57,7 +56,7 @@ export class Call {
     todo: string,
     missing: readonly string[] = [],
   ): ProtocolError {
-    return new ProtocolError({ code, ...this.#about(what), todo, missing });
+    return new ProtocolError({ code, ...this.about(what), todo, missing });
   }
 
   /** Like `error`, with the code `Aborted`. */
@@ -67,10 +66,11 @@ export class Call {
     todo: string,
     missing: readonly string[] = [],
   ): ProtocolError {
-    return new ProtocolError({ code: "Aborted", reason, ...this.#about(what), todo, missing });
+    return new ProtocolError({ code: "Aborted", reason, ...this.about(what), todo, missing });
   }
 
-  #about(what: string): Pick<ProtocolError, "what" | "where"> {
+  /** The fields that all errors of this call have. */
+  about(what: string): Pick<ProtocolError, "what" | "where"> {
     return { what: `${this.#name} ${what}`, where: { device: this.#context.device.id } };
   }
 
@@ -134,30 +134,6 @@ export class Call {
   async after(earlier: Promise<unknown>): Promise<void> {
     await unlessAborted(earlier, this.signal);
     this.#requireActive();
-  }
-
-  /** Waits until `needed` of the devices are online, and returns those that are. */
-  async findOnline(
-    devices: readonly string[],
-    needed: number,
-    code: ProtocolErrorCode = "Timeout",
-  ): Promise<readonly string[]> {
-    const online = (): string[] =>
-      devices.filter((id) => onlineMembers(this.#context).includes(id));
-    const offline = (): string[] => devices.filter((id) => !online().includes(id));
-    if (await this.waitFor(() => online().length >= needed, PEER_WAIT, offline)) return online();
-    throw this.unanswered(code, offline(), needed);
-  }
-
-  /** The error for devices that were needed and stayed silent. */
-  unanswered(code: ProtocolErrorCode, missing: readonly string[], needed: number): ProtocolError {
-    const online = onlineMembers(this.#context);
-    const causes = missing.map(
-      (id) => `${id} ${online.includes(id) ? "did not answer" : "is offline"}`,
-    );
-    const todo = `Try again when ${missing.join(", ")} can answer. If a device is lost for good, remove it with Home.lost or a recovery`;
-    const about = this.#about(`needs ${needed} devices, but ${causes.join(" and ")}`);
-    return new ProtocolError({ code, reason: "NoQuorum", ...about, todo, missing });
   }
 
   /**

@@ -1,4 +1,4 @@
-/** Choosing the devices that use a threshold key together. */
+/** This device's share of a threshold key. */
 import type { KeyShare } from "../../protocols/index.ts";
 import type { Call } from "./calls.ts";
 import { readOnly } from "./context.ts";
@@ -24,36 +24,4 @@ export async function ownShare(
     (await keys.present(keyset)) !== undefined || (await shares.latest(keyset)) === undefined;
   await call.waitFor(isSettled, ADOPTION_WAIT);
   return keys.need(keyset);
-}
-
-/** The share holders that are still members. */
-export function remainingHolders(
-  { ledger }: AccountContext,
-  call: Call,
-  { publicPackage }: KeyShare,
-): readonly string[] {
-  const { members, threshold, keyset } = publicPackage;
-  const removed = members.filter((id) => ledger.state.member(id) === undefined);
-  if (members.length - removed.length >= threshold)
-    return members.filter((id) => !removed.includes(id));
-  const what = `needs ${threshold} shares of the ${keyset} key, and too few are left without ${removed.join(", ")}`;
-  throw call.error(
-    "InvalidState",
-    what,
-    "Recover the account through its guardians, or call replaceKey",
-    removed,
-  );
-}
-
-/** The devices to invite: the online holders, all holders for a slow session, or only this device if it is enough. */
-export async function helpersFor(
-  context: AccountContext,
-  call: Call,
-  share: KeyShare,
-  pace: number = 1,
-): Promise<readonly string[]> {
-  const { threshold } = share.publicPackage;
-  if (threshold === 1) return [context.device.id];
-  const holders = remainingHolders(context, call, share);
-  return pace > 1 ? holders : call.findOnline(holders, threshold);
 }

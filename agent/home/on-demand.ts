@@ -2,23 +2,23 @@
 export { nodeDisk, untilUnlocked } from "../../runtime/store/node-files.ts";
 export {
   Counters,
+  Expiry,
   GroupRequests,
   KeyRequests,
   Links,
+  PlanQuestion,
   PlanQueue,
   PlanRunner,
   SigningCoordinator,
   Sponsor,
   Tickets,
-  expirableEvents,
   fetchKey,
+  helpersFor,
   keysReshared,
   recoveryFollowedUp,
   requireNotReplaced,
   respondToLinks,
   takeLock,
-  voteToExpire,
-  writeManifest,
 } from "../account/operations/initiator.ts";
 export { openDataChannel } from "../network/data-channel.ts";
 export { listenForDevices } from "../network/listen.ts";

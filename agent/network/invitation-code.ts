@@ -27,15 +27,15 @@ const START = "omN1cm";
  * @throws ProtocolError `InvalidInput` unless there is exactly one complete code
  */
 export function readInvitationCode(pasted: string): RelayPlace {
-  const text = typeof pasted === "string" ? pasted : "";
+  const given = typeof pasted === "string" ? pasted : "";
   const alone = placeOf(
-    text
+    given
       .replace(/^.*\bdevice\s+join\s+(?:<[^>]*>|\S+)/s, "")
       .replaceAll(WRAPPING, "")
       .replaceAll(/[\s"'`<>()[\]“”„‘’«».,;!=]/gu, ""),
   );
   if (alone !== undefined) return alone;
-  const found = codesIn(text, START).map((words) =>
+  const found = codesIn(given, START).map((words) =>
     readWords(words, (rest) => placeOf(START + rest)),
   );
   // An incomplete code counts: it may be the one that was meant.

@@ -1,10 +1,9 @@
 /** Asks this device's user about a plan once, and applies the answer to the sessions and votes that carry it out. */
 import { accepted, rejected } from "../../../dsl/index.ts";
 import type { Verdict } from "../../../dsl/index.ts";
-import { present } from "../../../dsl/present.ts";
 import { groupKeyOf } from "../../../protocols/common.ts";
 import type { Asking, Resharing } from "../../../protocols/index.ts";
-import type { KeyPlan, PlannedKey } from "../../../protocols/key-change/context.ts";
+import type { KeyPlan } from "../../../protocols/key-change/context.ts";
 import { amended } from "../../../runtime/account/constitution.ts";
 import { isOutdated } from "../../../protocols/key-change/checks.ts";
 import { show } from "../../../runtime/event/show.ts";
@@ -12,37 +11,25 @@ import type { GroupKey, Proposal } from "../../../runtime/index.ts";
 import { hasRecentGap } from "../../../runtime/ledger/gaps.ts";
 import { waitUntil } from "../../../runtime/time/wait-until.ts";
 import { askWhileWanted } from "../asking.ts";
-import type { KeyChange } from "../options.ts";
 import { askPolicy } from "../policy.ts";
 import type { DueWork } from "../reconcile.ts";
-import {
-  guardiansOf,
-  idsOf,
-  isSameSet,
-  isSameSharing,
-  sharingOf,
-  withoutFormer,
-} from "../sharing.ts";
+import { guardiansOf, idsOf, isSameSet, isSameSharing, sharingOf } from "../sharing.ts";
 import { ROUND_TRIP, generatesKey } from "./context.ts";
 import type { KeyContext, Plan } from "./context.ts";
+import type { PlanQuestion } from "./plan-question.ts";
 import { answersTo, reply } from "./quorums.ts";
 import type { Answer } from "./quorums.ts";
-import { dueSharing, holdersOf, sourceOf } from "./targets.ts";
-import type { GuardianPackage } from "../packages.ts";
-import { equalBytes } from "../../../runtime/crypto/hash.ts";
+import { dueSharing } from "./targets.ts";
 
-const YES: Answer = { deals: true, votes: true };
-const NO: Answer = { deals: false, votes: false };
-
-function answerTo(verdict: Verdict, ifAccepted: Answer): Answer {
-  return verdict.accepted ? ifAccepted : { ...NO, ...present({ reason: verdict.reason }) };
-}
+export const NO: Answer = { deals: false, votes: false };
 
 export class Consent {
   readonly #context: KeyContext;
+  readonly #loadQuestion: () => Promise<PlanQuestion>;
 
-  constructor(context: KeyContext) {
+  constructor(context: KeyContext, loadQuestion: () => Promise<PlanQuestion>) {
     this.#context = context;
+    this.#loadQuestion = loadQuestion;
     context.reconciler.add({ kind: "consent", due: () => this.#dueAnswers() });
   }
 
@@ -70,7 +57,7 @@ export class Consent {
     const lowers =
       !isEntrusting && request.threshold < (keys.named(request.keyset)?.threshold ?? 0);
     if (!verdict.accepted || !lowers) return verdict;
-    const proposal = this.#preview(request.proposer, { keys: [request], remove: [] });
+    const proposal = previewOf(this.#context, request.proposer, { keys: [request], remove: [] });
     const vote = await askPolicy(policy, "change", proposal, asking);
     return vote.accepted
       ? accepted
@@ -202,16 +189,12 @@ export class Consent {
       .filter((plan) => ledger.state.member(plan.leader)?.kind === "device");
   }
 
-  #ownAnswer(plan: Plan): Answer | undefined {
-    return answersTo(this.#context, plan).get(this.#context.device.id);
-  }
-
   async #answered(plan: Plan): Promise<Answer | undefined> {
     const { reconciler, plans, time } = this.#context;
     await reconciler.until(
-      () => this.#ownAnswer(plan) !== undefined || !plans.isOpen(plan, time.epoch()),
+      () => ownAnswer(this.#context, plan) !== undefined || !plans.isOpen(plan, time.epoch()),
     );
-    return this.#ownAnswer(plan);
+    return ownAnswer(this.#context, plan);
   }
 
   #dueAnswers(): readonly DueWork[] {
@@ -221,7 +204,7 @@ export class Consent {
       .filter(
         (plan) =>
           plan.params.height <= ledger.state.constitution.height &&
-          this.#ownAnswer(plan) === undefined,
+          ownAnswer(this.#context, plan) === undefined,
       )
       .map((plan) => ({
         subject: plan.id,
@@ -234,8 +217,10 @@ export class Consent {
     const { ledger, plans, time, signal, device, onError } = this.#context;
     if (!answersTo(this.#context, plan).has(device.id)) reply(this.#context, plan);
     const isLate = (): boolean => !plans.isOpen(plan, time.epoch());
+    // A failed download is no answer: the reconciler reports it and tries again.
+    const question = await this.#loadQuestion();
     const answer = await askWhileWanted({ ledger, signal, isLate }, (asking) =>
-      this.#ask(plan, asking),
+      question.ask(plan, asking),
     ).catch((error: unknown) => {
       if (signal.aborted || isLate()) return undefined;
       onError(error);
@@ -243,151 +228,29 @@ export class Consent {
     });
     if (answer !== undefined && !signal.aborted) reply(this.#context, plan, answer);
   }
+}
 
-  async #ask(plan: Plan, asking: Asking): Promise<Answer> {
-    const { policy, device, keys } = this.#context;
-    const { params, leader } = plan;
-    if (!this.#isTruthful(params))
-      return { ...NO, isUnable: true, reason: "the plan does not match the account" };
-    const dealt = params.keys.filter(
-      (key) =>
-        (generatesKey(params) ? key : sourceOf(this.#context, key.keyset))?.members.includes(
-          device.id,
-        ) === true,
-    );
-    let answer = YES;
-    if (!this.#isImplied(params)) {
-      if (policy?.keyChange === undefined) answer = await this.#askSeparately(plan, dealt, asking);
-      else if (leader !== device.id || params.automatic)
-        answer = answerTo(await askPolicy(policy, "keyChange", this.#question(plan), asking), YES);
-    }
-    for (const { keyset } of generatesKey(params) ? [] : dealt) {
-      if ((await keys.usable(keyset)) === undefined)
-        return {
-          ...answer,
-          deals: false,
-          isUnable: true,
-          reason: `it has lost its share of the ${keyset} key`,
-        };
-    }
-    return answer;
-  }
+export function ownAnswer(context: KeyContext, plan: Plan): Answer | undefined {
+  return answersTo(context, plan).get(context.device.id);
+}
 
-  /** Whether the plan's label, which the user is shown, fits what it does. */
-  #isTruthful({ operation, keys, remove }: KeyPlan): boolean {
-    const { state } = this.#context.ledger;
-    const kind = operation === "entrust" ? "guardian" : "device";
-    return (
-      remove.every((id) => state.member(id) !== undefined) &&
-      keys.every(
-        ({ keyset, before, members }) =>
-          members.every((id) => state.member(id)?.kind === kind) &&
-          (operation === "make"
-            ? before === undefined
-            : before !== undefined && this.#context.keys.named(keyset) !== undefined),
-      )
-    );
-  }
-
-  /** For a policy without `keyChange`: `reshare` for each key that this device deals, then `change` if it applies. */
-  async #askSeparately(
-    { params, leader: proposer }: Plan,
-    dealt: readonly PlannedKey[],
-    asking: Asking,
-  ): Promise<Answer> {
-    const { policy, device } = this.#context;
-    const isOwn = proposer === device.id;
-    let answer: Answer = { deals: dealt.length > 0, votes: true };
-    for (const key of isOwn && generatesKey(params) ? [] : dealt) {
-      const request = {
-        ...sharingOf(key),
-        keyset: key.keyset,
-        proposer,
-        replaces: params.operation === "replace",
-      };
-      const verdict = await askPolicy(policy, "reshare", request, asking);
-      if (verdict.accepted) continue;
-      answer = { ...answerTo(verdict, answer), votes: true };
-      break;
-    }
-    if (isOwn || generatesKey(params) || params.operation === "entrust") return answer;
-    const isRoutine = ({ members, threshold, before }: PlannedKey): boolean =>
-      members.includes(device.id) && threshold >= (before?.threshold ?? 0);
-    if (params.remove.length === 0 && params.keys.every(isRoutine)) return answer;
-    const proposal = this.#preview(proposer, params);
-    return answerTo(await askPolicy(policy, "change", proposal, asking), answer);
-  }
-
-  /** Whether the sharing only adds to the guardians' package, and nobody has chosen guardians for this key since. */
-  #completes(key: PlannedKey, current: GuardianPackage): boolean {
-    const { plans, ledger } = this.#context;
-    const isChoice = ({ params }: Plan): boolean =>
-      params.operation === "entrust" &&
-      !params.automatic &&
-      params.keys.some(
-        ({ before }) => before !== undefined && equalBytes(before.groupKey, current.groupKey),
-      );
-    return (
-      key.threshold === current.threshold &&
-      withoutFormer(ledger, current).members.every((id) => key.members.includes(id)) &&
-      !plans.all().some(isChoice)
-    );
-  }
-
-  /** Whether the plan only refreshes guardians that hold the key, or that this user approved when it was generated. */
-  #isImplied({ operation, automatic, keys }: KeyPlan): boolean {
-    const { packages, plans, ledger, policy } = this.#context;
-    if (operation !== "entrust" || !automatic) return false;
-    return keys.every((key) => {
-      const current = packages.ofGuardians(key.keyset);
-      const isHeld = current !== undefined && packages.isOfCurrentKey(current);
-      if (isHeld && isSameSharing(key, withoutFormer(ledger, current))) return true;
-      if (isHeld && !this.#completes(key, current)) return false;
-      const approved = plans
-        .all()
-        .filter((plan) => generatesKey(plan.params) && this.#ownAnswer(plan)?.deals === true);
-      const latest = approved
-        .toSorted((a, b) => a.params.height - b.params.height)
-        .flatMap(({ params }) => params.keys)
-        .findLast(({ keyset }) => keyset === key.keyset);
-      return (
-        policy?.keyChange !== undefined &&
-        key.threshold === latest?.guardians?.threshold &&
-        key.members.every((id) => latest.guardians?.members.includes(id) === true)
-      );
-    });
-  }
-
-  #question({ params: { operation, keys, remove }, leader: proposer }: Plan): KeyChange {
-    const described = keys.map((key) => {
-      const { keyset, guardians } = key;
-      const held =
-        operation === "entrust"
-          ? this.#context.packages.ofGuardians(keyset)
-          : key.before && holdersOf(this.#context, keyset);
-      return {
-        keyset,
-        after: sharingOf(key),
-        ...present({ before: held && sharingOf(held), guardians }),
-      };
-    });
-    return { operation, proposer, keys: described, remove };
-  }
-
-  /** The proposal that would follow. Its package hashes are the current ones, since no share has moved yet. */
-  #preview(from: string, { keys: planned, remove }: Pick<KeyPlan, "keys" | "remove">): Proposal {
-    const { ledger } = this.#context;
-    const keys = planned.map(({ keyset, threshold }) => {
-      const named = this.#context.keys.require(keyset);
-      return { ...named, threshold, token: named.token + 1 };
-    });
-    const next = amended(ledger.state.constitution, { keys, remove }, (id) => ledger.ends(id));
-    return {
-      from,
-      next,
-      added: [],
-      removed: next.former.filter(({ id }) => remove.includes(id)),
-      keys,
-    };
-  }
+/** The proposal that would follow. Its package hashes are the current ones, since no share has moved yet. */
+export function previewOf(
+  context: KeyContext,
+  from: string,
+  { keys: planned, remove }: Pick<KeyPlan, "keys" | "remove">,
+): Proposal {
+  const { ledger } = context;
+  const keys = planned.map(({ keyset, threshold }) => {
+    const named = context.keys.require(keyset);
+    return { ...named, threshold, token: named.token + 1 };
+  });
+  const next = amended(ledger.state.constitution, { keys, remove }, (id) => ledger.ends(id));
+  return {
+    from,
+    next,
+    added: [],
+    removed: next.former.filter(({ id }) => remove.includes(id)),
+    keys,
+  };
 }

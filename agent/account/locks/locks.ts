@@ -7,6 +7,7 @@ import { MOST_LEASE } from "../../../protocols/locking/context.ts";
 import { epochsOf } from "../../../runtime/time/durations.ts";
 import { Call, devicesIn, voterIds } from "../calls.ts";
 import type { AccountContext } from "../context.ts";
+import { findOnline } from "../helpers.ts";
 import { OwnLocks } from "./held.ts";
 import { lockRefusal } from "./refusal.ts";
 import type { OwnLock, OwnLockOptions } from "../options.ts";
@@ -66,7 +67,7 @@ class Locks {
         });
         return this.#take(call, upgraded, { ...params, majority: true });
       }
-      await call.findOnline(voters, needed, "Aborted");
+      await findOnline(context, call, voters, needed, "Aborted");
       return this.#take(call, voters, params);
     });
   }

@@ -7,6 +7,7 @@ import type { Grant } from "../../../protocols/locking/rules.ts";
 import type { Call } from "../calls.ts";
 import { voterIds } from "../calls.ts";
 import type { AccountContext } from "../context.ts";
+import { unanswered } from "../helpers.ts";
 import { silentVoters } from "../silent-voters.ts";
 
 /** Smaller differences between event times may be network delay. */
@@ -46,7 +47,8 @@ export function lockRefusal(
     const what = `was refused: this device's clock is ${Math.abs(ahead)} epochs ${ahead > 0 ? "ahead of" : "behind"} the clock of ${author}`;
     return call.aborted("ClockSkew", what, "Correct the clocks and try again");
   }
-  if (refusing.length === 0 && absent.length > 0) return call.unanswered("Aborted", absent, quorum);
+  if (refusing.length === 0 && absent.length > 0)
+    return unanswered(context, call, "Aborted", absent, quorum);
   // A vote on a change erases the voter's key for the current constitution.
   const changing = ledger.events({
     session: ledger.account,

@@ -10,6 +10,7 @@ import { epochsOf } from "../../../runtime/time/durations.ts";
 import { Call, voterIds } from "../calls.ts";
 import type { CallOptions } from "../calls.ts";
 import type { AccountContext } from "../context.ts";
+import { unanswered } from "../helpers.ts";
 import { silentVoters } from "../silent-voters.ts";
 import { upgradedVoters } from "../voting.ts";
 import { PREFIX } from "./count-member.ts";
@@ -75,7 +76,8 @@ export class Counters {
     return result.catch((error: unknown) => {
       if (!(error instanceof ProtocolError) || error.reason !== "AbortStep") throw error;
       const silent = silentVoters(context, session.id, ShowCount.name);
-      if (voter.length - silent.length < quorum) throw call.unanswered("Aborted", silent, quorum);
+      if (voter.length - silent.length < quorum)
+        throw unanswered(this.#context, call, "Aborted", silent, quorum);
       const step = `Counter.${relationship}`;
       // Version 0.2 knows no skips, and refuses a value that is far ahead.
       const others = voter.filter((id) => id !== device.id);

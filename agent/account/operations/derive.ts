@@ -9,7 +9,8 @@ import { Call, devicesIn, isDeviceList } from "../calls.ts";
 import type { ApprovalOptions, DeviceChoice } from "../calls.ts";
 import type { AccountContext } from "../context.ts";
 import { askPolicy } from "../policy.ts";
-import { contextFor, helpersFor, ownShare } from "../share-holders.ts";
+import { contextFor, ownShare } from "../share-holders.ts";
+import { loadInitiator } from "./load-initiator.ts";
 
 /** Options of `Home.derive`. */
 export interface DeriveOptions extends ApprovalOptions, DeviceChoice {
@@ -48,8 +49,7 @@ export class Derivations {
       );
     return call.retryIfStale(async () => {
       if (devices !== undefined) await context.keys.requireFor("dkd", devices);
-      const helpers =
-        devices ?? (await helpersFor(context, call, await ownShare(context, call, "dkd"), pace));
+      const helpers = devices ?? (await chooseDevices(context, call, pace));
       const session = { signal: call.signal, ...present({ pace }) };
       return context === this.#context
         ? this.#deriver.derive(request, helpers, session)
@@ -72,4 +72,15 @@ export class Derivations {
       .derive(request, [device.id], { signal })
       .finally(() => done.abort());
   }
+}
+
+/** A page needs no download for a key that it can use alone. */
+async function chooseDevices(
+  context: AccountContext,
+  call: Call,
+  pace: number | undefined,
+): Promise<readonly string[]> {
+  const share = await ownShare(context, call, "dkd");
+  if (share.publicPackage.threshold === 1) return [context.device.id];
+  return (await loadInitiator()).helpersFor(context, call, share, pace);
 }

@@ -1,6 +1,8 @@
-/** The code with which a device starts a key change, a recovery, a joint signature, a lock or a count, takes part in a link, uses tickets or deletes old history. */
+/** The code with which a device starts a key change, a recovery, a joint signature or derivation, a lock or a count, answers a key change, takes part in a link, uses tickets or deletes old history. */
 export { GroupRequests } from "../../../protocols/signing/group-requests.ts";
-export { expirableEvents, voteToExpire, writeManifest } from "../history/expire.ts";
+export { helpersFor } from "../helpers.ts";
+export { Expiry } from "../history/expire.ts";
+export { PlanQuestion } from "../key-change/plan-question.ts";
 export { PlanQueue } from "../key-change/plan-queue.ts";
 export { PlanRunner } from "../key-change/plan-runner.ts";
 export { takeLock } from "../locks/locks.ts";

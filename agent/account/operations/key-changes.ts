@@ -24,7 +24,10 @@ export class KeyChanges {
   constructor(context: KeyContext, rewrap: Rewrap) {
     this.#context = context;
     this.#rewrap = rewrap;
-    this.consent = new Consent(context);
+    this.consent = new Consent(
+      context,
+      async () => new (await loadInitiator()).PlanQuestion(context),
+    );
     this.resharings = new Resharings(context, this.consent);
     respondToKeyGeneration(context, this.consent);
     resumePlans(context, () => this.#runner());

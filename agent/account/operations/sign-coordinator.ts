@@ -10,7 +10,7 @@ import type { Call } from "../calls.ts";
 import { onlineMembers } from "../context.ts";
 import type { AccountContext } from "../context.ts";
 import { recipientKeys } from "../secrets/recipients.ts";
-import { remainingHolders } from "../share-holders.ts";
+import { remainingHolders } from "../helpers.ts";
 import type { Encryption } from "./encrypt.ts";
 import { SEALED, forgetNonces } from "./sign-session.ts";
 

@@ -8,6 +8,7 @@ import { epochsOf } from "../../../runtime/time/durations.ts";
 import { Call, PEER_WAIT, voterIds } from "../calls.ts";
 import type { CallOptions } from "../calls.ts";
 import type { AccountContext } from "../context.ts";
+import { unanswered } from "../helpers.ts";
 import { upgradedVoters } from "../voting.ts";
 import { missingVotes, voteToRevoke } from "./tickets-member.ts";
 
@@ -96,7 +97,7 @@ export class Tickets {
     await voteToRevoke(context, to);
     const missing = (): readonly string[] => missingVotes(context, to);
     if (!(await call.waitFor(() => state.sessionEpoch >= to, PEER_WAIT, missing)))
-      throw call.unanswered("Timeout", missing(), needed);
+      throw unanswered(this.#context, call, "Timeout", missing(), needed);
   }
 }
 
