@@ -155,7 +155,7 @@ describe("a bundle", () => {
     expect(bytes).toBeLessThan(250_000);
   });
 
-  it("of a device fits 261 kB with the HPKE suite, which its first connection loads", async () => {
+  it("of a device fits 260 kB with the HPKE suite, which its first connection loads", async () => {
     // Undoes the entry of package.json's `browser` field that defers the suite.
     const path = join(root, "dist/runtime/crypto/hpke-load.js");
     const withSuite: Plugin = {
@@ -165,7 +165,7 @@ describe("a bundle", () => {
     const bytes = await firstLoad("dist/agent/index.js", [withSuite]);
     console.info(`bundle: with the suite, ${bytes} bytes`);
     expect(bytes).toBeGreaterThan((await firstLoad("dist/agent/index.js")) + 10_000);
-    expect(bytes).toBeLessThan(261_000);
+    expect(bytes).toBeLessThan(260_000);
   });
 
   it("of what is for Node does not", async () => {
