@@ -10,7 +10,7 @@ const long = [
   "agent/lives/{follow-ups,stories,documents/stories}",
   "agent/network/{relay,room/account-room,room/mailbox}",
   "examples/{13-derive,14-account,escrow/escrow,notes/notes}",
-  "package/{contracts,declarations,examples,explorer-page,explorer-server,first-day,frameworks,parties,plugin,programs,relay,relay-faults,reload}",
+  "package/{contracts,declarations,downloads,examples,explorer-page,explorer-server,first-day,frameworks,parties,plugin,programs,relay,relay-faults,reload}",
 ].map((name) => `test/${name}.test.ts`);
 const timeout = process.env["SOAK"] === undefined ? 180_000 : 0;
 const install = ["test/install/*.test.ts"];

@@ -1,0 +1,55 @@
+/** A device in a tab, for the tests of code that it downloads at first use. */
+import { Home, createAccount, joinAccount } from "../../../agent/index.ts";
+import type { OpenHomeOptions } from "../../../agent/index.ts";
+import { ProtocolError } from "../../../dsl/index.ts";
+import { wallClock } from "../../../runtime/index.ts";
+import { payment } from "../../fixtures/protocols/payment/generated/payment.protocol.ts";
+
+const time = wallClock({ epochMs: 500 });
+const yes = (): boolean => true;
+
+class Page {
+  readonly errors: string[] = [];
+  #home: Home | undefined;
+
+  create(id: string, relay: string): Promise<void> {
+    return createAccount({ folder: id }, id, relay);
+  }
+
+  join(id: string, code: string): Promise<void> {
+    return joinAccount({ folder: id }, id, code, time);
+  }
+
+  async open(id: string): Promise<void> {
+    const policy: OpenHomeOptions["policy"] = {
+      change: yes,
+      keyChange: yes,
+      reshare: yes,
+      recovery: { cooldown: 16, isWanted: yes },
+    };
+    const onError = (error: unknown): void => void this.errors.push(this.describe(error));
+    this.#home = await Home.open({ folder: id, time, policy, onError });
+  }
+
+  get home(): Home {
+    if (this.#home === undefined) throw new Error("the device is not open");
+    return this.#home;
+  }
+
+  async pay(member: string): Promise<{ readonly session: string; readonly end: unknown }> {
+    const { session, result } = this.home.start(payment, {
+      participants: { treasurer: this.home.id, member: [member] },
+      params: { bill: "tea", amount: 3 },
+      inputs: { limit: 10 },
+    });
+    return { session: session.id, end: await result.catch(this.describe) };
+  }
+
+  describe = (error: unknown): string =>
+    error instanceof ProtocolError ? `${error.code}: ${error.what}. ${error.todo}` : String(error);
+}
+
+declare global {
+  var device: Page;
+}
+globalThis.device = new Page();
