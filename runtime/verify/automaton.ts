@@ -43,6 +43,8 @@ export interface AutomatonOptions {
   /** Whether a wait looks at the ledger itself, and not at what has been delivered one by one. */
   readonly isLazy: boolean;
   readonly canCrash: boolean;
+  /** Whether to drop dead values, redundant moves, and the order of slots that no condition compares. */
+  readonly isMinimal?: boolean;
 }
 
 export class Automaton {
@@ -51,13 +53,15 @@ export class Automaton {
   readonly #options: AutomatonOptions;
   readonly #ids = new Map<string, number>();
   readonly #texts: string[] = [];
-  readonly #keys = new PlaceKeys();
+  readonly #keys: PlaceKeys;
   /** The moves of each device in each state, by its name. */
   readonly #moves = new Map<string, (readonly Move[] | undefined)[]>();
 
   constructor(setting: WorldSetting, options: AutomatonOptions) {
     this.#setting = setting;
     this.#options = options;
+    const isTracked = (label: string): boolean => setting.isTracked(label);
+    this.#keys = new PlaceKeys(options.isMinimal === true ? isTracked : undefined);
   }
 
   first({ name, script }: Player): number {
@@ -88,7 +92,8 @@ export class Automaton {
     return this.#texts[id] ?? "";
   }
 
-  intern({ place, ending, written, heard }: Omit<DeviceState, "id">): number {
+  intern({ place, ending, heard, ...state }: Omit<DeviceState, "id">): number {
+    const written = this.#options.isMinimal === true ? bySession(state.written) : state.written;
     const at = place === undefined ? ending : this.#keys.of(place);
     const key = JSON.stringify([at, written, heard]);
     const known = this.#ids.get(key);
@@ -105,7 +110,8 @@ export class Automaton {
     const { place, written, heard } = state;
     if (place === undefined) return [];
     const plans = new Planner(this.#setting, name).plansIn(place, new Set(written));
-    const moves = plans.map((plan) => this.#move(plan, place, state, name));
+    const all = plans.map((plan) => this.#move(plan, place, state, name));
+    const moves = this.#options.isMinimal === true ? withoutRedundant(all) : all;
     const crashes = this.#options.canCrash ? this.#crashes(state, place) : [];
     if (this.#options.isLazy) return [...moves, ...crashes];
     return [
@@ -121,6 +127,13 @@ export class Automaton {
     if (act !== undefined) stride.acts.push(act);
     const count = stride.written.size;
     let next = plan.go(stride, place);
+    const repeated =
+      this.#options.isFused &&
+      new Planner(this.#setting, name).repeatedSelection(next, stride.written);
+    if (repeated) {
+      if (repeated.act !== undefined) stride.acts.push(repeated.act);
+      next = repeated.go(stride, next);
+    }
     // A read and the write that it leads to are one move: between them nothing can be told apart.
     const [only, ...others] = activePlaces(next);
     const pending = only?.place.state.pending;
@@ -178,17 +191,42 @@ export class Automaton {
   #hears(state: DeviceState, moves: readonly Move[]): readonly Move[] {
     const { heard } = state;
     const asked = moves.flatMap(({ when }) =>
-      when.flatMap((condition) => condition.among.map((one) => heardOf(condition, one))),
+      when.filter(isDelivered).flatMap((each) => each.among.map((one) => heardOf(each, one))),
     );
     const news = new Map(asked.map((each) => [each.text, each] as const));
     return [...news.values()]
-      .filter(({ text, condition }) => isDelivered(condition) && !heard.includes(text))
+      .filter(({ text }) => !heard.includes(text))
       .map(({ text, condition: { slots, without = [] }, one }) => {
         const to = this.intern({ ...state, heard: [...heard, text].sort() });
         const when = [{ slots, without, among: [one], least: 1 }];
         return { when, kind: "step", to, acts: [] };
       });
   }
+}
+
+/** A condition compares the order of slots only within one session. */
+function bySession(written: readonly string[]): readonly string[] {
+  const groupOf = (slot: string): string =>
+    slot.startsWith("[") ? ` ${slot}` : `/${slot.slice(0, slot.lastIndexOf("/") + 1)}`;
+  return written.toSorted((a, b) => {
+    const [one, other] = [groupOf(a), groupOf(b)];
+    return one < other ? -1 : Number(one > other);
+  });
+}
+
+/** A move is redundant if another has the same effect under some of its conditions, as a timeout has for a peer's abort. */
+function withoutRedundant(moves: readonly Move[]): readonly Move[] {
+  const effects = new Map<string, (readonly string[])[]>();
+  const needed = moves
+    .toSorted((a, b) => a.when.length - b.when.length)
+    .filter(({ kind, to, branch, when }) => {
+      const effect = `${kind} ${to} ${branch}`;
+      const [others = [], own] = [effects.get(effect), when.map((each) => JSON.stringify(each))];
+      if (others.some((other) => other.every((each) => own.includes(each)))) return false;
+      effects.set(effect, [...others, own]);
+      return true;
+    });
+  return moves.filter((move) => needed.includes(move));
 }
 
 function heardOf(condition: Condition, one: string) {

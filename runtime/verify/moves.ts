@@ -24,6 +24,8 @@ export interface PlannedMove {
   readonly act?: Act;
   /** The branch that is taken, by its choice. */
   readonly branch?: string;
+  /** The slot of the common decision that it makes. */
+  readonly decides?: string;
   readonly go: (stride: Stride, place: Place) => Place;
 }
 
@@ -45,6 +47,17 @@ export class Planner {
       if (inner.length > 0) return this.#leaving(standing);
       return this.#plansAt(standing, written);
     });
+  }
+
+  /** A selection that this device has made before, so that it has one way on. */
+  repeatedSelection(place: Place, written: ReadonlySet<string>): PlannedMove | undefined {
+    return activePlaces(place)
+      .flatMap((standing) => {
+        const { pending } = standing.place.state;
+        const isSelection = pending?.kind === "Compute" && pending.names !== undefined;
+        return isSelection ? this.#computing(standing, pending) : [];
+      })
+      .find(({ decides }) => decides !== undefined && written.has(decides));
   }
 
   #plansAt(standing: Standing, written: ReadonlySet<string>): readonly PlannedMove[] {
@@ -177,7 +190,8 @@ export class Planner {
           stride.written.add(slotFor(value));
           return decided(branch)(stride, all);
         };
-        return { ...way, when: [{ slots, among: bound, least: 0, most: 0 }], go };
+        const when = [{ slots, among: bound, least: 0, most: 0 }];
+        return { ...way, when, decides: slotFor(value), go };
       });
     if (pending.names !== undefined) return plans(pending.names, (member) => member);
     if (firsts === undefined) {
@@ -282,12 +296,16 @@ export class Planner {
     const step = { slot, left: abortSlot(place.session), isChecked: wanted.accept !== undefined };
     const tooFew =
       this.#setting.timeouts === "late" ? [{ ...voters, least: 0, most: need - 1 }] : [];
+    // A member that aborts after the vote has left its votes on the ledger.
+    const without = [decided(true), decided(false)];
+    const gone = { slots: [step.left], without, among: family, least: family.length - need + 1 };
     return [
       outcome(true, { slots: [slot], among: members, least: 1 }),
       outcome(false, { slots: [decided(false)], among, least: 1, most: among.length }),
       ...shortConditions(quorumOf(pending, participants), step).map((each) => outcome(false, each)),
       ...this.#late([outcome(false), this.#fails(standing, tooFew, "Timeout", "times out")]),
       ...this.#ended(standing, pending),
+      this.#fails(standing, [gone], "Aborted", "sees that too many members aborted"),
     ];
   }
 

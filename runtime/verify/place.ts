@@ -1,6 +1,7 @@
 /** Where a device stands in its scripts, as the interpreter has it. */
+import { allNodes } from "../../dsl/projection/script.ts";
 import type { ScriptBody } from "../../dsl/projection/script.ts";
-import type { Instruction, InterpreterState } from "../interpreter/instruction.ts";
+import type { Facts, Instruction, InterpreterState } from "../interpreter/instruction.ts";
 
 /** A script, or a block of one, under way. */
 export interface Place {
@@ -40,13 +41,38 @@ export type Pending<Kind extends Instruction["kind"]> = Extract<
 /** Tells places apart by all that the future depends on. */
 export class PlaceKeys {
   readonly #bodies = new Map<ScriptBody, number>();
+  readonly #isTracked: ((label: string) => boolean) | undefined;
+
+  /** @param isTracked if given, other values count only while a pin can read them */
+  constructor(isTracked?: (label: string) => boolean) {
+    this.#isTracked = isTracked;
+  }
 
   of({ state, session, inner }: Place): unknown {
-    const { frames, facts, performed, latest, sent, selected, pending } = state;
+    const { frames, performed, latest, sent, selected, pending } = state;
     const at = [latest, ...frames.map(({ body, index }) => [this.#bodyOf(body), index])];
     const within = inner.map((each) => this.of(each));
     const named = pending?.kind === "Compute" ? pending.names : undefined;
-    return [session, pending?.kind, named, selected, at, facts, performed, sent, within];
+    return [
+      session,
+      pending?.kind,
+      named,
+      selected,
+      at,
+      this.#live(state),
+      performed,
+      sent,
+      within,
+    ];
+  }
+
+  #live(state: InterpreterState): Facts {
+    const isTracked = this.#isTracked;
+    if (isTracked === undefined) return state.facts;
+    const pinned = pinsAhead(state);
+    return Object.fromEntries(
+      Object.entries(state.facts).filter(([label]) => isTracked(label) || pinned.includes(label)),
+    );
   }
 
   #bodyOf(body: ScriptBody): number {
@@ -55,4 +81,22 @@ export class PlaceKeys {
     this.#bodies.set(body, this.#bodies.size);
     return this.#bodies.size - 1;
   }
+}
+
+/** The collects whose present value a later write can pin. */
+function pinsAhead({ outer, frames, pending }: InterpreterState): readonly (string | undefined)[] {
+  const pinsIn = (body: ScriptBody) =>
+    allNodes(body).flatMap((node) => (node.instruction === "WriteToLedger" ? [node.pins] : []));
+  const isPastPayload = pending?.kind === "AwaitEvent";
+  return [...outer, ...frames].flatMap((frame) => {
+    const { body, index, loop } = frame;
+    const isAhead = frame === frames.at(-1) && !isPastPayload;
+    const repeated = loop === undefined ? [] : body;
+    // The next iteration starts without the values of this one.
+    const renewed = new Set(allNodes(repeated).map(({ label }) => label));
+    return [
+      ...pinsIn(body.slice(isAhead ? index : index + 1)),
+      ...pinsIn(repeated).filter((label) => !renewed.has(label)),
+    ];
+  });
 }

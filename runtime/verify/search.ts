@@ -1,6 +1,7 @@
 /** All that can happen in a small world, breadth first: what is found first is shortest. */
 import { Automaton } from "./automaton.ts";
 import type { Move } from "./automaton.ts";
+import { DeadSlots } from "./dead-slots.ts";
 import { Precedence } from "./precedence.ts";
 import { heldSlot } from "./stride.ts";
 import { Symmetry } from "./symmetry.ts";
@@ -17,6 +18,8 @@ export interface Reductions {
   readonly order?: boolean;
   /** The members of a family are alike. */
   readonly symmetry?: boolean;
+  /** Slots that no device can still ask about are removed. */
+  readonly dead?: boolean;
 }
 
 export interface SearchOptions {
@@ -69,6 +72,7 @@ export class StateSearch {
   readonly #traits: Traits;
   readonly #precedence: Precedence;
   readonly #symmetry: Symmetry | undefined;
+  readonly #dead: DeadSlots | undefined;
   readonly #worlds: WorldState[] = [];
   readonly #parents: number[] = [];
   readonly #ids = new Map<string, number>();
@@ -82,6 +86,7 @@ export class StateSearch {
       isFused: reductions.steps !== false,
       isLazy: reductions.view !== false,
       canCrash: faults > 0,
+      isMinimal: reductions.dead !== false,
     });
     this.names = setting.players.map(({ name }) => name);
     this.#roles = setting.players.map(({ script }) => script.role);
@@ -89,6 +94,9 @@ export class StateSearch {
     this.#precedence = new Precedence(this.automaton, this.#traits, setting.timeouts);
     this.#symmetry =
       reductions.symmetry === false ? undefined : new Symmetry(setting, this.automaton);
+    const isKept = (slot: string): boolean => slot.startsWith(heldSlot(""));
+    this.#dead =
+      reductions.dead === false ? undefined : new DeadSlots(this.automaton, this.names, isKept);
     this.#add(
       setting.players.map((player) => this.automaton.first(player)),
       -1,
@@ -184,7 +192,8 @@ export class StateSearch {
     if (!this.#violations.has(property)) this.#violations.set(property, at);
   }
 
-  #canonical(world: WorldState) {
+  #canonical(whole: WorldState) {
+    const world = this.#dead?.removeFrom(whole) ?? whole;
     return this.#symmetry?.canonical(world) ?? { world, from: world.map((_, index) => index) };
   }
 

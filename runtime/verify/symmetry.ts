@@ -1,4 +1,5 @@
 /** The members of a family are alike: states that differ only in who is who are one. */
+import { getOrMake } from "../get-or-make.ts";
 import type { Facts, ScriptSession, Turn } from "../interpreter/instruction.ts";
 import type { Automaton, DeviceEnd, DeviceState } from "./automaton.ts";
 import type { Place } from "./place.ts";
@@ -19,7 +20,9 @@ export class Symmetry {
   readonly #names: readonly string[];
   readonly #pattern: RegExp;
   readonly #shapes = new Map<number, string>();
-  readonly #renamed = new Map<string, number>();
+  readonly #mentions = new Map<number, readonly number[]>();
+  /** By permutation. */
+  readonly #renamed = new Map<string, { names: Names; ids: Map<number, number> }>();
 
   constructor(setting: WorldSetting, automaton: Automaton) {
     this.#automaton = automaton;
@@ -36,17 +39,35 @@ export class Symmetry {
   canonical(world: readonly number[]): Renamed {
     const from = world.map((_, index) => index);
     for (const members of this.#families) {
-      const sorted = members.toSorted((a, b) => this.#compare(world[a] ?? 0, world[b] ?? 0));
+      const sorted = members.toSorted(
+        (a, b) =>
+          this.#compare(world[a] ?? 0, world[b] ?? 0) ||
+          this.#prominence(world, a) - this.#prominence(world, b),
+      );
       members.forEach((member, at) => {
         from[member] = sorted[at] ?? member;
       });
     }
     if (from.every((source, index) => source === index)) return { world, from };
-    const names = new Map(
-      from.map((source, at) => [this.#names[source] ?? "", this.#names[at] ?? ""]),
-    );
     const key = from.join();
-    return { world: from.map((source) => this.#rename(world[source] ?? 0, names, key)), from };
+    const { names, ids } = getOrMake(this.#renamed, key, () => ({
+      names: new Map(from.map((source, at) => [this.#names[source] ?? "", this.#names[at] ?? ""])),
+      ids: new Map<number, number>(),
+    }));
+    const rename = (id: number): number => getOrMake(ids, id, () => this.#rename(id, names));
+    return { world: from.map((source) => rename(world[source] ?? 0)), from };
+  }
+
+  /** How often the world names a member. It orders members in like states, such as a leader and a follower. */
+  #prominence(world: readonly number[], member: number): number {
+    return world.reduce((sum, id) => sum + (this.#mentionsIn(id)[member] ?? 0), 0);
+  }
+
+  #mentionsIn(id: number): readonly number[] {
+    return getOrMake(this.#mentions, id, () => {
+      const found = this.#automaton.textOf(id).match(this.#pattern) ?? [];
+      return this.#names.map((name) => found.filter((each) => each === name).length);
+    });
   }
 
   #compare(a: number, b: number): number {
@@ -65,15 +86,9 @@ export class Symmetry {
     return shape;
   }
 
-  #rename(id: number, names: Names, key: string): number {
-    const text = this.#automaton.textOf(id);
-    if (text.search(this.#pattern) < 0) return id;
-    const at = `${id} ${key}`;
-    const known = this.#renamed.get(at);
-    if (known !== undefined) return known;
-    const renamed = this.#automaton.intern(this.#state(this.#automaton.stateOf(id), names));
-    this.#renamed.set(at, renamed);
-    return renamed;
+  #rename(id: number, names: Names): number {
+    if (this.#automaton.textOf(id).search(this.#pattern) < 0) return id;
+    return this.#automaton.intern(this.#state(this.#automaton.stateOf(id), names));
   }
 
   #state({ place, ending, written, heard }: DeviceState, names: Names): Omit<DeviceState, "id"> {

@@ -92,7 +92,7 @@ function shortest(
   const found = search.found();
   const wanted = found.map(({ property }) => property);
   if (wanted.length === 0) return [];
-  const reductions = { ...options.reductions, order: false };
+  const reductions = { ...options.reductions, order: false, dead: false };
   const again = new StateSearch(setting, { ...options, reductions });
   again.run(wanted);
   const better = again.found();

@@ -20,8 +20,8 @@ describe("aura verify", () => {
       code: 0,
       out: [
         "protocol          devices   crashes  timeouts  states  verdict",
-        "protected-update  1 reader  1        any       692     holds",
-        "protected-update  2 reader  1        any       10089   holds",
+        "protected-update  1 reader  1        any       306     holds",
+        "protected-update  2 reader  1        any       4373    holds",
       ],
       errors: [],
     });

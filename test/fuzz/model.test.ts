@@ -32,6 +32,7 @@ function meaningOf(global: Global): NonNullable<VerifyOptions["meaning"]> {
 const worlds = [
   { devices: { f: 3 }, faults: 0, timeouts: "none" },
   { devices: { f: 2 }, faults: 1, timeouts: "late" },
+  { devices: { f: 2 }, faults: 1, timeouts: "any" },
 ] as const;
 
 it(
@@ -39,7 +40,7 @@ it(
   { timeout: 1e9 },
   () => {
     let compared = 0;
-    for (let seed = seedOfRun(); compared < sized(30, 300); seed += 1) {
+    for (let seed = seedOfRun(); compared < sized(45, 450); seed += 1) {
       const global = randomChoreography(seed);
       if (!isSuitable(global)) continue;
       for (const world of worlds) {
@@ -54,7 +55,7 @@ it(
           .toEqual([]);
         const whole = verify(scriptsOf(global), {
           ...options,
-          reductions: { symmetry: false, order: false },
+          reductions: { symmetry: false, order: false, dead: false },
         });
         if (!reduced.isExhaustive || !whole.isExhaustive) continue;
         expect.soft(reduced.outcomes, place).toEqual(whole.outcomes);

@@ -127,8 +127,8 @@ describe("Paxos", () => {
     expect(await brokenIn(paxos, sized(40, 1000))).toEqual([]);
   });
 
-  it("holds in the model, at any timeout", long, () => {
-    const seen = verified("paxos", { devices: { node: 3 }, faults: 1, timeouts: "any", turns: 1 });
+  it("holds in the model, the largest that the command tries by default", long, () => {
+    const seen = verified("paxos", { devices: { node: 4 }, faults: 2, timeouts: "any" });
     expect(seen).toMatchObject({ holds: true, isExhaustive: true });
   });
 

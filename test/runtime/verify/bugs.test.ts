@@ -29,8 +29,8 @@ describe("a key from a quorum", () => {
           "participant 3 receives Reveal from participant 2, participant 3",
           "participant 3 completes",
           "participant 1 writes Reveal",
-          "participant 2 receives Reveal from participant 1, participant 2",
-          "participant 2 completes",
+          "participant 1 receives Reveal from participant 1, participant 3",
+          "participant 1 completes",
         ],
       }
     `);
@@ -53,11 +53,11 @@ describe("a lock by lottery", () => {
           "member 2 writes Request",
           "member 1 receives Request from member 1, member 2",
           "member 3 writes Request",
-          "member 2 receives Request from member 2, member 3",
-          "member 2 chooses Hold",
+          "member 3 receives Request from member 1, member 3",
+          "member 3 chooses Hold",
           "member 1 chooses Hold",
+          "member 3 writes Hold",
           "member 1 writes Hold",
-          "member 2 writes Hold",
         ],
       }
     `);

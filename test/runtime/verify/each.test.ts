@@ -21,7 +21,10 @@ it.each([estimate, survey])("$name has the same outcomes without reductions", ({
   for (const timeouts of ["none", "late", "any"] as const) {
     const options = { ...world, timeouts, devices: { worker: timeouts === "any" ? 2 : 3 } };
     const reduced = verify(scripts, options);
-    const whole = verify(scripts, { ...options, reductions: { order: false, symmetry: false } });
+    const whole = verify(scripts, {
+      ...options,
+      reductions: { order: false, symmetry: false, dead: false },
+    });
     expect([whole.isExhaustive, whole.outcomes]).toEqual([true, reduced.outcomes]);
     expect(reduced.states).toBeLessThan(whole.states);
   }

@@ -27,6 +27,12 @@ export function write(label: string): ScriptNode {
   return { instruction: "WriteToLedger", label, event: Said, payload: notRun };
 }
 
+/** A broadcast by one member, on which its family votes. */
+export function lead(label: string): ScriptNode {
+  const vote = { only: notRun, agreed: [], within, onTimeout: "absent", failover: true } as const;
+  return { instruction: "WriteToLedger", label, event: Said, payload: notRun, ...vote };
+}
+
 export function gather(
   label: string,
   from: string,

@@ -10,6 +10,7 @@ import { verify } from "../../../runtime/verify/verify.ts";
 import type { VerifyOptions } from "../../../runtime/verify/verify.ts";
 import { WorldSetting } from "../../../runtime/verify/world.ts";
 import { findProgram, testWith } from "../../tools.ts";
+import { withOptions } from "./fixtures.ts";
 import { calm, offer, worlds } from "./worlds.ts";
 
 const test = testWith(findProgram("spin"), findProgram("gcc"));
@@ -56,8 +57,11 @@ describe("SPIN", { concurrent: true }, () => {
     `);
   });
 
-  test.each(worlds)("agrees on $name", async ({ scripts, options }) => {
-    const all: VerifyOptions = { ...options, reductions: { order: false, symmetry: false } };
+  test.each([...worlds, ...withOptions])("agrees on $name", async ({ scripts, options }) => {
+    const all: VerifyOptions = {
+      ...options,
+      reductions: { order: false, symmetry: false, dead: false },
+    };
     const { counterexamples, states, ends } = verify(scripts, all);
     const found = await spin(promelaOf(new WorldSetting(scripts, all), all.faults));
     expect(found.errors > 0).toBe(counterexamples.length > 0);

@@ -1,0 +1,94 @@
+/**
+ * Dead-data reduction: removes the slots that no device can still ask about, so that states which differ only in
+ * their past are one. A device's future questions come from its automaton, explored with every condition assumed true.
+ */
+import type { Automaton } from "./automaton.ts";
+
+type World = readonly number[];
+
+/** A set of slots, one bit for each. */
+type Slots = bigint;
+
+/** The safe answer where an automaton is too large to explore, as that of a role that cannot count its iterations is. */
+const ALL: Slots = -1n;
+const [MAX_MOVES, MAX_DEPTH] = [50_000, 400];
+
+export class DeadSlots {
+  readonly #automaton: Automaton;
+  readonly #names: readonly string[];
+  readonly #isKept: (slot: string) => boolean;
+  readonly #bits = new Map<string, Slots>();
+  /** By player and device state. */
+  readonly #asked: Map<number, Slots>[];
+  readonly #removable = new Map<number, Slots>();
+  readonly #stripped = new Map<number, Map<Slots, number>>();
+  #moves = 0;
+
+  /** @param isKept whether a property reads the slot */
+  constructor(automaton: Automaton, names: readonly string[], isKept: (slot: string) => boolean) {
+    [this.#automaton, this.#names, this.#isKept] = [automaton, names, isKept];
+    this.#asked = names.map(() => new Map<number, Slots>());
+  }
+
+  removeFrom(world: World): World {
+    const live = world.reduce((slots, id, player) => slots | this.#askedBy(player, id, 0), 0n);
+    return world.map((id) => this.#without(id, ~live));
+  }
+
+  /** The slots in the conditions of all moves that can follow the state `id`. */
+  #askedBy(player: number, id: number, depth: number): Slots {
+    const known = this.#asked[player]?.get(id);
+    if (known !== undefined) return known;
+    // Without its own slots, a device asks at least as much.
+    const bare = this.#without(id, ALL);
+    const slots =
+      bare === id ? this.#explore(player, id, depth) : this.#askedBy(player, bare, depth);
+    this.#asked[player]?.set(id, slots);
+    return slots;
+  }
+
+  #explore(player: number, id: number, depth: number): Slots {
+    if (this.#automaton.stateOf(id).place === undefined) return 0n;
+    if (this.#moves > MAX_MOVES || depth > MAX_DEPTH) return ALL;
+    const moves = this.#automaton.movesOf(id, this.#names[player] ?? "");
+    this.#moves += moves.length;
+    let asked = 0n;
+    for (const { when, to } of moves) {
+      asked |= this.#setOf(when.flatMap(({ slots, without = [] }) => [...slots, ...without]));
+      asked |= this.#askedBy(player, to, depth + 1);
+      if (asked === ALL) break;
+    }
+    return asked;
+  }
+
+  #without(id: number, slots: Slots): number {
+    const dead = this.#removableIn(id) & slots;
+    if (dead === 0n) return id;
+    const known = this.#stripped.get(id) ?? new Map<Slots, number>();
+    this.#stripped.set(id, known);
+    const before = known.get(dead);
+    if (before !== undefined) return before;
+    const state = this.#automaton.stateOf(id);
+    const written = state.written.filter((slot) => (this.#setOf([slot]) & dead) === 0n);
+    const stripped = this.#automaton.intern({ ...state, written });
+    known.set(dead, stripped);
+    return stripped;
+  }
+
+  #removableIn(id: number): Slots {
+    const known = this.#removable.get(id);
+    if (known !== undefined) return known;
+    const { written } = this.#automaton.stateOf(id);
+    const slots = this.#setOf(written.filter((slot) => !this.#isKept(slot)));
+    this.#removable.set(id, slots);
+    return slots;
+  }
+
+  #setOf(slots: readonly string[]): Slots {
+    return slots.reduce((set, slot) => {
+      const bit = this.#bits.get(slot) ?? 1n << BigInt(this.#bits.size);
+      this.#bits.set(slot, bit);
+      return set | bit;
+    }, 0n);
+  }
+}
