@@ -20,15 +20,11 @@ export function isInType(name: ts.Identifier): boolean {
 /** The declarations of `name` in the innermost scope that has any. A value and a type can share a name. */
 export function declarationsOf(name: ts.Identifier): readonly ts.Node[] {
   const isType = isInType(name) && !ts.findAncestor(name, ts.isTypeQueryNode);
-  const valueScope = scopeOf(name);
-  for (let scope = name.parent; ; scope = scope.parent) {
-    const isFile = ts.isSourceFile(scope);
-    const types = isType || isFile ? typesIn(scope, name.text) : [];
-    const isValue = isFile || (!isType && scope === valueScope);
-    const values = isValue ? (bindingsOf(scope).get(name.text) ?? []) : [];
-    if (types.length + values.length > 0) return [...new Set([...values, ...types])];
-    if (isFile) return [];
-  }
+  const scope = isType
+    ? ts.findAncestor(name, (each) => typesIn(each, name.text).length > 0)
+    : scopeOf(name);
+  if (!scope || ts.isSourceFile(scope)) return topLevel(name.getSourceFile(), name.text);
+  return isType ? typesIn(scope, name.text) : (bindingsOf(scope).get(name.text) ?? []);
 }
 
 /** The declarations of a module's top-level name. */
