@@ -13,6 +13,7 @@ import type { Trial } from "../../../runtime/simulator/index.ts";
 import { fleet } from "../../../runtime/simulator/testing.ts";
 import { trip } from "../../fixtures/protocols/booking/generated/trip.protocol.ts";
 import { orders } from "../../fixtures/protocols/sealed-ballot/generated/commit-reveal-orders.protocol.ts";
+import { tickets } from "../../fixtures/protocols/sealed-ballot/generated/commit-reveal-tickets.protocol.ts";
 import { sale } from "../../fixtures/protocols/sealed-ballot/generated/sale.protocol.ts";
 import { trial as sealedBallot } from "../../fixtures/protocols/sealed-ballot/trial.ts";
 import { estimate } from "../../fixtures/protocols/workers/generated/estimate.protocol.ts";
@@ -153,6 +154,38 @@ it("commit and reveal blames nobody for a value that its schema changes", async 
     { price: 100, item: "x", count: 1, tags: { long: 1n, b: 2n } },
     { price: 200, item: "y", count: 3, tags: {} },
   ]);
+});
+
+describe("commit and reveal with a random default", () => {
+  const value = { price: 1, seats: [{}, {}] };
+  const playing = (given: object) =>
+    started(
+      trialOf({ scripts: tickets.scripts, begin: () => ({ inputs: () => ({ value: given }) }) }),
+      ["x", "y"],
+    );
+
+  it("reveals the committed value, also after a restart", async () => {
+    const { world, roles } = await playing({ ...value, fee: 2 });
+    world.crash("y");
+    await world.advanceTime(2);
+    expect(eventsIn(world, "x").map(({ step }) => step)).toContain("Commit");
+    world.crash("x");
+    await world.heal();
+    const [x, y] = await world.run(roles);
+    const seat = { id: expect.any(String) };
+    const revealed = { payload: { value: { price: 100, seats: [seat, seat], fee: 200 } } };
+    expect([x?.error, y?.error]).toEqual([undefined, undefined]);
+    expect(x?.result).toMatchObject([revealed, revealed]);
+    expect(y?.result).toEqual(x?.result);
+  });
+
+  it("fails before the commitment if a transform hides the default", async () => {
+    const { world, roles } = await playing(value);
+    const [x] = await world.run(roles);
+    expect(x?.error).toMatchObject({ where: { step: "Opening" }, blamed: [] });
+    expect(String(x?.error?.cause)).toContain("give that field a value");
+    expect(eventsIn(world, "x").map(({ step }) => step)).not.toContain("Commit");
+  });
 });
 
 describe("a call with each", () => {
