@@ -51,6 +51,7 @@ import type {
   PinnedEvent,
   PlacedAt,
   SchemaEvent,
+  SenderFact,
   Unaddressed,
 } from "./facts.ts";
 import type { Halted } from "./halted.ts";
@@ -178,7 +179,9 @@ export interface Chain<
       ? Chain<
           H,
           Rest["next"],
-          Facts & Fact<To, L, View<PayloadOf<E>> | Rest["absence"] | Unaddressed<By, To, Given>>,
+          Facts &
+            Fact<To, L, View<PayloadOf<E>> | Rest["absence"] | Unaddressed<By, To, Given>> &
+            SenderFact<H, By, L, View<PayloadOf<E>> | Rest["absence"], Given>,
           Views | L,
           StepAfter<Steps, SendStep<L, By, To, true, ScriptOptions<Given>>, Given>,
           Declared & Known<L, E>,

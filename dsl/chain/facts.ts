@@ -55,6 +55,11 @@ export type Unaddressed<By, To, Given> = "toOnly" extends Given
     ? undefined
     : never;
 
+/** A single device that sends to one member knows what it sent. To a whole family it sends many values. */
+export type SenderFact<H extends HeadType, By, L extends string, T, Given> = "toOnly" extends Given
+  ? Fact<Exclude<By & string, H["families"]>, L, T>
+  : unknown;
+
 /** The event of a step that pins `Of`, as it is known: the contributions, and not their hashes. */
 export interface PinnedEvent<Name extends string, Facts extends AnyFacts, Of>
   extends EventType<Name, PinnedValue<Facts[Everyone], Of>>, OfPin<Of> {}

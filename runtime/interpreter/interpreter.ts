@@ -329,7 +329,8 @@ function factOf(node: ScriptNode, result: InstructionResult): Facts {
 function isOwn(node: ScriptNode): boolean {
   if (node.instruction !== "WriteToLedger") return false;
   if (node.failover) return true;
-  return node.toEach !== undefined || (node.only !== undefined && node.within === undefined);
+  if (node.only === undefined) return node.toEach !== undefined && node.toOnly === undefined;
+  return node.toEach !== undefined || node.within === undefined;
 }
 
 export function isEnding(instruction: Instruction): instruction is Ending {

@@ -220,6 +220,8 @@ export class Reference {
         : all;
       const isMany = verb === "collect" || verb === "distribute";
       this.#learn(device, label, isMany ? own : own[0]?.payload);
+      if (toOnly !== undefined && !("only" in step))
+        for (const author of authors) this.#learn(author, label, own[0]?.payload);
     }
     return undefined;
   }

@@ -1,7 +1,7 @@
 /** Members of a family: quorums by its size, one member that decides or receives, and failover. */
 import { expectError, expectType } from "tsd";
-import { choreography, everyone, many, one } from "../../dsl/index.ts";
-import type { Agreed, View } from "../../dsl/index.ts";
+import { choreography, everyone, many, one, type } from "../../dsl/index.ts";
+import type { Agreed, ProtocolOf, RoleActions, View } from "../../dsl/index.ts";
 import { Ask } from "./events.ts";
 import type { Question } from "./events.ts";
 
@@ -91,9 +91,30 @@ expectError(
   }),
 );
 
-// The sender of a step to a family does not learn its value, but keeps that of a local step.
+// A single device knows what it sent to one member, but not the many values that it sent to a family.
 const told = key.send("Key", { ...ask, by: "chair", to: "node", toOnly: only });
-expectError(told.local("Use", { at: "chair", action: ({ Key }) => Key }));
+told.local("Use", { at: "chair", action: ({ Key }) => (expectType<View<Question>>(Key), 1) });
+expectError(told.local("Use", { at: everyone, action: ({ Key }) => Key }));
+const toAll = key.send("Key", { ...ask, by: "chair", to: "node" });
+expectError(toAll.local("Use", { at: "chair", action: ({ Key }) => Key }));
+choreography("late", { roles, session: "Key? . Use", within: 5 })
+  .send("Key", { ...ask, by: "chair", to: "node", toOnly: only, onTimeout: "absent" })
+  .local("Use", {
+    at: "chair",
+    action: ({ Key }) => (expectType<View<Question> | undefined>(Key), 1),
+  });
+const contract = key
+  .send("Key", { event: Ask, by: "chair", to: "node", toOnly: only })
+  .local("Use", { at: "chair", result: type<string>() })
+  .returns("nothing");
+export const chair: RoleActions<ProtocolOf<typeof contract>, "chair"> = {
+  Key: () => ({ text: "" }),
+  Use: ({ Key }) => (expectType<View<Question>>(Key), Key.text),
+};
+// Of a family, only one member sent it.
+const across = choreography("across", { roles: { a: many, b: many }, session: "Key . Use" });
+const hop = across.send("Key", { ...ask, by: "a", only, to: "b", toOnly: only, within: 5 });
+expectError(hop.local("Use", { at: "a", action: ({ Key }) => Key }));
 choreography("kept", { roles, session: "Made . Key . Use", within: 5 })
   .local("Made", { at: "chair", action: (): Question => ({ text: "" }) })
   .send("Key", { event: Ask, by: "chair", to: "node", toOnly: only, payload: ({ Made }) => Made })

@@ -75,7 +75,8 @@ type Learning<S extends Script> = Learns<Always<S["steps"][number]> | Perhaps<S[
 type Learns<Node> = Exclude<
   Node,
   | { readonly instruction: "Return" | "WaitEpochs" | "Again" | "Abort" | "AwaitAbort" }
-  | { readonly instruction: "WriteToLedger"; readonly toEach: string }
+  | { readonly instruction: "WriteToLedger"; readonly toEach: string; readonly toOnly?: never }
+  | { readonly instruction: "WriteToLedger"; readonly toEach: string; readonly only: unknown }
   | {
       readonly instruction: "WriteToLedger";
       readonly label: LabelOf<Extract<Node, { readonly instruction: "AwaitThreshold" }>>;
