@@ -78,12 +78,13 @@ export class SymbolicScripts {
       );
     switch (node.instruction) {
       case "WriteToLedger": {
-        const { accept: _, undo: _undo, only, toOnly, within, delay: _delay, ...write } = node;
+        const { accept: _, undo, only, toOnly, within, delay: _delay, ...write } = node;
         const wait = within === undefined ? {} : { within: amountIn(within) };
         return {
           ...write,
           ...naming(only, toOnly),
           ...wait,
+          ...(undo && { undo: notRun }),
           event: named(node.event),
           payload: notRun,
         };
@@ -98,8 +99,8 @@ export class SymbolicScripts {
           : { ...wait, atLeast: amountIn(wait.atLeast) };
       }
       case "Compute": {
-        const { undo: _, ...compute } = node;
-        return { ...compute, action: notRun };
+        const { undo, ...compute } = node;
+        return { ...compute, ...(undo && { undo: notRun }), action: notRun };
       }
       case "WaitEpochs":
         return symbolicWait(node);

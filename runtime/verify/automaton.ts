@@ -1,6 +1,7 @@
 /** A device as a finite automaton: its states, and its moves, each with what must be so for it. */
 import { start } from "../interpreter/interpreter.ts";
 import { addresseesAt } from "../interpreter/request.ts";
+import { readsOf } from "./history.ts";
 import { Planner, subsets } from "./moves.ts";
 import type { Condition } from "./condition.ts";
 import type { PlannedMove } from "./moves.ts";
@@ -45,6 +46,8 @@ export interface AutomatonOptions {
   readonly canCrash: boolean;
   /** Whether to drop dead values, redundant moves, and the order of slots that no condition compares. */
   readonly isMinimal?: boolean;
+  /** Whether a device's slots also record its reads, and that it has something to undo. */
+  readonly hasHistory?: boolean;
 }
 
 export class Automaton {
@@ -125,6 +128,8 @@ export class Automaton {
     const stride = this.#stride(name, written);
     const { when, act, branch, isLate } = plan;
     if (act !== undefined) stride.acts.push(act);
+    if (this.#options.hasHistory === true)
+      for (const read of readsOf(when)) stride.written.add(read);
     const count = stride.written.size;
     let next = plan.go(stride, place);
     const repeated =
@@ -165,7 +170,7 @@ export class Automaton {
   }
 
   #stride(name: string, written: readonly string[]): Stride {
-    return new Stride(this.#setting, name, this.#options.isFused, written);
+    return new Stride(this.#setting, name, this.#options, written);
   }
 
   /** Whoever crashes while it tells each of a family something may have told any of them. */

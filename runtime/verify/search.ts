@@ -2,6 +2,7 @@
 import { Automaton } from "./automaton.ts";
 import type { Move } from "./automaton.ts";
 import { DeadSlots } from "./dead-slots.ts";
+import { isHistory } from "./history.ts";
 import { Precedence } from "./precedence.ts";
 import { heldSlot } from "./stride.ts";
 import { Symmetry } from "./symmetry.ts";
@@ -28,12 +29,16 @@ export interface SearchOptions {
   /** Most states to look at. */
   readonly limit: number;
   readonly reductions: Reductions;
+  /** Whether states keep what each device wrote and read, for the check of `undo`. */
+  readonly hasHistory?: boolean;
 }
 
 export const claims = Object.freeze({
   stuck: "every device ends",
   differ: "all returned results are equal",
   holders: "a lock has at most one holder",
+  atomic: "all roles keep their steps or all undo them",
+  doubt: "a role stays in doubt only if a required role has crashed",
 });
 
 export type Claim = keyof typeof claims;
@@ -66,8 +71,8 @@ export class StateSearch {
   readonly outcomes = new Set<string>();
   /** The branches that somebody took. */
   readonly branches = new Set<string>();
-  /** In how many states all devices have ended. */
-  ends = 0;
+  /** The states in which all devices have ended. */
+  readonly ends: WorldState[] = [];
   readonly #options: SearchOptions;
   readonly #traits: Traits;
   readonly #precedence: Precedence;
@@ -80,13 +85,14 @@ export class StateSearch {
   readonly #roles: readonly string[];
 
   constructor(setting: WorldSetting, options: SearchOptions) {
-    const { reductions, faults } = options;
+    const { reductions, faults, hasHistory = false } = options;
     this.#options = options;
     this.automaton = new Automaton(setting, {
       isFused: reductions.steps !== false,
       isLazy: reductions.view !== false,
       canCrash: faults > 0,
       isMinimal: reductions.dead !== false,
+      hasHistory,
     });
     this.names = setting.players.map(({ name }) => name);
     this.#roles = setting.players.map(({ script }) => script.role);
@@ -94,7 +100,8 @@ export class StateSearch {
     this.#precedence = new Precedence(this.automaton, this.#traits, setting.timeouts);
     this.#symmetry =
       reductions.symmetry === false ? undefined : new Symmetry(setting, this.automaton);
-    const isKept = (slot: string): boolean => slot.startsWith(heldSlot(""));
+    const isKept = (slot: string): boolean =>
+      slot.startsWith(heldSlot("")) || (hasHistory && isHistory(slot));
     this.#dead =
       reductions.dead === false ? undefined : new DeadSlots(this.automaton, this.names, isKept);
     this.#add(
@@ -181,7 +188,7 @@ export class StateSearch {
     if (locks.size < new Set(parties).size) this.#violate("holders", at);
     if (steps.some(({ move }) => move.kind !== "crash")) return;
     if (states.some(({ ending }) => ending === undefined)) this.#violate("stuck", at);
-    else this.ends += 1;
+    else this.ends.push(world);
     const ends = states.map(
       ({ ending }, player) => `${this.#roles[player]} ${ending?.kind ?? "stuck"}`,
     );

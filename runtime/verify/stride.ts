@@ -32,19 +32,32 @@ export interface Act {
   readonly heard?: { readonly slot: string; readonly among: readonly string[] };
 }
 
+/** Among the slots of a device with a history: it has performed a step with an `undo`. */
+export const UNDOABLE = "has undo";
+
+interface StrideOptions {
+  /** Whether computing is no move of its own. */
+  readonly isFused: boolean;
+  readonly hasHistory?: boolean;
+}
+
 export class Stride {
   /** Slots that hold an event of this device, and what else the others may ask about it. */
   readonly written: Set<string>;
   readonly acts: Act[] = [];
   readonly #setting: WorldSetting;
   readonly #self: string;
-  /** Whether computing is no move of its own. */
-  readonly #isFused: boolean;
+  readonly #options: StrideOptions;
 
-  constructor(setting: WorldSetting, self: string, isFused: boolean, written: Iterable<string>) {
+  constructor(
+    setting: WorldSetting,
+    self: string,
+    options: StrideOptions,
+    written: Iterable<string>,
+  ) {
     this.#setting = setting;
     this.#self = self;
-    this.#isFused = isFused;
+    this.#options = options;
     this.written = new Set(written);
   }
 
@@ -168,7 +181,7 @@ export class Stride {
         if (refusal !== undefined) return refusal;
         const { firsts, open, names } = instruction;
         const isOpen = [firsts, open, names].some((each) => each !== undefined);
-        if (isOpen || !this.#isFused) return undefined;
+        if (isOpen || !this.#options.isFused) return undefined;
         return this.computed(instruction, state.script.protocol, session);
       }
       case "GetLedgerState":
@@ -187,6 +200,8 @@ export class Stride {
   }
 
   computed(compute: Pending<"Compute">, protocol: string, session: string): InstructionResult {
+    if (this.#options.hasHistory === true && this.#setting.hasUndo(protocol, compute.label))
+      this.written.add(UNDOABLE);
     const isKept = this.#setting.isTracked(compute.label);
     return { kind: "Computed", value: isKept ? this.valueOf(compute, protocol, session) : 0 };
   }

@@ -5,11 +5,13 @@
  */
 import { allNodes } from "../../dsl/projection/script.ts";
 import type { Script } from "../../dsl/projection/script.ts";
+import { hasUndoSteps } from "../monitor/local-types.ts";
 import { StateSearch, claims } from "./search.ts";
 import type { Claim, Reductions, SearchOptions } from "./search.ts";
 import { endlessLoops } from "./endless.ts";
 import { diagramOf, traceOf } from "./trace.ts";
 import type { TraceStep } from "./trace.ts";
+import { UndoSearch } from "./undo-search.ts";
 import { WorldSetting, withCalled } from "./world.ts";
 import type { SmallWorld } from "./world.ts";
 
@@ -63,8 +65,20 @@ export function verify(
   const { faults, reductions = {}, limit = defaultLimit } = options;
   const setting = new WorldSetting(scripts, options);
   const search = new StateSearch(setting, { faults, reductions, limit });
-  const isExhaustive = search.run();
-  const counterexamples = shortest(search, setting, { faults, reductions, limit });
+  const undo = Object.values(scripts).some(hasUndoSteps)
+    ? new UndoSearch(new WorldSetting(scripts, { ...options, timeouts: "any" }), {
+        faults,
+        reductions,
+        limit,
+      })
+    : undefined;
+  const isExhaustive = [search.run(), undo?.run() ?? true].every(Boolean);
+  const counterexamples = [
+    ...shortest(search, setting, { faults, reductions, limit }),
+    ...[...(undo?.violations ?? [])].map(([property, trace]) =>
+      counterexampleOf(property, trace, search.names),
+    ),
+  ];
   const isGood = (outcome: string) => !/gave up|crashed|stuck/.test(outcome);
   const expected = branchesOf(Object.values(scripts));
   const isEndless = withCalled(Object.values(scripts)).some((each) => endlessLoops(each).size > 0);
@@ -74,8 +88,8 @@ export function verify(
   ];
   return {
     holds: counterexamples.length === 0 && (unreached.length === 0 || !isExhaustive),
-    states: search.size,
-    ends: search.ends,
+    states: search.size + (undo?.size ?? 0),
+    ends: search.ends.length,
     isExhaustive,
     counterexamples,
     unreached: isExhaustive ? unreached : [],
@@ -99,12 +113,17 @@ function shortest(
   return found.map((one) => {
     const other = better.find(({ property }) => property === one.property);
     const [run, from] = other === undefined ? [one, search] : [other, again];
-    const { property } = run;
-    const broken = claims[property];
-    const trace = traceOf(run, from);
-    const steps = trace.map(({ device, text }) => `${device} ${text}`);
-    return { property, broken, trace, steps, diagram: diagramOf(trace, from.names) };
+    return counterexampleOf(run.property, traceOf(run, from), from.names);
   });
+}
+
+function counterexampleOf(
+  property: Claim,
+  trace: readonly TraceStep[],
+  names: readonly string[],
+): Counterexample {
+  const steps = trace.map(({ device, text }) => `${device} ${text}`);
+  return { property, broken: claims[property], trace, steps, diagram: diagramOf(trace, names) };
 }
 
 /** Every branch of every choice, as a search names it. */

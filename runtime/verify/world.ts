@@ -48,6 +48,7 @@ export class WorldSetting {
   /** Facts that the result, or what all decide alike, is made from. Of others no value is kept. */
   readonly #tracked: ReadonlySet<string>;
   readonly #pinned: ReadonlySet<string | undefined>;
+  readonly #undoable: ReadonlySet<string>;
   readonly #options: SmallWorld;
   readonly #cut = new Map<Script, Script>();
 
@@ -70,6 +71,11 @@ export class WorldSetting {
     this.#tracked = trackedIn(Object.values(scripts), (...step) => this.meaning(...step));
     const nodes = withCalled(Object.values(scripts)).flatMap(({ steps }) => allNodes(steps));
     this.#pinned = new Set(nodes.flatMap((node) => ("pins" in node ? [node.pins] : [])));
+    this.#undoable = new Set(
+      withCalled(Object.values(scripts)).flatMap(({ protocol, steps }) =>
+        allNodes(steps).flatMap((node) => ("undo" in node ? `${protocol}: ${node.label}` : [])),
+      ),
+    );
   }
 
   meaning(protocol: string, label: string): StepMeaning {
@@ -81,6 +87,10 @@ export class WorldSetting {
     return withCalled(this.players.map(({ script }) => script))
       .filter((script) => script.protocol === protocol && script.role === role)
       .some(({ steps }) => allNodes(steps).some((node) => node.label === label));
+  }
+
+  hasUndo(protocol: string, label: string): boolean {
+    return this.#undoable.has(`${protocol}: ${label}`);
   }
 
   isTracked(label: string): boolean {

@@ -1,0 +1,106 @@
+/** A ledger of the roles that decide on `undo`: their messages, and the records with which they end. */
+import { ProtocolError } from "../../dsl/errors.ts";
+import { labelOf } from "../event/addressed.ts";
+import { abortedStep, completedStep, confirmedStep } from "../event/record.ts";
+import { getOrMake } from "../get-or-make.ts";
+import { abortRecord } from "../session/finish/abort-record.ts";
+import type { Clock } from "./history.ts";
+import type { TraceStep } from "./trace.ts";
+import type { ModelEvent } from "./undo-rule.ts";
+import type { Player } from "./world.ts";
+
+export type EntryKind = "message" | "confirmation" | "completion" | "timeout" | "cancellation";
+
+export interface Entry extends ModelEvent {
+  readonly kind: EntryKind;
+  /** Its author's position among the deciders, and its own among that author's entries. */
+  readonly decider: number;
+  readonly index: number;
+  /** Includes the entry itself. */
+  readonly clock: Clock;
+}
+
+/** Each decider's entries, in order. */
+export type Entries = readonly (readonly Entry[])[];
+
+const payloads: Partial<Record<EntryKind, ModelEvent["payload"]>> = {
+  timeout: abortPayload("Timeout"),
+  cancellation: abortPayload("Aborted"),
+};
+
+function abortPayload(code: "Timeout" | "Aborted"): ModelEvent["payload"] {
+  const reason = code === "Timeout" ? code : "Cancelled";
+  const error = new ProtocolError({ code, reason, what: "the role aborts", todo: "Start again" });
+  return { reason: abortRecord(error, []).reason, blamed: [] };
+}
+
+/** Makes each entry once. Its `hash` is a number that stands for it and for its author's earlier entries. */
+export class EntryTable {
+  readonly #entries = new Map<string, Entry>();
+
+  /** @param slot of a message */
+  after(
+    earlier: readonly Entry[],
+    { name, script: { role } }: Player,
+    { decider, kind, clock: past }: Pick<Entry, "decider" | "kind" | "clock">,
+    slot = "",
+  ): Entry {
+    const index = earlier.length;
+    const clock = past.with(decider, index + 1);
+    const key = `${earlier.at(-1)?.hash} ${decider} ${kind} ${clock.join()} ${slot}`;
+    return getOrMake(this.#entries, key, () => {
+      const step = {
+        message: slot.replace(/#\d+$/, ""),
+        confirmation: confirmedStep(role),
+        completion: completedStep(role),
+        timeout: abortedStep(role),
+        cancellation: abortedStep(role),
+      }[kind];
+      const [hash, payload] = [String(this.#entries.size), payloads[kind] ?? null];
+      return { author: name, step, hash, payload, kind, decider, index, clock };
+    });
+  }
+}
+
+export function hasAborted(entries: readonly Entry[]): boolean {
+  const kind = entries.at(-1)?.kind;
+  return kind === "timeout" || kind === "cancellation";
+}
+
+export function hasCompleted(entries: readonly Entry[]): boolean {
+  return entries.at(-1)?.kind === "completion";
+}
+
+export function traceStepOf({ author, kind, step, clock }: Entry, all: Entries): TraceStep {
+  const known = { device: author, label: "", from: [] };
+  const seen = seenText(author, clock, all);
+  switch (kind) {
+    case "message":
+      return {
+        ...known,
+        kind: "writes",
+        label: labelOf(step),
+        text: `writes ${step.replace(".", " to ")}`,
+      };
+    case "confirmation":
+      return { ...known, kind: "does", text: "finishes its steps" };
+    case "completion":
+      return { ...known, kind: "returns", text: `completes${seen}` };
+    case "timeout":
+      return { ...known, kind: "aborts", text: `times out${seen}` };
+    case "cancellation":
+      return { ...known, kind: "aborts", text: `is cancelled${seen}` };
+  }
+}
+
+/** The latest entry of each other device in a causal past. */
+export function seenText(device: string, clock: Clock, all: Entries): string {
+  const latest = all
+    .flatMap((entries, decider) => entries[(clock[decider] ?? 0) - 1] ?? [])
+    .filter(({ author }) => author !== device)
+    .map(
+      ({ author, kind, step }) =>
+        `${author}'s ${kind === "message" ? step.replace(".", " to ") : kind}`,
+    );
+  return `, having seen ${latest.join(", ") || "nothing"}`;
+}

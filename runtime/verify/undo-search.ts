@@ -1,0 +1,293 @@
+/**
+ * Checks compensation. Along each run of the scripts it builds every causally closed ledger, one entry at a time, while
+ * any role may be cancelled or time out at any point. Those ledgers are also all that a device can have seen, so the
+ * roles agree unless one ledger contains both a part that keeps and a part that undoes.
+ */
+import { getOrMake } from "../get-or-make.ts";
+import { hasUndoSteps } from "../monitor/local-types.ts";
+import type { Decision } from "../session/undo/decision.ts";
+import { isWithin, joined } from "./history.ts";
+import type { Clock } from "./history.ts";
+import { StateSearch } from "./search.ts";
+import type { Claim, SearchOptions } from "./search.ts";
+import type { TraceStep } from "./trace.ts";
+import { EntryTable, hasAborted, hasCompleted, seenText, traceStepOf } from "./undo-ledger.ts";
+import type { Entries, Entry, EntryKind } from "./undo-ledger.ts";
+import { UndoRule } from "./undo-rule.ts";
+import type { ModelLedger } from "./undo-rule.ts";
+import { undoRunsOf } from "./undo-runs.ts";
+import type { UndoRun } from "./undo-runs.ts";
+import type { Player, WorldSetting } from "./world.ts";
+
+interface Party {
+  readonly player: Player;
+  readonly rule: UndoRule;
+}
+
+/** A ledger, and what roles can have concluded from its parts. */
+interface Ledger {
+  readonly entries: Entries;
+  /** The entries in one order of writing. */
+  readonly order: readonly Entry[];
+  /** The rules' answers, by question. Runs that have this ledger in common share them. */
+  readonly answers: Map<string, string>;
+  outcomes: Partial<Record<Decision, TraceStep>>;
+  /** By decider: the least parts at which it may complete although it has something to undo. */
+  releases: readonly (readonly Clock[])[];
+}
+
+export class UndoSearch {
+  /** The shortest trace for each violated property. */
+  readonly violations = new Map<Claim, readonly TraceStep[]>();
+  readonly #setting: WorldSetting;
+  readonly #options: SearchOptions;
+  readonly #parties: readonly Party[];
+  readonly #deciders: readonly Party[];
+  readonly #hasRequired: boolean;
+  /** By ledger. */
+  readonly #answers = new Map<string, Map<string, string>>();
+  /**
+   * By record: the places of the entries that the rules have looked for in its past. A record's past is the least
+   * possible, plus any of these. Anything else in it changes no answer.
+   */
+  readonly #sought = new Map<string, Set<string>>();
+  readonly #entries = new EntryTable();
+  #isStable = false;
+  #scriptStates = 0;
+
+  /** @param setting one in which a wait can time out at any moment */
+  constructor(setting: WorldSetting, options: SearchOptions) {
+    [this.#setting, this.#options] = [setting, options];
+    this.#parties = setting.players.map((player) => ({
+      player,
+      rule: new UndoRule(setting, player),
+    }));
+    const required = this.#parties[0]?.rule.requiredRoles ?? [];
+    this.#hasRequired = required.length > 0;
+    this.#deciders = this.#parties.filter(
+      ({ player }) => !this.#hasRequired || required.includes(player.script.role),
+    );
+  }
+
+  get size(): number {
+    return this.#scriptStates + this.#answers.size;
+  }
+
+  /** @returns whether the limit allowed the whole search */
+  run(): boolean {
+    // A crash only leaves records unwritten, as every smaller ledger does.
+    const scripts = new StateSearch(this.#setting, {
+      ...this.#options,
+      faults: 0,
+      hasHistory: true,
+    });
+    const isExhaustive = scripts.run();
+    this.#scriptStates = scripts.size;
+    if (!isExhaustive) return false;
+    const deciders = this.#deciders.map((party) => this.#parties.indexOf(party));
+    const runs = undoRunsOf(scripts, deciders, this.#hasRequired);
+    while (!this.#isStable) {
+      this.#isStable = true;
+      if (!runs.every((run) => this.#explore(run))) return false;
+    }
+    return true;
+  }
+
+  /** Goes by the number of entries, so that a ledger has inherited from all of its parts when it is judged. */
+  #explore(run: UndoRun): boolean {
+    const none = run.deciders.map(() => []);
+    let layer: readonly Ledger[] = [
+      { entries: none, order: [], answers: this.#answersAt(""), outcomes: {}, releases: none },
+    ];
+    while (layer.length > 0) {
+      const next = new Map<string, Ledger>();
+      for (const ledger of layer) {
+        if (this.size > this.#options.limit) return false;
+        this.#conclude(ledger, run);
+        this.#judge(ledger, run);
+        for (const entry of run.deciders.flatMap((_, at) => this.#nextEntries(ledger, run, at)))
+          this.#extend(ledger, entry, next);
+      }
+      layer = [...next.values()];
+    }
+    return true;
+  }
+
+  /** Adds the ledger with one more entry to `next`, or merges into it if another order has reached it. */
+  #extend(ledger: Ledger, entry: Entry, next: Map<string, Ledger>): void {
+    const entries = ledger.entries.map((own, at) => (at === entry.decider ? [...own, entry] : own));
+    const key = entries.map((own) => own.at(-1)?.hash).join();
+    const larger = getOrMake(next, key, () => ({
+      ...ledger,
+      entries,
+      order: [...ledger.order, entry],
+      answers: this.#answersAt(key),
+    }));
+    larger.outcomes = { ...ledger.outcomes, ...larger.outcomes };
+    larger.releases = larger.releases.map((own, at) => least(own, ledger.releases[at] ?? []));
+  }
+
+  #answersAt(key: string): Map<string, string> {
+    return getOrMake(this.#answers, key, () => new Map<string, string>());
+  }
+
+  /** Adds what roles do if this ledger is all that they have seen. */
+  #conclude(ledger: Ledger, run: UndoRun): void {
+    const { entries } = ledger;
+    const whole = entries.map(({ length }) => length);
+    const note = (decision: Decision, { player: { name } }: Party, seen?: string): void => {
+      if (ledger.outcomes[decision] !== undefined) return;
+      const text = `${decision === "keep" ? "keeps" : "undoes"} its steps`;
+      const step = does(name, text + (seen ?? seenText(name, whole, entries)));
+      ledger.outcomes = { ...ledger.outcomes, [decision]: step };
+    };
+    for (const [at, party] of this.#deciders.entries()) {
+      const isKept = run.deciders[at]?.hasUndo === true || entries.every(hasCompleted);
+      if (isKept && hasCompleted(entries[at] ?? [])) note("keep", party, "");
+    }
+    for (const party of this.#aborted(entries)) {
+      const decision = this.#decision(party, ledger);
+      if (decision === "keep" || decision === "undo") note(decision, party);
+    }
+    for (const party of this.#held(entries, run)) {
+      if (this.#hold(party, ledger) !== "completes") continue;
+      const at = this.#deciders.indexOf(party);
+      if (at < 0) note("keep", party);
+      else ledger.releases = ledger.releases.with(at, least(ledger.releases[at] ?? [], [whole]));
+    }
+  }
+
+  #judge(ledger: Ledger, run: UndoRun): void {
+    const { entries, order } = ledger;
+    const { keep, undo } = ledger.outcomes;
+    const violate = (property: Claim, ...ends: readonly TraceStep[]): void => {
+      if ((this.violations.get(property)?.length ?? Infinity) <= order.length + ends.length) return;
+      this.violations.set(property, [...order.map((each) => traceStepOf(each, entries)), ...ends]);
+    };
+    if (keep !== undefined && undo !== undefined) violate("atomic", keep, undo);
+    const waiting = this.#held(entries, run).filter((one) => this.#hold(one, ledger) === "waits");
+    const isAtRest = this.#deciders.every((party, at) => {
+      const own = entries[at] ?? [];
+      return hasAborted(own) || hasCompleted(own) || waiting.includes(party);
+    });
+    if (!isAtRest) return;
+    const open = this.#aborted(entries).filter((one) => this.#decision(one, ledger) === "doubt");
+    const [party] = [...waiting, ...open];
+    if (party !== undefined) violate("doubt", does(party.player.name, "stays in doubt"));
+  }
+
+  /** The roles with an `undo` that have aborted. One that does not decide may have, at any point. */
+  #aborted(entries: Entries): readonly Party[] {
+    return this.#parties.filter((party) => {
+      const own = entries[this.#deciders.indexOf(party)];
+      return hasUndoSteps(party.player.script) && (own === undefined || hasAborted(own));
+    });
+  }
+
+  /** The roles that have something to undo, and wait to complete. */
+  #held(entries: Entries, { deciders, followers }: UndoRun): readonly Party[] {
+    const isHeld = (at: number): boolean =>
+      deciders[at]?.hasUndo === true && entries[at]?.at(-1)?.kind === "confirmation";
+    return [
+      ...this.#deciders.filter((_, at) => isHeld(at)),
+      ...followers.flatMap(({ player, returned }) =>
+        hasMessagesOf(returned, entries) ? (this.#parties[player] ?? []) : [],
+      ),
+    ];
+  }
+
+  #nextEntries({ entries, releases }: Ledger, run: UndoRun, decider: number): readonly Entry[] {
+    const [own = [], history, party] = [
+      entries[decider],
+      run.deciders[decider],
+      this.#deciders[decider],
+    ];
+    if (!history || !party || hasAborted(own) || hasCompleted(own)) return [];
+    const index = own.length;
+    const known = own.at(-1)?.clock ?? entries.map(() => 0);
+    const records = (kind: EntryKind, past: Clock): readonly Entry[] =>
+      this.#pasts(entries, `${decider} ${index} ${kind}`, past).map((clock) =>
+        this.#entries.after(own, party.player, { decider, kind, clock }),
+      );
+    const aborts = [...records("timeout", known), ...records("cancellation", known)];
+    const { sent, returned, hasUndo } = history;
+    if (own.at(-1)?.kind === "confirmation") {
+      const pasts = hasUndo ? (releases[decider] ?? []) : [known];
+      return [...aborts, ...pasts.flatMap((past) => records("completion", past))];
+    }
+    const message = sent[index];
+    if (message !== undefined) {
+      const { slot, clock } = message;
+      if (!hasMessagesOf(clock.with(decider, index), entries)) return aborts;
+      return [
+        ...aborts,
+        this.#entries.after(own, party.player, { decider, kind: "message", clock }, slot),
+      ];
+    }
+    if (returned === undefined || !hasMessagesOf(returned, entries)) return aborts;
+    // Without required roles, no role waits at its end.
+    return [...aborts, ...records(this.#hasRequired ? "confirmation" : "completion", returned)];
+  }
+
+  #pasts(entries: Entries, record: string, past: Clock): readonly Clock[] {
+    const sought = this.#sought.get(record);
+    if (sought === undefined) return [past];
+    const pasts = new Map([[past.join(), past]]);
+    for (const { decider, index, clock } of entries.flat()) {
+      if (!sought.has(`${decider} ${index}`)) continue;
+      for (const more of [...pasts.values()].map((each) => joined(each, clock)))
+        pasts.set(more.join(), more);
+    }
+    return [...pasts.values()];
+  }
+
+  #decision({ player, rule }: Party, ledger: Ledger): string {
+    const decide = (all: ModelLedger): string => {
+      const decision = rule.decisionAt(all) ?? "doubt";
+      if (!rule.isPersonal) ledger.answers.set("decision", decision);
+      return decision;
+    };
+    return ledger.answers.get("decision") ?? this.#ask(ledger, `decision ${player.name}`, decide);
+  }
+
+  #hold({ player, rule }: Party, ledger: Ledger): string {
+    return this.#ask(ledger, `hold ${player.name}`, (all) => rule.holdAt(all));
+  }
+
+  #ask(
+    { entries, answers }: Ledger,
+    question: string,
+    answer: (ledger: ModelLedger) => string,
+  ): string {
+    return getOrMake(answers, question, () => {
+      const events = entries.flat();
+      const find = (wanted: string) => events.find(({ hash }) => hash === wanted);
+      return answer({ events, isBefore: (one, other) => this.#isBefore(find(one), find(other)) });
+    });
+  }
+
+  #isBefore(first: Entry | undefined, second: Entry | undefined): boolean {
+    if (first === undefined || second === undefined || first === second) return false;
+    if (first.index < (second.clock[first.decider] ?? 0)) return true;
+    const record = `${second.decider} ${second.index} ${second.kind}`;
+    const sought = getOrMake(this.#sought, record, () => new Set<string>());
+    const place = `${first.decider} ${first.index}`;
+    if (!sought.has(place)) this.#isStable = false;
+    sought.add(place);
+    return false;
+  }
+}
+
+/** Whether the ledger has the messages that a script has read, and not an abort in the place of one. */
+function hasMessagesOf(clock: Clock, entries: Entries): boolean {
+  return clock.every((count, at) => count === 0 || entries[at]?.[count - 1]?.kind === "message");
+}
+
+function least(some: readonly Clock[], more: readonly Clock[]): readonly Clock[] {
+  const added = more.filter((clock) => !some.some((other) => isWithin(other, clock)));
+  return [...some.filter((clock) => !added.some((other) => isWithin(other, clock))), ...added];
+}
+
+function does(device: string, text: string): TraceStep {
+  return { device, kind: "does", label: "", from: [], text };
+}

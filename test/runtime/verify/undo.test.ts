@@ -1,0 +1,140 @@
+/** Compensation in the model checker: the runtime's rules hold, and wrong ones are caught. */
+import { beforeEach, expect, it, vi } from "vitest";
+import { abortCauseOf } from "../../../runtime/session/finish/abort-record.ts";
+import type { Decision, Outlook } from "../../../runtime/session/undo/decision.ts";
+import { verify } from "../../../runtime/verify/verify.ts";
+import type { VerifyOptions } from "../../../runtime/verify/verify.ts";
+import { modelOf } from "./fixtures.ts";
+import { end, gather, script, write } from "./scripts.ts";
+import { hear } from "../scripts.ts";
+
+const mistake = vi.hoisted(() => ({
+  decide: undefined as ((right: Outlook, self: string) => Decision | undefined) | undefined,
+  skipsHold: false,
+}));
+
+vi.mock(import("../../../runtime/session/undo/decision.ts"), async (original) => {
+  const real = await original();
+  const outlookOf: typeof real.outlookOf = (role) => {
+    const right = real.outlookOf(role);
+    return mistake.decide
+      ? { ...right, decision: mistake.decide(right, role.env.device.id) }
+      : right;
+  };
+  return { ...real, outlookOf };
+});
+
+vi.mock(import("../../../runtime/session/undo/hold.ts"), async (original) => {
+  const real = await original();
+  const hold: typeof real.hold = function* (...given) {
+    return mistake.skipsHold ? undefined : yield* real.hold(...given);
+  };
+  return { ...real, hold };
+});
+
+beforeEach(() => {
+  Object.assign(mistake, { decide: undefined, skipsHold: false });
+});
+
+const saga = modelOf("fixtures/protocols/saga", "saga", 1);
+const stay = modelOf("fixtures/protocols/saga", "stay", 1);
+
+/** Each member books, and a coordinator continues with two of them. */
+const quorum = {
+  name: "a quorum of bookings",
+  scripts: {
+    agency: script("rooms", "agency", [gather("Room", "hotel", 2), write("Done"), end]),
+    hotel: script("rooms", "hotel", [
+      Object.assign(write("Room"), { undo: () => undefined }),
+      hear("Done", "agency"),
+      end,
+    ]),
+  },
+  options: { devices: { hotel: 3 }, faults: 1, timeouts: "any" } satisfies VerifyOptions,
+};
+
+function broken({ scripts, options }: typeof saga, more: Partial<VerifyOptions> = {}) {
+  const { counterexamples, isExhaustive } = verify(scripts, { ...options, ...more });
+  expect(isExhaustive).toBe(true);
+  return Object.fromEntries(counterexamples.map(({ property, steps }) => [property, steps]));
+}
+
+function undoOnOwnTimeout({ decision, deciders }: Outlook, self: string): Decision | undefined {
+  const abort = deciders.find(({ device }) => device === self)?.abort;
+  return abort && abortCauseOf(abort)?.code === "Timeout" ? "undo" : decision;
+}
+
+it.each([saga, stay, quorum])("$name holds with the runtime's rules", (model) => {
+  expect(broken(model)).toEqual({});
+});
+
+it("catches a role that undoes on its own timeout", () => {
+  mistake.decide = undoOnOwnTimeout;
+  expect(broken(saga)).toMatchInlineSnapshot(`
+    {
+      "atomic": [
+        "agency writes Trip",
+        "airline writes Flight",
+        "agency writes Stay",
+        "airline times out, having seen agency's Trip",
+        "hotel writes Room",
+        "agency finishes its steps",
+        "agency completes, having seen airline's Flight, hotel's Room",
+        "agency keeps its steps",
+        "airline undoes its steps, having seen agency's Trip",
+      ],
+    }
+  `);
+});
+
+it("finds the same trace without reductions, and whatever the faults and timeouts", () => {
+  mistake.decide = undoOnOwnTimeout;
+  const reductions = { view: false, steps: false, order: false, symmetry: false, dead: false };
+  expect(broken(stay)).toHaveProperty("atomic");
+  expect(broken(stay, { reductions, faults: 0, timeouts: "none" })).toEqual(broken(stay));
+});
+
+it("catches a role that completes while a later step can still fail", () => {
+  mistake.skipsHold = true;
+  expect(broken(saga)).toMatchInlineSnapshot(`
+    {
+      "atomic": [
+        "agency writes Trip",
+        "agency times out, having seen nothing",
+        "airline writes Flight",
+        "airline finishes its steps",
+        "airline completes, having seen agency's Trip",
+        "airline keeps its steps",
+        "agency undoes its steps, having seen nothing",
+      ],
+    }
+  `);
+});
+
+it("catches a member that undoes before the coordinator has ended", () => {
+  mistake.decide = ({ decision }) => decision ?? "undo";
+  expect(broken(quorum)).toHaveProperty("atomic");
+});
+
+it("catches a rule that undoes a session that every required role has completed", () => {
+  mistake.decide = ({ decision }) => decision && "undo";
+  expect(broken(quorum)).toHaveProperty("atomic");
+});
+
+it("catches a rule that leaves a role in doubt although none has crashed", () => {
+  mistake.decide = ({ decision }) => (decision === "keep" ? decision : undefined);
+  expect(broken(stay)).toMatchInlineSnapshot(`
+    {
+      "doubt": [
+        "agency times out, having seen nothing",
+        "hotel times out, having seen nothing",
+        "guest times out, having seen nothing",
+        "agency stays in doubt",
+      ],
+    }
+  `);
+});
+
+it("proves nothing if the ledgers exceed the limit", () => {
+  expect(verify(saga.scripts, { ...saga.options, limit: 200 }).isExhaustive).toBe(false);
+});
