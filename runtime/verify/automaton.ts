@@ -132,10 +132,10 @@ export class Automaton {
       for (const read of readsOf(when)) stride.written.add(read);
     const count = stride.written.size;
     let next = plan.go(stride, place);
-    const repeated =
-      this.#options.isFused &&
-      new Planner(this.#setting, name).repeatedSelection(next, stride.written);
-    if (repeated) {
+    const repeated = this.#options.isFused
+      ? new Planner(this.#setting, name).repeatedSelection(next, stride.written)
+      : undefined;
+    if (repeated !== undefined) {
       if (repeated.act !== undefined) stride.acts.push(repeated.act);
       next = repeated.go(stride, next);
     }
@@ -222,16 +222,18 @@ function bySession(written: readonly string[]): readonly string[] {
 /** A move is redundant if another has the same effect under some of its conditions, as a timeout has for a peer's abort. */
 function withoutRedundant(moves: readonly Move[]): readonly Move[] {
   const effects = new Map<string, (readonly string[])[]>();
-  const needed = moves
-    .toSorted((a, b) => a.when.length - b.when.length)
-    .filter(({ kind, to, branch, when }) => {
-      const effect = `${kind} ${to} ${branch}`;
-      const [others = [], own] = [effects.get(effect), when.map((each) => JSON.stringify(each))];
-      if (others.some((other) => other.every((each) => own.includes(each)))) return false;
-      effects.set(effect, [...others, own]);
-      return true;
-    });
-  return moves.filter((move) => needed.includes(move));
+  const needed = new Set(
+    moves
+      .toSorted((a, b) => a.when.length - b.when.length)
+      .filter(({ kind, to, branch, when }) => {
+        const effect = `${kind} ${to} ${branch}`;
+        const [others = [], own] = [effects.get(effect), when.map((each) => JSON.stringify(each))];
+        if (others.some((other) => other.every((each) => own.includes(each)))) return false;
+        effects.set(effect, [...others, own]);
+        return true;
+      }),
+  );
+  return moves.filter((move) => needed.has(move));
 }
 
 function heardOf(condition: Condition, one: string) {

@@ -2,19 +2,24 @@
 import { beforeEach, expect, it, vi } from "vitest";
 import { abortCauseOf } from "../../../runtime/session/finish/abort-record.ts";
 import type { Decision, Outlook } from "../../../runtime/session/undo/decision.ts";
-import { verify } from "../../../runtime/verify/verify.ts";
+import type * as decisions from "../../../runtime/session/undo/decision.ts";
+import type * as holds from "../../../runtime/session/undo/hold.ts";
 import type { VerifyOptions } from "../../../runtime/verify/verify.ts";
 import { modelOf } from "./fixtures.ts";
 import { end, gather, script, write } from "./scripts.ts";
 import { hear } from "../scripts.ts";
 
-const mistake = vi.hoisted(() => ({
+const mistake = {
   decide: undefined as ((right: Outlook, self: string) => Decision | undefined) | undefined,
   skipsHold: false,
-}));
+};
 
-vi.mock(import("../../../runtime/session/undo/decision.ts"), async (original) => {
-  const real = await original();
+// Test files share their modules, so the mistakes go into a copy of the model checker.
+const decisionPath = "../../../runtime/session/undo/decision.ts";
+const holdPath = "../../../runtime/session/undo/hold.ts";
+vi.resetModules();
+vi.doMock(decisionPath, async (original) => {
+  const real = await original<typeof decisions>();
   const outlookOf: typeof real.outlookOf = (role) => {
     const right = real.outlookOf(role);
     return mistake.decide
@@ -23,14 +28,17 @@ vi.mock(import("../../../runtime/session/undo/decision.ts"), async (original) =>
   };
   return { ...real, outlookOf };
 });
-
-vi.mock(import("../../../runtime/session/undo/hold.ts"), async (original) => {
-  const real = await original();
+vi.doMock(holdPath, async (original) => {
+  const real = await original<typeof holds>();
   const hold: typeof real.hold = function* (...given) {
     return mistake.skipsHold ? undefined : yield* real.hold(...given);
   };
   return { ...real, hold };
 });
+const { verify } = await import("../../../runtime/verify/verify.ts");
+vi.doUnmock(decisionPath);
+vi.doUnmock(holdPath);
+vi.resetModules();
 
 beforeEach(() => {
   Object.assign(mistake, { decide: undefined, skipsHold: false });
