@@ -23,7 +23,7 @@ import { warningsIn } from "../codegen/warnings.ts";
 import { secondsOf } from "../dsl/duration.ts";
 import { allSteps } from "../dsl/global.ts";
 import type { Steps } from "../dsl/global.ts";
-import { lengthOf } from "../dsl/length.ts";
+import { isUnbounded, lengthOf } from "../dsl/length.ts";
 import { followSources } from "./follow.ts";
 
 const formats = ["text", "json", "tsc"] as const;
@@ -191,6 +191,7 @@ function printed(
 }
 
 function lengthLine({ name, endsWithin, hasDurations }: Length): string {
+  if (isUnbounded(endsWithin)) return `  ${name} can run until it is cancelled.`;
   const seconds = Number(endsWithin);
   const time = hasDurations && seconds >= 60 ? ` (${inUnits(seconds)} at one second each)` : "";
   return `  ${name} ends within ${endsWithin} epoch${endsWithin === "1" ? "" : "s"}${time}.`;

@@ -5,6 +5,7 @@
 import { amountText, numberOf } from "./code.ts";
 import type { AmountCode, EventStep, GlobalStep, GlobalType, Rec, Steps } from "./global.ts";
 import { isEventStep, partsOf } from "./global.ts";
+import { UNTIL_CANCELLED } from "./stream.ts";
 
 /** A sum: how often each product of names is in it; `""` is the number alone. */
 type Sum = ReadonlyMap<string, number>;
@@ -35,6 +36,11 @@ export function lengthUntil(
 ): string | undefined {
   const way = wayTo(step, global.steps);
   return way && sumText(waysThrough(way, isCompared(global.roles)).on ?? none);
+}
+
+/** Whether a length counts the iterations of a stream, so that it is no bound. */
+export function isUnbounded(length: string): boolean {
+  return length.split(" ").some((term) => Number(term) >= UNTIL_CANCELLED - 1);
 }
 
 /** The steps that a run takes which comes to `target`: of a recursion, all turns before that one, too. */

@@ -17,7 +17,7 @@ import {
 import type { Branch, GlobalStep } from "../../dsl/global.ts";
 import { knowledgeIn } from "../../dsl/knowledge.ts";
 import type { KnownWhere } from "../../dsl/knowledge.ts";
-import { lengthOf, lengthUntil } from "../../dsl/length.ts";
+import { isUnbounded, lengthOf, lengthUntil } from "../../dsl/length.ts";
 import type { ProjectedBody } from "../../dsl/projection/local.ts";
 import { commentOn } from "./comments.ts";
 import type { Detail, Explored, Finding, ShownStep } from "./model.ts";
@@ -131,7 +131,7 @@ class ChoreographyReader {
       ...detail("Known to", fact?.audience.join(", ")),
       ...detail("Agreement", fact && sameness(fact.view)),
       ...detail("Validated by", isEventStep(step) ? ruleOf(step) : undefined),
-      ...detail("Times out", isEventStep(step) ? patience(step) : undefined),
+      ...detail("Times out", isEventStep(step) ? patience(step) : callPatience(step)),
       ...detail("Latest finish", isTimed ? latest(lengthUntil(global, step)) : undefined),
     ];
   }
@@ -216,8 +216,16 @@ function patience(step: EventStep): string {
     : `${after}; the session aborts`;
 }
 
+/** Only a call with `each` has a deadline of its own. */
+function callPatience(step: Step): string | undefined {
+  if (step.verb !== "call" || step.within === undefined) return undefined;
+  const then = step.onTimeout === undefined ? "aborts" : "continues with the results so far";
+  return `after ${epochs(step.within)}; the session ${then}`;
+}
+
 function latest(sum: string | undefined): string | undefined {
-  return sum === undefined ? undefined : `${epochs(sum)} after the start`;
+  if (sum === undefined) return undefined;
+  return isUnbounded(sum) ? "no limit, because of a stream" : `${epochs(sum)} after the start`;
 }
 
 function sameness(isView: boolean): string {
@@ -239,7 +247,8 @@ function doingOf({ choreography: { global }, body }: ProjectedRole): Doing {
   const doing = new Map<string, readonly string[]>();
   const read = (nodes: ProjectedBody<SourceCode>): void => {
     for (const node of nodes) {
-      if (node.instruction !== "Return") {
+      // An `again` has the label of its loop, whose text says that it repeats.
+      if (node.instruction !== "Return" && node.instruction !== "Again") {
         const text = describeNode(node, steps)
           .replace(/^.*?: |\.$/g, "")
           .replace(/\.$/, "");

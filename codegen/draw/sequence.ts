@@ -32,22 +32,28 @@ function drawStep<Code>(step: GlobalStep<Code>, kinds: Kinds): readonly string[]
       return arrows(
         step.by,
         roles,
-        `${step.label}${mark(step.onTimeout)}${pinned(step)}${voted(step)}`,
+        `${step.label}${mark(step.onTimeout)}${pinned(step)}${voted(step)}${selected(step)}${undone(step)}`,
+        kinds,
       );
     case "send":
       return arrows(
         step.by,
         [step.to],
-        `${step.label}${mark(step.onTimeout)}${addressed(step)}${sealed(step)}`,
+        `${step.label}${mark(step.onTimeout)}${addressed(step)}${sealed(step)}${selected(step)}${undone(step)}`,
       );
     case "collect":
-      return arrows(step.by, roles, `${step.label}*${mark(step.onTimeout)} ${quorum(step)}`, kinds);
+      return arrows(
+        step.by,
+        roles,
+        `${step.label}*${mark(step.onTimeout)} ${quorum(step)}${undone(step)}`,
+        kinds,
+      );
     case "distribute": {
-      const text = `${step.label}*${mark(step.onTimeout)} ${quorum(step)}${sealed(step)}`;
+      const text = `${step.label}*${mark(step.onTimeout)} ${quorum(step)}${sealed(step)}${undone(step)}`;
       return arrows(step.by, [step.to], text, kinds);
     }
     case "local":
-      return [noteOver(at(step.at, roles), step.label)];
+      return [noteOver(at(step.at, roles), `${step.label}${undone(step)}`)];
     case "wait":
       return [noteOver(at(step.at, roles), `${step.label} (sleep${unlessVetoed(step)})`)];
     case "check":
@@ -161,6 +167,14 @@ function pinned({ pins }: { readonly pins?: string }): string {
 
 function voted({ failover }: { readonly failover?: true }): string {
   return failover === undefined ? "" : " (a majority decides whether it counts)";
+}
+
+function selected({ only }: { readonly only?: unknown }): string {
+  return only === undefined ? "" : " (from one member)";
+}
+
+function undone({ undo }: { readonly undo?: unknown }): string {
+  return undo === undefined ? "" : " (with undo)";
 }
 
 function addressed<Code>({ by, to, toOnly }: Send<Code>): string {

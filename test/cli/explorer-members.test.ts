@@ -27,6 +27,8 @@ it("draws who is selected", () => {
   const diagram = compiled.choreographies.map(({ global }) => drawSequence(global)).join();
   expect(diagram).toContain("member->>registrar: Lead? (a majority decides whether it counts)");
   expect(diagram).toContain("member->>member: Brief (to the other members) (sealed)");
+  expect(diagram).toContain("member->>registrar: Open (from one member)");
+  expect(diagram).toContain("member->>member: Open (from one member)");
   expect(diagram).toContain("alt Open (one member decides)");
   expect(diagram).toContain("registrar->>member: Key (to one member) (sealed)");
 });
