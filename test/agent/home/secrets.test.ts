@@ -171,7 +171,7 @@ describe.each(KINDS)("a secret (%s)", (kind) => {
       {},
       { Kept: ({ Key }) => Promise.reject(new Error(JSON.stringify(Key), { cause: Key })) },
     ],
-    ["a decision returns it", "More | Done", {}, { "More | Done": ({ Kept }) => Object(Kept) }],
+    ["a decision returns it", "More | Done", {}, { "More | Done": ({ Kept }) => Kept as never }],
   ])("is in no error if %s", async (_, step, issuer, holder) => {
     const { ends, reports, world, placesWith } = await scene(kind, issuer, holder);
     await world.until(() => "issuer" in ends);
