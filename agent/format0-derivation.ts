@@ -20,7 +20,7 @@ import { hashToElement, scalars } from "../runtime/crypto/ristretto.ts";
 import { signatures } from "../runtime/crypto/signature.ts";
 import { systemEntropy } from "../runtime/crypto/system-entropy.ts";
 import { bytes, fits, integer, list, record, text } from "../runtime/schema.ts";
-import { format0AccountId } from "../runtime/compat/format0/schema.ts";
+import { format0AccountId } from "../runtime/compat/format0/account-id.ts";
 import type { KeyStore } from "./disk/key-store.ts";
 
 /** Identifies a key that was derived with format 0. */

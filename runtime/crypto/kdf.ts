@@ -1,14 +1,8 @@
-/** HMAC and HKDF over SHA-256. They are apart from the hashes so that a web client without sealed steps does not load them. */
+/** HKDF over SHA-256. It is apart from the hashes so that a web client without sealed steps does not load it. */
 import { hkdf as nobleHkdf } from "@noble/hashes/hkdf.js";
-import { hmac as nobleHmac } from "@noble/hashes/hmac.js";
 import { sha256 as nobleSha256 } from "@noble/hashes/sha2.js";
 import { ProtocolError } from "../../dsl/errors.ts";
 import { bytesOf } from "./hash.ts";
-
-/** HMAC-SHA256 (RFC 2104). */
-export function hmac(key: Uint8Array, message: Uint8Array): Uint8Array {
-  return nobleHmac(nobleSha256, key, message);
-}
 
 const HKDF_SHA256_LIMIT = 255 * 32;
 

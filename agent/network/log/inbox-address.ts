@@ -2,13 +2,14 @@
  * An inbox is a relay channel that anyone with its address can append to, and only its owner can read. The address holds
  * a prefix of the token's hash, to find the credential, and a MAC under the whole hash, which only owner and relay know.
  */
-import { hmac } from "../../../runtime/crypto/kdf.ts";
+import { hmac } from "@noble/hashes/hmac.js";
+import { sha256 } from "@noble/hashes/sha2.js";
 import { sha256Hex, toHex, utf8ToBytes } from "../../../runtime/crypto/hash.ts";
 
 export const INBOX_PATH: RegExp = /^\/inbox-([0-9a-f]{16})-([0-9a-f]{32})-[0-9a-f]{32}$/;
 
 export function inboxPath(tokenHash: string, id: string): string {
-  const mac = hmac(utf8ToBytes(tokenHash), utf8ToBytes(`aura/inbox/v1 ${id}`));
+  const mac = hmac(sha256, utf8ToBytes(tokenHash), utf8ToBytes(`aura/inbox/v1 ${id}`));
   return `/inbox-${tokenHash.slice(0, 16)}-${id}-${toHex(mac.subarray(0, 16))}`;
 }
 
