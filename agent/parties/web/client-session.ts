@@ -253,9 +253,8 @@ export class ClientSession {
       const wanted = versionOf(this.#protocol, frame.digest);
       if (wanted !== undefined && wanted !== version) return this.#applyAgain(wanted);
       this.#hasEffects = frame.hasActed ?? this.#hasEffects;
-      const refusal = refused(frame);
-      this.#isRefused = finalError(refusal, this.#hasEffects !== false).reason !== "OutcomeUnknown";
-      throw refusal;
+      this.#isRefused = frame.hasFailed === true;
+      throw refused(frame);
     }
     if (frame.type === "welcome") this.#admitted(applicant, frame, send);
     // A run that has ended without a session only waits to say so.
@@ -361,7 +360,7 @@ export class ClientSession {
     if (failure === undefined)
       return hasEffects && !this.#link.isPeerDone && (this.#isSaving || !this.#isOnline);
     const isUnknown = finalError(failure, hasEffects).reason === "OutcomeUnknown";
-    return isUnknown && (this.#isSaving || isStored);
+    return isUnknown && !this.#isRefused && (this.#isSaving || isStored);
   }
 
   /** Whether this side can finish alone. */

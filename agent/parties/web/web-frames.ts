@@ -77,6 +77,8 @@ const frame = v.union([
     todo: v.string(),
     /** A `once` action or `save` has begun on the server. Absent if the server does not know. */
     hasActed: flag,
+    /** The server's roles have no result, and will get none. A client undoes its steps only then. */
+    hasFailed: flag,
     /** Only this process refuses, and only for now. The session, if there is one, is unharmed. */
     isTemporary: flag,
     /** The version of a room that refuses another. */

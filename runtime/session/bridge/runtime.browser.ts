@@ -3,8 +3,11 @@ import type * as runtime from "./exports.ts";
 import type { values } from "./values.ts";
 
 export let COMPARE_WITHIN: typeof runtime.COMPARE_WITHIN;
+export let Confirmation: typeof runtime.Confirmation;
 export let Notifier: typeof runtime.Notifier;
 export let ProtocolError: typeof runtime.ProtocolError;
+export let REQUEST: typeof runtime.REQUEST;
+export let UNSETTLED: typeof runtime.UNSETTLED;
 export let VOTE: typeof runtime.VOTE;
 export let abortCauseOf: typeof runtime.abortCauseOf;
 export let abortWatch: typeof runtime.abortWatch;
@@ -17,6 +20,7 @@ export let amountsOf: typeof runtime.amountsOf;
 export let answerOf: typeof runtime.answerOf;
 export let bodiesIn: typeof runtime.bodiesIn;
 export let callAuthor: typeof runtime.callAuthor;
+export let calledScripts: typeof runtime.calledScripts;
 export let changedBody: typeof runtime.changedBody;
 export let childSession: typeof runtime.childSession;
 export let completedStep: typeof runtime.completedStep;
@@ -29,6 +33,7 @@ export let isEventWrite: typeof runtime.isEventWrite;
 export let isPromise: typeof runtime.isPromise;
 export let labelOf: typeof runtime.labelOf;
 export let majorityOf: typeof runtime.majorityOf;
+export let mayReadComputed: typeof runtime.mayReadComputed;
 export let membersOf: typeof runtime.membersOf;
 export let nowOf: typeof runtime.nowOf;
 export let placeOf: typeof runtime.placeOf;
@@ -37,22 +42,28 @@ export let quorumWatch: typeof runtime.quorumWatch;
 export let recordStep: typeof runtime.recordStep;
 export let restore: typeof runtime.restore;
 export let resumedInputs: typeof runtime.resumedInputs;
+export let sessionDuration: typeof runtime.sessionDuration;
 export let sideBySide: typeof runtime.sideBySide;
 export let snapshotOf: typeof runtime.snapshotOf;
 export let standingOf: typeof runtime.standingOf;
 export let startAgain: typeof runtime.startAgain;
 export let stored: typeof runtime.stored;
 export let storedInputs: typeof runtime.storedInputs;
+export let tallyStep: typeof runtime.tallyStep;
 export let tellError: typeof runtime.tellError;
 export let turnIn: typeof runtime.turnIn;
 export let voteStep: typeof runtime.voteStep;
 export let waitFor: typeof runtime.waitFor;
+export let writeNote: typeof runtime.writeNote;
 
 export function provide(given: typeof values): void {
   [
     COMPARE_WITHIN,
+    Confirmation,
     Notifier,
     ProtocolError,
+    REQUEST,
+    UNSETTLED,
     VOTE,
     abortCauseOf,
     abortWatch,
@@ -65,6 +76,7 @@ export function provide(given: typeof values): void {
     answerOf,
     bodiesIn,
     callAuthor,
+    calledScripts,
     changedBody,
     childSession,
     completedStep,
@@ -77,6 +89,7 @@ export function provide(given: typeof values): void {
     isPromise,
     labelOf,
     majorityOf,
+    mayReadComputed,
     membersOf,
     nowOf,
     placeOf,
@@ -85,15 +98,18 @@ export function provide(given: typeof values): void {
     recordStep,
     restore,
     resumedInputs,
+    sessionDuration,
     sideBySide,
     snapshotOf,
     standingOf,
     startAgain,
     stored,
     storedInputs,
+    tallyStep,
     tellError,
     turnIn,
     voteStep,
     waitFor,
+    writeNote,
   ] = given;
 }

@@ -18,10 +18,12 @@ import { settled } from "../../task.ts";
 import type { Task } from "../../task.ts";
 import { abortedError } from "../../wait/aborts.ts";
 import { waitFor } from "../../wait/watch.ts";
+import type { CallPlan } from "../calls/calls.ts";
 import type { Notices } from "../observe/notices.ts";
 import type { Collectors } from "../receive/collectors.ts";
 import { placeOf } from "../role/role-env.ts";
 import type { RoleEnv } from "../role/role-env.ts";
+import { REQUEST, isRequested, tallyStep, writeNote } from "../send/tally.ts";
 import type { EventWriter } from "../send/write.ts";
 import type { RoleAbort } from "./abort.ts";
 import type { Confirmation } from "./confirmation.ts";
@@ -45,6 +47,10 @@ export interface Finishing {
   readonly callees: Finishing[];
   /** Of a role with an `undo`: waits until no later step can fail. Returns the error if one does. */
   hold?: (label: string) => Task<ProtocolError | undefined>;
+  /** The same for an optional call. It calls `confirm` before it waits. */
+  holdCall?: (label: string, confirm: () => void) => Task<ProtocolError | undefined>;
+  /** Of a role with an `undo`: called before a callee's first step. */
+  onCall?: (callee: Finishing, call: CallPlan) => void;
 }
 
 export interface Returned {
@@ -82,17 +88,42 @@ export function* complete(
       (yield* stay(role, step, options)) ??
       (hold && (yield* hold(step)));
     if (error !== undefined) throw abort.abort(error);
-    yield* settled(env.effects.saving(options.save?.(returned.result)));
+    if (options.save !== undefined)
+      yield* save(role, commitment, () => options.save?.(returned.result));
+  } else if (role.holdCall !== undefined && !records.isCompleted()) {
+    const error = yield* role.holdCall(step, () => writeConfirmed(role, commitment));
+    if (error !== undefined) throw abort.abort(error);
   }
   caller?.callees.push(role);
   if (commitment !== undefined && !records.isCompleted()) writeConfirmed(role, commitment);
   notices.tellBlame(step);
+  if (isRequested(env)) writeNote(role, tallyStep(name));
   writer.writeRecord(completedStep(name), SessionCompleted, {
     role: name,
     blamed: notices.blamed(),
   });
   const checks = caller === undefined ? withCallees(role) : [];
   notices.tellReturned(step, [...new Set(checks.flatMap(({ results }) => results.uncompared()))]);
+}
+
+/** A web client's `save` waits for the server, and a server with an `undo` waits for the client's confirmation. */
+function* save(
+  role: Finishing,
+  commitment: Commitment | undefined,
+  run: () => Awaitable<void>,
+): Task<void> {
+  const { ledger, session, effects } = role.env;
+  const answer = (): void => {
+    if (isRequested(role.env) && !role.records.hasConfirmedOrEnded())
+      writeConfirmed(role, commitment);
+  };
+  const stop = ledger.subscribe(answer, { session: session.id, step: REQUEST });
+  try {
+    answer();
+    yield* settled(effects.saving(run()));
+  } finally {
+    stop();
+  }
 }
 
 /** The error, if a required peer has aborted. That ends the session even for a role that has all the events it needs. */

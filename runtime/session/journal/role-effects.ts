@@ -12,9 +12,10 @@ import type { Effects, TrackedRole } from "./effects.ts";
 import type { Journal } from "./journal.ts";
 import { reportOrphan } from "./orphan.ts";
 import type { ActionEnd, Orphan, OrphanHandlers } from "./orphan.ts";
+import { UNSETTLED } from "./undo.ts";
 import type { ActionCall, Site, Undoer } from "./undo.ts";
 
-interface Effect {
+export interface Effect {
   readonly call: ActionCall;
   /** Absent while the action runs. */
   readonly end?: ActionEnd;
@@ -98,24 +99,29 @@ export class RoleEffects implements TrackedRole {
   /** Whether there is a step that may have to be undone. */
   get hasUndo(): boolean {
     const { isPending, isUnfinished } = this.undoer ?? {};
-    return isPending === true || isUnfinished === true || this.#undoable.length > 0;
+    return isPending === true || isUnfinished === true || this.undoable.length > 0;
   }
 
   /** Whether a journal from before a restart has such a step, whose answer is in no result. */
   get isLeftToUndo(): boolean {
-    return this.#undoable.some(({ usedBy }) => usedBy === undefined);
+    return this.undoable.some(({ usedBy }) => usedBy === undefined);
   }
 
   /** Whether an action with an `undo` is running. */
   get isActing(): boolean {
-    return this.#undoable.some(({ end }) => end === undefined);
+    return this.undoable.some(({ end }) => end === undefined);
+  }
+
+  get hasResult(): boolean {
+    return this.#end === "completed" || this.#save === "done";
   }
 
   get hasStopped(): boolean {
     return this.#end !== undefined;
   }
 
-  get #undoable(): readonly Effect[] {
+  /** The steps with an `undo` that the role still holds. */
+  get undoable(): readonly Effect[] {
     return [...this.#effects.values()].filter(({ call }) => call.undo !== undefined);
   }
 
@@ -163,17 +169,19 @@ export class RoleEffects implements TrackedRole {
     this.review();
   }
 
-  /** The role continues without the result of this nested session. */
+  /** The role continues without the result of this nested session. The session's records decide on the steps with an `undo`. */
   discard(session: string): void {
     for (const [key, effect] of this.#effects) {
-      if (effect.usedBy?.includes(session) !== true) continue;
+      if (effect.usedBy?.includes(session) !== true || effect.call.undo !== undefined) continue;
       effect.isDiscarded = true;
       this.options.journal.record(DISCARDED + key, "1");
-      // The caller may try again at once.
-      if (effect.end === undefined || effect.call.undo === undefined) continue;
-      this.#effects.delete(key);
-      this.#report(effect.call, effect.end, true, "unused");
     }
+  }
+
+  /** Undoes a step while the role continues. */
+  release(call: ActionCall, end: ActionEnd): void {
+    this.#effects.delete(call.key);
+    this.#report(call, end, true, "unused");
   }
 
   /** An action ended when it was no longer awaited. */
@@ -215,8 +223,11 @@ export class RoleEffects implements TrackedRole {
 
   /** For a role that completed before a restart: its result had the journalled answers. */
   assumeUsed(): void {
-    for (const effect of this.#effects.values())
-      if (effect.end?.status === "answered" && effect.wasDiscarded !== true) effect.usedBy = [];
+    for (const [key, effect] of this.#effects) {
+      const isSettled = (this.options.journal.recovered(UNSETTLED + key) ?? "") === "";
+      if (effect.end?.status === "answered" && effect.wasDiscarded !== true && isSettled)
+        effect.usedBy = [];
+    }
   }
 
   abandon(): void {
@@ -247,13 +258,13 @@ export class RoleEffects implements TrackedRole {
   /** Once the role has stopped, reports the finished actions that neither a result nor a later run accounts for. */
   review(): void {
     if (this.#end !== undefined && this.#save !== "running") {
-      const hasResult = this.#end === "completed" || this.#save === "done";
       const isPaused = this.#end === "interrupted" && this.#resumes;
       for (const [key, effect] of this.#effects) {
         const { call, end, usedBy, isJournalled, isDiscarded, wasDiscarded } = effect;
         if (end === undefined) continue;
         this.#effects.delete(key);
-        const isKept = isPaused ? isJournalled === true : hasResult && usedBy !== undefined;
+        const isUsed = usedBy !== undefined && this.undoer?.isUnsettled(key) !== true;
+        const isKept = isPaused ? isJournalled === true : this.hasResult && isUsed;
         const isUnused = isDiscarded ?? (wasDiscarded === true || this.#end === "completed");
         if (!isKept || isDiscarded) this.#report(call, end, true, isUnused ? "unused" : undefined);
       }

@@ -3,6 +3,9 @@ import type { Session } from "../../event/session.ts";
 import type { Knowledge } from "../../interpreter/instruction.ts";
 import type { Orphan } from "./orphan.ts";
 
+/** Starts the journal key of a step that may have to be undone although its session succeeds. Empty once it is kept. */
+export const UNSETTLED = "undo unsettled ";
+
 /** One call of an action. */
 export interface ActionCall {
   /** The journal key of its answer. */
@@ -38,6 +41,8 @@ export interface Undoer {
   intend(key: string, site: Site): void;
   /** For a payload. */
   answered(key: string, answer: unknown): void;
+  /** Whether the step may have to be undone although the role has a result. */
+  isUnsettled(key: string): boolean;
   /** Returns false if it cannot undo the step. */
   take(undoable: Undoable): boolean;
   /** The role's effects have changed. */

@@ -9,15 +9,18 @@ import type { RoleEnv } from "./role-env.ts";
 const MARGIN = 60;
 
 /** Epochs that the slowest role needs if all its waits reach their deadlines, plus a margin. */
-export function sessionDuration({
-  script,
-  scripts,
-  session,
-}: Pick<RoleEnv, "scripts" | "session"> & Partial<Pick<RoleEnv, "script">>): number {
+export function sessionDuration(
+  {
+    script,
+    scripts,
+    session,
+  }: Pick<RoleEnv, "scripts" | "session"> & Partial<Pick<RoleEnv, "script">>,
+  margin = MARGIN,
+): number {
   const roles = [script ?? [], Object.values(scripts)]
     .flat()
     .map(({ steps }) => durationOf(steps, session));
-  return Math.max(...roles) + MARGIN * (session.pace ?? 1);
+  return Math.max(...roles) + margin * (session.pace ?? 1);
 }
 
 /** A callee's params are unknown here: spans that need them count as 0, and loops as one iteration. */

@@ -216,6 +216,7 @@ function* runCallee(stages: Stages, call: CallPlan): Task<InstructionResult> {
     };
     const own = openStages({ ...options, inputs: secret.inputs }, secret, stages);
     id = session.id;
+    stages.onCall?.(own, call);
     call.onOpen?.(own.abort);
     const { result } = yield* play(own, own.abort.failure);
     calls.locks?.record(session, result);

@@ -35,6 +35,8 @@ export class MemberCall {
   readonly #run: RunCallee;
   #callee: OpenCallee | undefined;
   #isStopped = false;
+  /** It completed after this device's abort, which the member may have acted on. */
+  #isOverruled = false;
   #dropInputs: (() => void) | undefined;
 
   constructor(stages: Stages, plan: CallPlan, prepare: Prepare | undefined, run: RunCallee) {
@@ -43,7 +45,7 @@ export class MemberCall {
   }
 
   get isCompleted(): boolean {
-    return this.end?.kind === "SubProtocol" && !("isAbsent" in this.end);
+    return this.end?.kind === "SubProtocol" && !("isAbsent" in this.end) && !this.#isOverruled;
   }
 
   get hasJoined(): boolean {
@@ -61,6 +63,7 @@ export class MemberCall {
       if (this.#isStopped) this.stop();
     };
     this.end = plan.kind === "Failed" ? plan : yield* this.#run({ ...plan, onOpen });
+    this.#isOverruled = hadCompleted !== true && this.#hasWritten(abortedStep);
     return this.end;
   }
 
@@ -69,11 +72,20 @@ export class MemberCall {
     this.#isStopped = true;
     this.#dropInputs?.();
     const callee = this.#callee;
-    if (callee === undefined || this.end !== undefined) return;
+    // A session that completed before a restart counts, because the member may have read that.
+    const isOver = this.#hasWritten(completedStep) && !this.#hasWritten(abortedStep);
+    if (callee === undefined || this.end !== undefined || isOver) return;
     const { protocol, role } = callee.env.script;
     const what = "the caller no longer needs this session";
     const init = { code: "Aborted", reason: "Cancelled", what, todo: startAgain } as const;
     callee.abort(new ProtocolError({ ...init, where: { protocol, role } }));
+  }
+
+  #hasWritten(record: (role: string) => string): boolean {
+    if (this.#callee === undefined) return false;
+    const { ledger, session, script, device } = this.#callee.env;
+    const slot = { session: session.id, step: record(script.role), authors: [device.id] };
+    return ledger.events(slot).length > 0;
   }
 
   *#withInputs(isWatched: boolean): Task<CallPlan | Failed> {

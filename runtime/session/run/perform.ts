@@ -6,10 +6,13 @@ import type {
   InstructionResult,
   InterpreterState,
 } from "../../interpreter/instruction.ts";
+import type { EventsWait } from "../../interpreter/wait-rule.ts";
 import { settled } from "../../task.ts";
 import type { Task } from "../../task.ts";
 import { complete, finalAbort } from "../finish/complete.ts";
+import type { Contributions } from "../receive/quorum.ts";
 import { send } from "../send/send.ts";
+import { isRequested, tallyStep, writeNote } from "../send/tally.ts";
 import type { StepContent } from "../send/write.ts";
 import { loadOnDemand } from "./load.ts";
 import { untilSessionEnd } from "./session-end.ts";
@@ -55,6 +58,14 @@ export function* performReturn(
   options.drafts?.retain(env);
 }
 
+function* receive(stages: Stages, wait: EventsWait): Task<Contributions> {
+  const [{ env, receiver }, { label, iteration }] = [stages, wait.wanted];
+  const events = yield* receiver.receive(wait);
+  if ((wait.kind === "AwaitThreshold" || wait.onTimeout !== undefined) && isRequested(env))
+    writeNote(stages, tallyStep(env.script.role, label), iteration, events);
+  return events;
+}
+
 function* dispatch(
   stages: Stages,
   instruction: Performable,
@@ -86,9 +97,9 @@ function* dispatch(
         const { awaitMajority } = yield* settled(loadOnDemand());
         return { kind: "Event", event: yield* awaitMajority(stages, instruction) };
       }
-      return { kind: "Event", event: (yield* receiver.receive(instruction))[0] };
+      return { kind: "Event", event: (yield* receive(stages, instruction))[0] };
     case "AwaitThreshold":
-      return { kind: "CollectedEvents", events: yield* receiver.receive(instruction) };
+      return { kind: "CollectedEvents", events: yield* receive(stages, instruction) };
     case "CheckForEvent": {
       const events = yield* receiver.check(instruction);
       return instruction.collected === true

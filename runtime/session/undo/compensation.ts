@@ -12,19 +12,20 @@ import {
 import type { Task } from "../../task.ts";
 import type { Watch } from "../../wait/watch.ts";
 import type { Finishing } from "../finish/complete.ts";
+import type { Doubt } from "../journal/doubt.ts";
 import type { Orphan } from "../journal/orphan.ts";
 import type { Site, Undoable, Undoer } from "../journal/undo.ts";
-import { hasEnded, outlookOf, requiredRoles, serverDecision, serverRoles } from "./decision.ts";
-import type { Decision } from "./decision.ts";
-import { completedElsewhere, inDoubt, undoFailed } from "./reports.ts";
+import { Conditions } from "./conditions.ts";
+import { isServer } from "./decision.ts";
+import { Verdicts } from "./verdicts.ts";
+import { completedElsewhere, inDoubt, undoFailed, unsettled } from "./reports.ts";
 import { Sites } from "./sites.ts";
 import type { UndoableStep } from "./steps.ts";
 
-const DECISION = "undo decision";
 /** Seconds: for peers to answer an abort, for a running action to answer, and the longest pause between attempts. */
 const [ANSWER_WITHIN, ACTION_WITHIN, MAX_PAUSE] = [2, 30, 3600];
-/** Seconds: for the decision to reach a web client, and for an `undo` to answer. */
-const [SERVER_WITHIN, UNDO_WITHIN] = [10, 600];
+/** Seconds: for the decision to reach a web client, for an `undo` to answer, and for a server that shuts down to undo. */
+const [SERVER_WITHIN, UNDO_WITHIN, SHUTDOWN_WITHIN] = [10, 600, 1];
 /** For a device that does not stay open. The pauses between them double from a second. */
 const ATTEMPTS = 3;
 
@@ -46,7 +47,10 @@ export class Compensation implements Undoer {
   readonly #sites: Sites;
   readonly #queue = new Map<string, Undoable>();
   readonly #changes = new Notifier();
-  #decision: Decision | undefined;
+  readonly #conditions: Conditions;
+  readonly #verdicts: Verdicts;
+  /** Set while a server that shuts down still undoes. */
+  #cancelShutdown: (() => void) | undefined;
   #isAbandoned = false;
   #isStopped = false;
 
@@ -57,8 +61,8 @@ export class Compensation implements Undoer {
   ) {
     [this.#role, this.#steps, this.#options] = [role, steps, options];
     this.#sites = new Sites(role.env);
-    const decided = role.env.secret.journal.recovered(DECISION);
-    if (decided === "keep" || decided === "undo") this.#decision = decided;
+    this.#conditions = new Conditions(role, this.#sites, () => this.changed());
+    this.#verdicts = new Verdicts(role, this.#sites, this.#conditions);
   }
 
   get isPending(): boolean {
@@ -72,17 +76,27 @@ export class Compensation implements Undoer {
 
   intend(key: string, site: Site): void {
     this.#sites.add(key, site);
+    this.#conditions.add(key, site);
   }
 
   answered(key: string, answer: unknown): void {
-    if (this.#sites.has(key)) this.#sites.keepAnswer(key, answer);
+    if (!this.#sites.has(key)) return;
+    this.#sites.keepAnswer(key, answer);
+    this.#conditions.request(key, this.#sites.at(key).session);
+  }
+
+  isUnsettled(key: string): boolean {
+    return this.#conditions.isUnsettled(key);
   }
 
   take(undoable: Undoable): boolean {
     const { key, undo } = undoable.call;
     if (!this.#steps.has(String(undo)) || !this.#sites.has(key) || this.#isAbandoned) return false;
     if (this.#isStopped) return (this.isUnfinished = true);
-    this.#queue.set(key, undoable);
+    // A peer may have used a step of an optional call that failed here.
+    const isShared = this.#role.env.effects.hasStopped && this.#conditions.has(key);
+    const isUnused = undoable.isUnused && (!isShared || this.#conditions.isUnsent(key));
+    this.#queue.set(key, { ...undoable, isUnused });
     this.#setBusy(true);
     return true;
   }
@@ -92,9 +106,15 @@ export class Compensation implements Undoer {
   }
 
   abandon(): void {
-    this.#isAbandoned = this.#role.env.effects.device.options.isVolatile === true;
-    if (!this.#isAbandoned) return;
-    for (const key of this.#queue.keys()) this.#pass(key);
+    const { effects, time } = this.#role.env;
+    if (effects.device.options.isVolatile !== true || this.#isStopped) return;
+    const stop = (): void => {
+      this.#isAbandoned = true;
+      for (const key of this.#queue.keys()) this.#pass(key);
+    };
+    if (!isServer(this.#role)) return stop();
+    this.#cancelShutdown ??= time.at(this.#after(SHUTDOWN_WITHIN), stop);
+    this.changed();
   }
 
   /** Runs until the role has stopped and nothing is left to undo. */
@@ -105,94 +125,115 @@ export class Compensation implements Undoer {
       effects.hasStopped && (!effects.isActing || this.#options.maxDoubt !== undefined);
     try {
       for (;;) {
-        if (effects.hasStopped && effects.isActing)
-          yield* this.#wait(() => !effects.isActing, this.#after(ACTION_WITHIN));
+        const isQuiet = (): boolean => !effects.isActing || this.#cancelShutdown !== undefined;
+        if (effects.hasStopped && !isQuiet())
+          yield* this.#wait(isQuiet, this.#after(ACTION_WITHIN));
+        this.#settleEarly();
         while (this.isPending) if (!(yield* this.#next())) return;
         this.#setBusy(false);
         if (isOver()) return;
         const { hasStopped } = effects;
-        yield* this.#idle(() => this.isPending || isOver() || hasStopped !== effects.hasStopped);
+        const hasWork = (): boolean => this.isPending || this.#verdicts.early().length > 0;
+        yield* this.#idle(() => hasWork() || isOver() || hasStopped !== effects.hasStopped);
       }
     } finally {
       this.#isStopped = true;
+      this.#conditions.close();
+      this.#cancelShutdown?.();
       this.isUnfinished ||= this.isPending;
       this.#queue.clear();
       this.#setBusy(false);
     }
   }
 
-  /** Handles the latest step in the queue. Returns false if the rest must wait for the next start. */
+  /** Settles the optional calls and messages that are decided while the role still runs. */
+  #settleEarly(): void {
+    const { effects, session, script } = this.#role.env;
+    for (const { call, end, decision } of this.#verdicts.early()) {
+      const { key, step, idempotencyKey } = call;
+      this.#conditions.settle(key, decision);
+      if (decision === "undo") effects.release(call, end);
+      else {
+        const about = { session, role: script.role, step, idempotencyKey };
+        this.#tellKept(key, { ...about, once: true, resumes: false, ...end });
+      }
+    }
+  }
+
+  #tellKept(key: string, orphan: Orphan): void {
+    const [call] = this.#conditions.failedCalls(key);
+    if (call !== undefined) this.#tell(completedElsewhere(orphan, call.env.session));
+  }
+
+  /** Handles the latest step that is decided. Returns false if the rest must wait for the next start. */
   *#next(): Task<boolean> {
-    const { effects, secret } = this.#role.env;
-    const isUndecided = [...this.#queue.values()].every(({ isUnused }) => !isUnused);
-    if (isUndecided)
-      this.#decision ??= yield* this.#isHosted ? this.#decideOnWeb() : this.#decide();
-    if (this.remark?.reason === "InDoubt") return false;
-    const isOpen = this.#decision === undefined;
-    const ready = new Map([...this.#queue].filter(([, { isUnused }]) => isUnused || !isOpen));
-    const undoable = this.#queue.get(this.#sites.latest(ready) ?? "");
-    if (undoable === undefined) return true;
+    const { effects, secret, session } = this.#role.env;
+    const undoable = this.#queue.get(this.#sites.latest(this.#decided()) ?? "");
+    if (undoable === undefined) return yield* this.#isHosted ? this.#awaitOnWeb() : this.#await();
+    const { call, orphan } = undoable;
+    const { key } = call;
+    const decision = this.#verdicts.on(undoable).decision ?? "keep";
+    const isNews = this.#conditions.isUnsettled(key);
     this.#setBusy(true);
+    this.#conditions.settle(key, decision);
     // Nothing is undone for an end that a crash could still take back.
-    if (this.#decision !== undefined) secret.journal.record(DECISION, this.#decision);
     yield* secret.journal.flush();
     yield* stored(effects.device.stored());
-    const { key } = undoable.call;
-    if (this.#isKept(undoable)) this.#tell((this.remark = completedElsewhere(undoable.orphan)));
-    else if (!(yield* this.#undo(undoable))) return !this.#giveUp(key);
+    if (decision === "undo") {
+      if (!(yield* this.#undo(undoable))) return !this.#giveUp(key);
+    } else if (!effects.hasResult) this.#tell((this.remark = completedElsewhere(orphan, session)));
+    else if (isNews) this.#tellKept(key, orphan);
     if (this.#queue.has(key)) yield* effects.forget(key);
     this.#queue.delete(key);
     return true;
   }
 
-  /** A role that the session went on without undoes what no peer has heard of. */
-  #isKept({ isUnused, call }: Undoable): boolean {
-    if (isUnused || this.#decision !== "keep") return false;
-    const isRequired = requiredRoles(this.#role).includes(this.#role.env.script.role);
-    return isRequired || this.#sites.isPublished(call.key);
+  #decided(): ReadonlyMap<string, Undoable> {
+    return new Map([...this.#queue].filter(([, each]) => this.#verdicts.on(each).decision));
   }
 
-  /** A client's connection ends soon after its role. If no decision has come by then, its steps go to `onOrphan`. */
-  *#decideOnWeb(): Task<Decision | undefined> {
-    const role = this.#role;
-    if (role.env.device.id === role.env.effects.device.options.server) return "undo";
-    const hasServer = serverRoles(role).length > 0;
-    const known = (): Decision | undefined =>
-      hasServer ? serverDecision(role) : outlookOf(role).decision;
-    yield* this.#wait(() => known() !== undefined, this.#after(SERVER_WITHIN));
-    const decision = known() ?? (outlookOf(role).decision === "undo" ? "undo" : undefined);
-    if (decision === undefined)
-      for (const [key, { isUnused }] of this.#queue) if (!isUnused) this.#pass(key);
-    return decision;
+  /** A host does not keep a session for long after its end, so steps that are still undecided then are reported. */
+  *#awaitOnWeb(): Task<boolean> {
+    const isOver = (): boolean => !this.isPending || this.#decided().size > 0;
+    if (yield* this.#wait(isOver, this.#after(SERVER_WITHIN))) return true;
+    if (this.#verdicts.decideWithoutServer()) return true;
+    for (const [key, { orphan }] of this.#queue) {
+      if (this.#verdicts.isSessionOpen) this.#pass(key);
+      else {
+        this.#tell(unsettled(orphan));
+        this.#conditions.settle(key, "keep");
+        this.#queue.delete(key);
+        yield* this.#role.env.effects.forget(key);
+      }
+    }
+    return true;
   }
 
-  /** `undefined` if a step has arrived meanwhile that needs no decision. */
-  *#decide(): Task<Decision | undefined> {
+  /** Returns false if a simulated role stays in doubt. */
+  *#await(): Task<boolean> {
     const { env } = this.#role;
     const { maxDoubt = Infinity } = this.#options;
-    let chosen: Decision | undefined;
-    const decision = (): Decision | undefined => outlookOf(this.#role).decision ?? chosen;
-    const isOver = (): boolean =>
-      decision() !== undefined || [...this.#queue.values()].some(({ isUnused }) => isUnused);
-    if (isOver()) return decision();
+    const isOver = (): boolean => this.#decided().size > 0;
     this.#setBusy(false);
     yield* env.secret.journal.flush();
-    if (yield* this.#wait(isOver, this.#after(ANSWER_WITHIN))) return decision();
-    const open = outlookOf(this.#role).deciders.filter((each) => !hasEnded(each));
-    const error = inDoubt({
+    if (yield* this.#wait(isOver, this.#after(ANSWER_WITHIN))) return true;
+    const [steps, { isSessionOpen }] = [[...this.#queue.values()], this.#verdicts];
+    const doubt: Doubt = {
       session: env.session,
       role: env.script.role,
-      steps: [...this.#queue.values()].map(({ orphan }) => orphan),
-      missing: [...new Set(open.map(({ device }) => device))],
+      steps: steps.map(({ orphan }) => orphan),
+      missing: [...new Set(steps.flatMap((each) => this.#verdicts.on(each).missing))],
       settle: (given) => {
         if (!["keep", "undo"].includes(given)) throw new TypeError('settle takes "keep" or "undo"');
-        chosen ??= given;
+        this.#verdicts.choose(steps, given);
         this.changed();
       },
-    });
+    };
+    const error = inDoubt(doubt, isSessionOpen);
     this.#tell(error);
-    if (!(yield* this.#wait(isOver, env.time.epoch() + maxDoubt))) this.remark = error;
-    return decision();
+    if (yield* this.#wait(isOver, env.time.epoch() + maxDoubt)) return true;
+    this.remark = error;
+    return false;
   }
 
   /** Returns false if it has failed too often. */

@@ -42,13 +42,23 @@ export interface Outlook {
   readonly deciders: readonly Standing[];
 }
 
-type Role = Pick<Finishing, "env" | "confirmation">;
+/** A decision, or the devices whose records it waits for. */
+export interface Verdict {
+  readonly decision: Decision | undefined;
+  readonly missing: readonly string[];
+}
+
+export type Role = Pick<Finishing, "env" | "confirmation">;
 
 /** The single-device roles that no step can do without. */
 export function requiredRoles({ env: { session }, confirmation }: Role): readonly string[] {
   return Object.keys(session.participants).filter(
     (role) => typeof session.participants[role] === "string" && !confirmation.isOptional(role),
   );
+}
+
+export function isRequired(role: Role): boolean {
+  return requiredRoles(role).includes(role.env.script.role);
 }
 
 export function outlookOf(role: Role): Outlook {
@@ -62,11 +72,31 @@ export function outlookOf(role: Role): Outlook {
   return { decision: decisionOf(role, deciders), deciders };
 }
 
+/** @param collectors of a call with `each`: a session that none of them has counted is undone */
+export function callVerdict(role: Role, collectors: readonly string[]): Verdict {
+  const { decision, deciders } = outlookOf(role);
+  const counting = collectors.flatMap((name) =>
+    membersOf(role.env.session.participants, name).map((device) => standingOf(role, name, device)),
+  );
+  const isCounted = counting.length === 0 || counting.some(({ completion }) => completion);
+  if (isCounted || decision === "undo") return { decision, missing: missingOf(deciders) };
+  const missing = missingOf(counting);
+  return { decision: missing.length === 0 ? "undo" : undefined, missing };
+}
+
+export function missingOf(standings: readonly Standing[]): readonly string[] {
+  return standings.flatMap((each) => (hasEnded(each) ? [] : each.device));
+}
+
 /** The roles of the session's server. If it has any, their end decides. */
 export function serverRoles({ env }: Role): readonly string[] {
   const { server } = env.effects.device.options;
   const { participants } = env.session;
   return Object.keys(participants).filter((role) => participants[role] === server);
+}
+
+export function isServer({ env }: Role): boolean {
+  return env.device.id === env.effects.device.options.server;
 }
 
 export function serverDecision(role: Role): Decision | undefined {
@@ -79,7 +109,7 @@ export function serverDecision(role: Role): Decision | undefined {
   return reasons.length > 0 || isServerDone?.() === true ? "undo" : undefined;
 }
 
-export function hasEnded({ abort, completion }: Standing): boolean {
+function hasEnded({ abort, completion }: Standing): boolean {
   return (abort ?? completion) !== undefined;
 }
 

@@ -4,14 +4,21 @@ import {
   ProtocolError,
   abortCauseOf,
   abortedError,
+  abortedStep,
   placeOf,
+  sessionDuration,
   startAgain,
   waitFor,
 } from "../bridge/runtime.ts";
+import type { SignedEvent } from "../../event/envelope.ts";
 import type { Task } from "../../task.ts";
 import type { Finishing } from "../finish/complete.ts";
-import { outlookOf, requiredRoles } from "./decision.ts";
+import { requestTallies } from "./counted.ts";
+import { isRequired, outlookOf, requiredRoles } from "./decision.ts";
 import type { Standing } from "./decision.ts";
+
+/** Epochs: for a server's clients to finish their steps, and for a callee's receivers to finish. */
+const [CLIENTS_WITHIN, CALLEE_GRACE] = [3600, 2];
 
 /**
  * Call it once the role has recorded that its script has returned.
@@ -24,25 +31,79 @@ export function* hold(
   label: string,
   patience = Infinity,
 ): Task<ProtocolError | undefined> {
-  const { env } = role;
-  const required = requiredRoles(role);
-  if (required.length === 0) return undefined;
-  const decides = required.includes(env.script.role);
+  if (requiredRoles(role).length === 0) return undefined;
+  const error = yield* awaitSteps(role, label, role.env.time.epoch() + patience);
+  return error ?? (yield* awaitReceivers(role, label, COMPARE_WITHIN));
+}
+
+/** A server's end is the decision, so it waits only for clients that have steps left. */
+export function* holdServer(role: Finishing, label: string): Task<ProtocolError | undefined> {
+  const { device, time, keepDeadline } = role.env;
+  const acting = (each: Standing): boolean => each.device !== device.id && !each.isThrough;
+  if (!outlookOf(role).deciders.some(acting)) return undefined;
+  requestTallies(role);
+  const deadline = keepDeadline("hold", time.epoch() + CLIENTS_WITHIN);
+  const error = yield* awaitPeers(role, label, acting, deadline);
+  return error === "late" ? timeout(role, label) : error;
+}
+
+/**
+ * For a role with something to undo in an optional call. The wait is bounded, so that the caller can continue without a
+ * peer that is gone.
+ *
+ * @param collectors of a call with `each`, whose own deadline bounds the wait
+ * @param confirm records that the role's script has returned
+ */
+export function* holdCall(
+  role: Finishing,
+  collectors: readonly string[],
+  label: string,
+  confirm: () => void,
+): Task<ProtocolError | undefined> {
+  const { env, abort } = role;
+  const { ledger, session, script, device } = env;
+  const own = { session: session.id, step: abortedStep(script.role), authors: [device.id] };
+  const [record] = ledger.events(own);
+  if (record !== undefined) return abort.failure ?? abortOf(role, label, record);
+  const isCollector = collectors.includes(script.role);
+  // A member learns no result from its session.
+  if (requiredRoles(role).length === 0 || (collectors.length > 0 && !isCollector)) return undefined;
+  confirm();
+  if (isCollector) return yield* awaitSteps(role, label, Infinity);
+  const patience = Math.max(sessionDuration(env, 0), COMPARE_WITHIN);
+  const deadline = env.keepDeadline("hold", env.time.epoch() + patience);
+  const error = yield* awaitSteps(role, label, deadline);
+  return error ?? (yield* awaitReceivers(role, label, CALLEE_GRACE));
+}
+
+function* awaitSteps(
+  role: Finishing,
+  label: string,
+  deadline: number,
+): Task<ProtocolError | undefined> {
+  const decides = isRequired(role);
   const acting = (each: Standing): boolean =>
     decides ? !each.isThrough : each.completion === undefined;
-  const error = yield* awaitPeers(role, label, acting, patience);
-  if (error === "late") return timeout(role, label);
-  if (error !== undefined) return error;
-  // Peers that only have to receive get a moment, so that a cancellation which is under way still counts.
-  const late = yield* awaitPeers(role, label, (each) => !each.hasFinished, COMPARE_WITHIN);
-  return late === "late" ? undefined : late;
+  const error = yield* awaitPeers(role, label, acting, deadline);
+  return error === "late" ? timeout(role, label) : error;
+}
+
+/** Peers that only have to receive get a moment, so that a cancellation which is under way still counts. */
+function* awaitReceivers(
+  role: Finishing,
+  label: string,
+  epochs: number,
+): Task<ProtocolError | undefined> {
+  const deadline = role.env.time.epoch() + epochs;
+  const error = yield* awaitPeers(role, label, (each) => !each.hasFinished, deadline);
+  return error === "late" ? undefined : error;
 }
 
 function* awaitPeers(
   role: Finishing,
   label: string,
   isAwaited: (standing: Standing) => boolean,
-  epochs: number,
+  deadline: number,
 ): Task<ProtocolError | "late" | undefined> {
   const { env, abort } = role;
   let missing: readonly string[] = [];
@@ -51,11 +112,9 @@ function* awaitPeers(
     if (abort.failure !== undefined || decision === "keep") return abort.failure ?? "over";
     const ended =
       deciders.find(({ hasFailed }) => hasFailed) ?? deciders.find((each) => each.abort);
-    if (ended?.abort !== undefined) {
-      const aborts = { by: [ended.device], left: [], decided: true };
-      const cause = abortCauseOf(ended.abort);
-      return abortedError({ ...aborts, cause }, placeOf(env, label), []);
-    }
+    if (ended?.abort !== undefined) return abortOf(role, label, ended.abort);
+    const outer = abort.caller?.aborts();
+    if (outer?.decided === true) return abortedError(outer, placeOf(env, label), []);
     if (decision === "undo") return timeout(role, label);
     missing = [...new Set(deciders.filter(isAwaited).map(({ device }) => device))];
     return missing.length === 0 ? "over" : undefined;
@@ -64,13 +123,18 @@ function* awaitPeers(
     ...abort.waitAt(label),
     check,
     // An offline peer that only has to receive must not turn a finished session into an expired one.
-    deadline: Math.min(env.time.epoch() + epochs, (env.session.expires ?? Infinity) - 1),
+    deadline: Math.min(deadline, (env.session.expires ?? Infinity) - 1),
     atDeadline: () => "late" as const,
     kind: "NewEvents",
     need: 0,
     missing: () => missing,
   });
   return end === "over" ? undefined : end;
+}
+
+function abortOf({ env }: Finishing, label: string, record: SignedEvent): ProtocolError {
+  const aborts = { by: [record.author], left: [], decided: true, cause: abortCauseOf(record) };
+  return abortedError(aborts, placeOf(env, label), []);
 }
 
 function timeout({ env }: Finishing, label: string): ProtocolError {

@@ -1,14 +1,18 @@
 /** What compensation tells the application, through `onError`. */
 import { ProtocolError } from "../bridge/runtime.ts";
+import type { Session } from "../../event/session.ts";
 import type { Doubt } from "../journal/doubt.ts";
 import type { Orphan } from "../journal/orphan.ts";
 
-export function inDoubt(doubt: Doubt): ProtocolError {
+/** @param hasFailed whether the doubt is about the whole session, and not about an optional call or message */
+export function inDoubt(doubt: Doubt, hasFailed: boolean): ProtocolError {
   const { session, role, steps, missing } = doubt;
   const error = new ProtocolError({
     code: "Aborted",
     reason: "InDoubt",
-    what: `session ${session.id} failed here, but ${missing.join(", ")} may have completed it, so ${labelsOf(steps)} cannot be undone yet`,
+    what: hasFailed
+      ? `session ${session.id} failed here, but ${missing.join(", ")} may have completed it, so ${labelsOf(steps)} cannot be undone yet`
+      : `no record of ${missing.join(", ")} shows yet whether session ${session.id} counts ${labelsOf(steps)}, which must otherwise be undone`,
     todo: "Keep this device open until they are back online; if one is gone for good, call doubtOf(error).settle",
     where: { protocol: session.protocol, role },
     missing,
@@ -17,11 +21,20 @@ export function inDoubt(doubt: Doubt): ProtocolError {
   return Object.defineProperty(error, "doubt", { value: doubt });
 }
 
-export function completedElsewhere(orphan: Orphan): ProtocolError {
+/** @param session the role's own, or that of an optional call */
+export function completedElsewhere(orphan: Orphan, session: Session): ProtocolError {
   return about(orphan, {
     reason: "CompletedElsewhere",
-    what: `session ${orphan.session.id} failed here but counts as completed, so the action with the idempotency key ${orphan.idempotencyKey} was not undone`,
+    what: `session ${session.id} failed here but counts as completed, so the action with the idempotency key ${orphan.idempotencyKey} was not undone`,
     todo: "Treat the session as successful, and get its result from another participant",
+  });
+}
+
+export function unsettled(orphan: Orphan): ProtocolError {
+  return about(orphan, {
+    reason: "OutcomeUnknown",
+    what: `no record shows whether session ${orphan.session.id} counts the action with the idempotency key ${orphan.idempotencyKey}, so it was not undone`,
+    todo: "Ask the other participants, and undo the action if none has used it",
   });
 }
 

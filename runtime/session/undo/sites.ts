@@ -2,14 +2,7 @@
  * Journals what a role knew at each step that it may have to undo. A session that has ended is not replayed, so after
  * a restart this is the only source of an `undo`'s context.
  */
-import {
-  ProtocolError,
-  actionContext,
-  present,
-  recordStep,
-  restore,
-  snapshotOf,
-} from "../bridge/runtime.ts";
+import { ProtocolError, actionContext, present, restore, snapshotOf } from "../bridge/runtime.ts";
 import type { Facts, Turn } from "../../interpreter/instruction.ts";
 import type { Site } from "../journal/undo.ts";
 import type { RoleEnv } from "../role/role-env.ts";
@@ -33,7 +26,7 @@ interface StoredSite extends Pick<KnownSite, "role" | "call" | "to" | "nonce"> {
 }
 
 interface KnownSite extends Site {
-  /** Of this device's next event in the outermost session, when the action began. */
+  /** Of this device's next event in the step's session, when the action began. */
   readonly nonce: number;
   /** The names whose values a restart has lost. */
   readonly lost: readonly string[];
@@ -64,7 +57,7 @@ export class Sites {
   /** It is durable after the journal's next flush. */
   add(key: string, site: Site): void {
     const { ledger, device, session: outermost, secret } = this.#env;
-    const nonce = ledger.nextNonce(device.id, outermost.id);
+    const nonce = ledger.nextNonce(device.id, site.session.id);
     this.#sites.set(key, { ...site, nonce, lost: [] });
     if (secret.journal.recovered(SITE + key) !== undefined) return;
     const { session, role, call, to, facts, turns } = site;
@@ -108,20 +101,21 @@ export class Sites {
     return snapshot === undefined ? undefined : { answer: restore(snapshot) };
   }
 
-  /** Whether this device has sent a message since the action began. Steps of a call count as sent. */
-  isPublished(key: string): boolean {
-    const { ledger, device, session } = this.#env;
-    const site = this.#siteAt(key);
-    const own = ledger.events({ session: session.id, authors: [device.id] });
+  /** Whether this device has sent a message in the session since the action began. Steps of its calls count as sent. */
+  isPublished(key: string, session: string): boolean {
+    const { ledger, device } = this.#env;
+    const site = this.at(key);
+    const own = ledger.events({ session, authors: [device.id] });
+    // Only labels begin with a capital letter.
     return (
-      site.session.id !== session.id ||
-      own.some(({ nonce, step }) => nonce >= site.nonce && recordStep(step) === undefined)
+      site.session.id !== session ||
+      own.some(({ nonce, step }) => nonce >= site.nonce && /^[A-Z]/.test(step))
     );
   }
 
   /** The context that the action had, with this run's private inputs. */
   contextAt(key: string, signal: () => AbortSignal, extra: Facts): Facts {
-    const { session, role, to, lost, ...known } = this.#siteAt(key);
+    const { session, role, to, lost, ...known } = this.at(key);
     const env = { ...this.#env, session, script: { ...this.#env.script, role } };
     const context = actionContext(env, known, signal, { ...present({ to }), ...extra });
     for (const name of lost) Object.defineProperty(context, name, { get: () => throwLost(name) });
@@ -137,7 +131,7 @@ export class Sites {
     return key;
   }
 
-  #siteAt(key: string): KnownSite {
+  at(key: string): KnownSite {
     return this.#sites.get(key) ?? this.#recover(key);
   }
 

@@ -13,8 +13,8 @@ import type { Task } from "../../task.ts";
 import type { Finishing } from "../finish/complete.ts";
 import { Compensation } from "./compensation.ts";
 import type { CompensationOptions } from "./compensation.ts";
-import { serverRoles } from "./decision.ts";
-import { hold } from "./hold.ts";
+import { isServer, serverRoles } from "./decision.ts";
+import { hold, holdServer } from "./hold.ts";
 import type { NamedScript } from "./steps.ts";
 
 /**
@@ -33,6 +33,7 @@ export function* withUndo<Result>(
   const { off, maxDoubt } = options;
   const compensation = (effects.undoer = new Compensation(role, steps, options));
   if (serverRoles(role).length === 0) role.hold = (label) => hold(role, label, maxDoubt);
+  else if (isServer(role)) role.hold = (label) => holdServer(role, label);
   if (maxDoubt === undefined) {
     drive(compensation.work(), off).catch((error: unknown) => {
       if (off?.aborted !== true) tellError(storageError(role, error), effects.device.options);

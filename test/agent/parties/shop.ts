@@ -67,6 +67,8 @@ export function shopProtocol(shop: readonly ScriptNode[], customer?: readonly Sc
 }
 
 export const ORDER: ScriptNode = awaits("Order", "customer");
+/** Keeps a client's role open without an action, for which a server with an `undo` would wait. */
+export const LINGER: ScriptNode = { instruction: "WaitEpochs", label: "Linger", epochs: 600 };
 export const PAID = { text: "paid" };
 /** It has no side effect. */
 export const plainShop = shopProtocol([ORDER, say("Paid", "paid")]);

@@ -215,6 +215,10 @@ export class ServerRole {
       );
     const [{ effects }, { signal }] = [this, this.#abandoning];
     await waitUntil(() => !effects.isBusy, { watch: effects.changes.watch, signal });
+    // Without a store, an abandoned role still gets a moment to undo its steps.
+    const isUndoing = (): boolean =>
+      [...effects.roles].some(({ undoer }) => undoer?.isPending === true);
+    if (this.#options.stored === undefined) await waitUntil(() => !isUndoing(), effects.changes);
     await this.#reporter.idle();
   }
 

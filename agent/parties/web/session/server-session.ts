@@ -4,12 +4,14 @@
  */
 import type { WebSocket } from "ws";
 import { ProtocolError } from "../../../../dsl/errors.ts";
+import { completedStep } from "../../../../runtime/event/record.ts";
 import { makeReceipt } from "../../../../runtime/receipt/make.ts";
 import type { Receipt } from "../../../../runtime/receipt/receipt.ts";
 import { nowOf } from "../../../../runtime/time/time-source.ts";
 import { soon } from "../../../../runtime/time/wall-clock.ts";
 import { ended } from "../refusals.ts";
 import type { Refusal } from "../refusals.ts";
+import { SERVER } from "../roles.ts";
 import { entered, gathered, gatheringTime } from "../state/gathering.ts";
 import type { Entrant } from "../state/gathering.ts";
 import type { OpenSession } from "../serve-options.ts";
@@ -88,7 +90,7 @@ export class ServerSession {
     this.#clients = new SessionClients({
       context,
       log,
-      hasActed: () => this.#hasActed(),
+      refusal: (ending) => this.refusal ?? (ending && ended(ending, this.#hasActed())),
       onFrame: (seat, frame) => (onChange(), this.#ledger.receive(seat, frame)),
       onEnd,
       onChange,
@@ -113,7 +115,8 @@ export class ServerSession {
 
   /** What a client that returns after the end is told. */
   get refusal(): Refusal | undefined {
-    return this.head.ending && ended(this.head.ending, this.#hasActed());
+    const { ending } = this.head;
+    return ending && { ...ended(ending, this.#hasActed()), hasFailed: this.#hasFailed() };
   }
 
   /**
@@ -244,6 +247,19 @@ export class ServerSession {
     const [{ hasActed, isBusy, saved, isSaved }, { role }] = [this.#log.draft, this.#host];
     if (saved !== undefined || isSaved === true) return true;
     return hasActed === true || (role === undefined ? isBusy === true : role.hasActed);
+  }
+
+  /** For a session with an ending: whether the server's roles cannot complete any more. */
+  #hasFailed(): boolean {
+    const { draft } = this.#log;
+    const { serverRoles, session = "", saved, isSaved, isDone, lease } = draft;
+    if (serverRoles.length === 0 || saved !== undefined || isSaved === true) return false;
+    // Only `save` makes a role in another process look for an ending before it completes.
+    const isElsewhere = !isDone && lease !== undefined && !this.#lease.isOwn(draft);
+    if (isElsewhere && this.context.settings.save === undefined) return false;
+    const own =
+      draft.isOpened === true ? this.#ledger.ledger.events({ session, authors: [SERVER] }) : [];
+    return !serverRoles.every((role) => own.some(({ step }) => step === completedStep(role)));
   }
 
   #needing(head: Head): Head {

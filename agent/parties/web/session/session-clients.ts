@@ -19,8 +19,8 @@ import type { SessionReplica } from "./session-replica.ts";
 interface SessionClientsOptions {
   readonly context: SessionContext;
   readonly log: SessionReplica;
-  /** Whether a `once` action or `save` may have begun. */
-  readonly hasActed: () => boolean;
+  /** What a client is told of the session's ending, or else of its seat's. */
+  readonly refusal: (seatEnding?: Ending) => Refusal | undefined;
   readonly onFrame: (seat: string, frame: Frame<"events">) => boolean;
   readonly onEnd: (seat: string, ending: Ending) => void;
   readonly onChange: () => void;
@@ -61,9 +61,9 @@ export class SessionClients {
     const { context, log } = this.#options;
     const { head } = log;
     const seat = head.seats.find((each) => each.token === token);
-    if (seat === undefined) return refuse(socket, this.#refusal(head.ending) ?? SEAT_LOST);
+    if (seat === undefined) return refuse(socket, this.#options.refusal() ?? SEAT_LOST);
     // The session may have left memory with its ending.
-    const refusal = context.opening === undefined ? this.#refusal(head.ending) : undefined;
+    const refusal = context.opening === undefined ? this.#options.refusal() : undefined;
     if (refusal !== undefined) return refuse(socket, refusal);
     if (socket.readyState !== socket.OPEN) return this.#markAway(seat.id);
     const link = this.#links.get(seat.id) ?? this.#add(seat, isResumed);
@@ -89,7 +89,7 @@ export class SessionClients {
     );
     for (const [id, link] of this.#links) {
       const seat = head.seats.find((each) => each.id === id);
-      const refusal = this.#refusal(head.ending ?? seat?.ending) ?? (seat ? undefined : SEAT_LOST);
+      const refusal = this.#options.refusal(seat?.ending) ?? (seat ? undefined : SEAT_LOST);
       const isStored = context.opening !== undefined;
       if (seat !== undefined && (isStored || refusal === undefined))
         link.update(log.events, progress);
@@ -164,10 +164,6 @@ export class SessionClients {
     if (isSame && drift <= MAX_DRIFT_SECONDS) return false;
     log.update(withSeat(id, { wait }));
     return true;
-  }
-
-  #refusal(ending: Ending | undefined): Refusal | undefined {
-    return ending && ended(ending, this.#options.hasActed());
   }
 
   #progress(head: Head): Progress {

@@ -4,7 +4,16 @@ import { passedAction } from "../../../../dsl/contract.ts";
 import type { ScriptNode } from "../../../../dsl/projection/script.ts";
 import { compute, gather, hear, protocolOf, say, scriptOf } from "../../../runtime/scripts.ts";
 import { temporaryFolder } from "../../relay/harness.ts";
-import { ORDER, PAID, awaits, charges, expectFailure, shopProtocol, stalled } from "../shop.ts";
+import {
+  LINGER,
+  ORDER,
+  PAID,
+  awaits,
+  charges,
+  expectFailure,
+  shopProtocol,
+  stalled,
+} from "../shop.ts";
 import { Cluster, STORES, usePostgres } from "./cluster.ts";
 import type { Options, StoreName } from "./cluster.ts";
 
@@ -149,7 +158,7 @@ describe.each(EVERYWHERE)("a cancellation during save in %s", (name, it) => {
     const [save, charge] = [stalled(), undoable()];
     const protocol = shopProtocol(
       [ORDER, charges("Paid", passedAction)],
-      [say("Order", "tea"), awaits("Paid", "shop"), compute("Enjoy", stalled().run)],
+      [say("Order", "tea"), awaits("Paid", "shop"), LINGER],
     );
     const actions = { shop: { Paid: charge } };
     const cluster = await Cluster.of(name, protocol, { actions, save: save.run });
@@ -172,9 +181,10 @@ describe.each(STORES)("an optional call that failed on %s", (name, it) => {
     params: () => ({}),
     onAbort: "absent",
   });
+  const thankless = call("taker", hear("Gift", "giver"), say("Thanks", stalled().run));
   const protocol = shopProtocol(
     [call("giver", charges("Gift", passedAction), hear("Thanks", "taker")), say("Paid", "paid")],
-    [call("taker", hear("Gift", "giver")), awaits("Paid", "shop")],
+    [thankless, awaits("Paid", "shop")],
   );
   const open = (gift: object, options: Options = {}) =>
     Cluster.of(name, protocol, { actions: { shop: { Extra: { Gift: gift } } }, ...options });
@@ -182,9 +192,11 @@ describe.each(STORES)("an optional call that failed on %s", (name, it) => {
   it("is undone when save succeeds after a crash", async () => {
     const [gift, save] = [undoable(), vi.fn<() => unknown>()];
     const cluster = await open(gift, { save });
+    gift.undo.mockImplementation(stalled().run);
     save.mockImplementationOnce(() => (cluster.first.kill(), stalled().run()));
     const order = cluster.connect();
     await cluster.pass(15);
+    gift.undo.mockReset();
     await cluster.start();
     await cluster.pass(30);
     expect([order.value, save.mock.calls.length, cluster.errors]).toEqual([PAID, 2, []]);
@@ -200,12 +212,7 @@ describe.each(STORES)("an optional call that failed on %s", (name, it) => {
       const scripts = {
         shop: scriptOf("shop", extra, ...(when === "late" ? [ORDER] : [])),
         bank: scriptOf("bank", ORDER, say("Paid", "paid")),
-        customer: scriptOf(
-          "customer",
-          call("taker", hear("Gift", "giver")),
-          say("Order", think.run),
-          awaits("Paid", "bank"),
-        ),
+        customer: scriptOf("customer", thankless, say("Order", think.run), awaits("Paid", "bank")),
       };
       const actions = { shop: { Extra: { Gift: gift } } };
       const cluster = await Cluster.of(name, protocolOf(scripts), {

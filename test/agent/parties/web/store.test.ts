@@ -10,6 +10,7 @@ import { checkReceipt, withVersions } from "../../../../runtime/index.ts";
 import { Said, compute, protocolOf, say, scriptOf, sleep } from "../../../runtime/scripts.ts";
 import { temporaryFolder } from "../../relay/harness.ts";
 import {
+  LINGER,
   ORDER,
   PAID,
   awaits,
@@ -491,7 +492,7 @@ describe.each(STORES)("a process that is killed on %s", (name, it) => {
     const [undo, save] = [vi.fn<() => void>(), vi.fn<() => unknown>()];
     const protocol = shopProtocol(
       [ORDER, charges("Paid", passedAction)],
-      [say("Order", "tea"), awaits("Paid", "shop"), compute("Enjoy", stalled().run)],
+      [say("Order", "tea"), awaits("Paid", "shop"), LINGER],
     );
     const actions = { shop: { Paid: { run: () => PAID, undo } } };
     const cluster = await Cluster.of(name, protocol, { actions, save });

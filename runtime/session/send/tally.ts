@@ -1,0 +1,40 @@
+/**
+ * The records by which a role with an `undo` learns whether its optional messages were counted. The causal past cannot
+ * show that: it also holds the events that arrived after a wait was over.
+ *
+ * All are `SessionComputed` records, which the monitor allows at any point. A session has none unless a role asks.
+ */
+import type { Contribution } from "../../../dsl/action.ts";
+import { SessionComputed } from "../../event/computed.ts";
+import { hasEnded } from "../journal/secret.ts";
+import type { RoleEnv } from "../role/role-env.ts";
+import type { EventWriter } from "./write.ts";
+
+interface Author {
+  readonly env: RoleEnv;
+  readonly writer: EventWriter;
+}
+
+/** The step of the record that asks the other roles for their tallies, and for their confirmations. */
+export const REQUEST = "computed.undo";
+
+/** The step of a role's tally of one wait. Without a label, of the record that no further tally follows. */
+export function tallyStep(role: string, label = "all"): string {
+  return `computed.${role}.${label}`;
+}
+
+export function isRequested({ ledger, session }: RoleEnv): boolean {
+  return ledger.events({ session: session.id, step: REQUEST }).length > 0;
+}
+
+/** Writes nothing after the role's end. */
+export function writeNote(
+  { env, writer }: Author,
+  step: string,
+  iteration = 0,
+  events: readonly Contribution<unknown>[] = [],
+): void {
+  const hashes = Object.fromEntries(events.map(({ author, hash }) => [author, hash]));
+  if (!hasEnded({ ledger: env.ledger, device: env.device.id }, env.session.id, env.script.role))
+    writer.writeStep({ label: step, step, iteration, event: SessionComputed, wire: { hashes } });
+}

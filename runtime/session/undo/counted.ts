@@ -1,0 +1,162 @@
+/** Decides from a session's records whether any receiver has counted an optional message of this device. */
+import {
+  REQUEST,
+  abortedStep,
+  addressedStep,
+  allNodes,
+  completedStep,
+  confirmedStep,
+  majorityOf,
+  mayReadComputed,
+  membersOf,
+  standingOf,
+  tallyStep,
+  voteStep,
+  writeNote,
+} from "../bridge/runtime.ts";
+import type { ScriptNode } from "../../../dsl/projection/script.ts";
+import type { SignedEvent } from "../../event/envelope.ts";
+import type { Finishing } from "../finish/complete.ts";
+import type { Site } from "../journal/undo.ts";
+import type { RoleEnv } from "../role/role-env.ts";
+import type { Verdict } from "./decision.ts";
+
+export interface Message {
+  readonly label: string;
+  readonly step: string;
+  readonly iteration: number;
+  /** The roles that decide whether it counts, each with a device. Absent if it always does. */
+  readonly receivers: readonly Receiver[] | "vote" | undefined;
+}
+
+interface Receiver {
+  readonly role: string;
+  readonly device: string;
+}
+
+/** The message whose payload the action computes, if any. */
+export function messageOf(
+  env: RoleEnv,
+  { call, to }: Pick<Site, "call" | "to">,
+): Message | undefined {
+  const [purpose, label = "", iteration] = call.split(" ");
+  if (purpose !== "payload") return undefined;
+  const step = to === undefined ? label : addressedStep(label, to);
+  return { label, step, iteration: Number(iteration), receivers: receiversOf(env, label, to) };
+}
+
+function receiversOf(
+  { session: { participants }, scripts, script: own }: RoleEnv,
+  label: string,
+  to: string | undefined,
+): Message["receivers"] {
+  if (!Object.keys(participants).every((role) => role in scripts)) return undefined;
+  const nodes = Object.values(scripts).flatMap(({ role, steps }) =>
+    allNodes(steps).map((node) => ({ role, node })),
+  );
+  // A `check` can find the message at any later time.
+  if (nodes.some(({ node }) => "of" in node && node.of === label)) return undefined;
+  const waits = nodes.filter(({ node }) => node.label === label && isWait(node));
+  if (waits.length === 0 || !waits.every(({ node }) => isPartial(node))) return undefined;
+  if (waits.some(({ node }) => "failover" in node)) return "vote";
+  const isPinned = nodes.some(({ role, node }) => role === own.role && isPin(node, label));
+  const others = waits.filter(({ role }) => role !== own.role);
+  // A member nearly always counts its own contribution, so its family decides only if it has to.
+  const roles = new Set((isPinned || others.length === 0 ? waits : others).map(({ role }) => role));
+  return [...roles].flatMap((role) =>
+    membersOf(participants, role)
+      .filter((device) => (to ?? device) === device)
+      .map((device) => ({ role, device })),
+  );
+}
+
+/** With `only`, the other members of the author's family wait at the write node. */
+function isWait(node: ScriptNode): boolean {
+  if (node.instruction === "WriteToLedger") return "only" in node && "within" in node;
+  return node.instruction === "AwaitEvent" || node.instruction === "AwaitThreshold";
+}
+
+function isPartial(node: ScriptNode): boolean {
+  if ("onTimeout" in node) return true;
+  return node.instruction === "AwaitThreshold" && node.atLeast !== "all";
+}
+
+function isPin(node: ScriptNode, label: string): boolean {
+  return node.instruction === "WriteToLedger" && node.pins === label;
+}
+
+/** Writes nothing if a participant runs a release whose monitor would report the record as a fault. */
+export function requestTallies(role: Finishing): void {
+  const { ledger, session } = role.env;
+  const players = Object.values(session.participants).flat();
+  if (players.every((device) => mayReadComputed(ledger, device))) writeNote(role, REQUEST);
+}
+
+export function eventOf(env: RoleEnv, { step, iteration }: Message): SignedEvent | undefined {
+  return recordOf(env, env.device.id, step, iteration);
+}
+
+export function messageVerdict(env: RoleEnv, message: Message): Verdict {
+  const { receivers } = message;
+  if (receivers === undefined) return { decision: "keep", missing: [] };
+  if (receivers === "vote") return voteVerdict(env, message);
+  const counts = receivers.map((receiver) => hasCounted(env, message, receiver));
+  if (counts.includes(true)) return { decision: "keep", missing: [] };
+  const missing = receivers.flatMap(({ device }, at) => (counts[at] === undefined ? device : []));
+  return { decision: missing.length === 0 ? "undo" : undefined, missing };
+}
+
+/** `undefined` while the receiver still may. */
+function hasCounted(
+  env: RoleEnv,
+  message: Message,
+  { role, device }: Receiver,
+): boolean | undefined {
+  const sent = eventOf(env, message);
+  const tally = recordOf(env, device, tallyStep(role, message.label), message.iteration);
+  if (tally !== undefined) return sent !== undefined && lists(tally, sent);
+  const [abort, completion, confirmation] = [abortedStep, completedStep, confirmedStep].map(
+    (step) => recordOf(env, device, step(role)),
+  );
+  const end = confirmation ?? completion ?? abort;
+  if (end === undefined) return undefined;
+  if (sent === undefined || !env.past.isBefore(sent.hash, end.hash)) return false;
+  if ((completion ?? abort) === undefined) return undefined;
+  // A receiver that had the request would have written a tally, unless it runs an earlier release.
+  const request = recordOf(env, env.device.id, REQUEST);
+  if (request === undefined || request.nonce > sent.nonce) return true;
+  return completion !== undefined && recordOf(env, device, tallyStep(role)) === undefined;
+}
+
+function lists({ payload }: SignedEvent, { author, hash }: SignedEvent): boolean {
+  return Reflect.get(Object(Reflect.get(Object(payload), "hashes")), author) === hash;
+}
+
+function voteVerdict(env: RoleEnv, { label, iteration }: Message): Verdict {
+  const family = membersOf(env.session.participants, env.script.role);
+  const voteOf = (member: string, round: number): unknown =>
+    recordOf(env, member, voteStep(label, round), iteration)?.payload;
+  const standing = standingOf(
+    (round) =>
+      family.map((each) => voteOf(each, round)).filter((vote) => typeof vote === "boolean"),
+    true,
+    { size: family.length, majority: majorityOf(family) },
+  );
+  if ("outcome" in standing) return { decision: standing.outcome ? "keep" : "undo", missing: [] };
+  const hasEnded = (member: string): boolean =>
+    [abortedStep, completedStep].some((step) => recordOf(env, member, step(env.script.role)));
+  // Without an outcome, no role has continued with the message.
+  const missing = family.filter((member) => !hasEnded(member));
+  return { decision: missing.length === 0 ? "undo" : undefined, missing };
+}
+
+/** The author's only event in the slot, once its past has arrived. */
+function recordOf(
+  { ledger, session, past }: RoleEnv,
+  author: string,
+  step: string,
+  iteration = 0,
+): SignedEvent | undefined {
+  const [event, other] = ledger.events({ session: session.id, step, iteration, authors: [author] });
+  return event !== undefined && other === undefined && past.isComplete(event) ? event : undefined;
+}

@@ -1,0 +1,96 @@
+/** The sessions in which a role has steps to undo. A callee that has ended is not replayed, so the journal describes it. */
+import { Confirmation, calledScripts } from "../bridge/runtime.ts";
+import type { Participants } from "../../../dsl/role.ts";
+import type { Session } from "../../event/session.ts";
+import type { CallPlan } from "../calls/calls.ts";
+import type { Finishing } from "../finish/complete.ts";
+import type { Role } from "./decision.ts";
+
+const CALL = "undo call ";
+
+interface StoredCall {
+  readonly caller: string;
+  readonly label: string;
+  readonly role: string;
+  readonly participants: Participants;
+  /** The caller continues if it fails. */
+  readonly isOptional: boolean;
+  /** With `each`: the callee's roles that take part in every member's session. */
+  readonly collectors: readonly string[];
+}
+
+/** This device's role in the outermost session, or in a nested one. */
+export interface Scope extends Role, Pick<StoredCall, "isOptional" | "collectors"> {
+  readonly caller: Scope | undefined;
+}
+
+export class Scopes {
+  readonly #root: Finishing;
+  readonly #scopes = new Map<string, Scope>();
+  readonly #running = new WeakMap<Session, { role: Finishing; call?: StoredCall }>();
+
+  constructor(root: Finishing) {
+    const { env, confirmation } = (this.#root = root);
+    const scope = { env, confirmation, caller: undefined, isOptional: false, collectors: [] };
+    this.#scopes.set(env.session.id, scope);
+    this.#running.set(env.session, { role: root });
+  }
+
+  enter(role: Finishing, { label, onAbort, member, roles }: CallPlan): void {
+    const { session, script } = role.env;
+    const call = {
+      caller: role.caller?.env.session.id ?? "",
+      label,
+      role: script.role,
+      participants: session.participants,
+      isOptional: onAbort !== undefined,
+      collectors: member ? Object.keys(roles).filter((each) => roles[each] !== member.family) : [],
+    };
+    this.#running.set(session, { role, call });
+  }
+
+  running(session: Session): Finishing | undefined {
+    return this.#running.get(session)?.role;
+  }
+
+  /** Journals a running session and its callers. */
+  add(session: Session): void {
+    const { role, call } = this.#running.get(session) ?? {};
+    if (role?.caller === undefined || call === undefined || this.#scopes.has(session.id)) return;
+    this.add(role.caller.env.session);
+    this.#root.env.secret.journal.record(CALL + session.id, JSON.stringify(call));
+    this.#open(session.id, call);
+  }
+
+  /** `undefined` for a session that neither this run nor an earlier one has added. */
+  get(id: string): Scope | undefined {
+    const entry = this.#root.env.secret.journal.recovered(CALL + id);
+    return this.#scopes.get(id) ?? (entry === undefined ? entry : this.#open(id, readCall(entry)));
+  }
+
+  #open(id: string, call: StoredCall): Scope | undefined {
+    const { label, role, participants, isOptional, collectors } = call;
+    const caller = this.get(call.caller);
+    const scripts = calledScripts(caller?.env.scripts ?? {}, label);
+    const script = scripts[role];
+    if (caller === undefined || script === undefined) return undefined;
+    const session = { ...caller.env.session, id, participants, protocol: script.protocol };
+    const env = { ...caller.env, session, script, scripts };
+    const scope = { env, confirmation: new Confirmation(env), caller, isOptional, collectors };
+    this.#scopes.set(id, scope);
+    return scope;
+  }
+}
+
+/** The optional calls that contain this scope, the innermost first. */
+export function optionalCalls(scope: Scope | undefined): readonly Scope[] {
+  if (scope === undefined) return [];
+  return [...(scope.isOptional ? [scope] : []), ...optionalCalls(scope.caller)];
+}
+
+function readCall(entry: string): StoredCall;
+// The journal is authenticated, and `add` wrote the entry.
+function readCall(entry: string): unknown {
+  const call: unknown = JSON.parse(entry);
+  return call;
+}
