@@ -65,7 +65,9 @@ it.each([
   modelOf("fixtures/protocols/paxos", "paxos", 3, sized(1, 2)),
 ])("$name has the same outcomes with its dead data", { timeout: 1e9 }, ({ scripts, options }) => {
   for (const timeouts of ["none", "late", "any"] as const) {
-    const world = { ...options, timeouts, limit: 5_000_000 };
+    // Three nodes with two ballots and a crash have more than five million such states.
+    const faults = options.devices["node"] === 3 ? sized(1, 0) : 1;
+    const world = { ...options, timeouts, faults, limit: 5_000_000 };
     const reduced = verify(scripts, world);
     const whole = verify(scripts, { ...world, reductions: { dead: false } });
     expect([whole.isExhaustive, whole.outcomes]).toEqual([true, reduced.outcomes]);
