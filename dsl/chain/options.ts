@@ -267,6 +267,19 @@ type OnlyAtEveryone = "combines is for what everyone computes: leave it out, or 
 type NoSharedUndo =
   "what everyone computes has no side effect to undo: move the action to the role that owns the side effect";
 
+/** An `undo` before its action fixes the answer's type as `unknown`. For a type parameter the key falls back to `string`. */
+type OrderOf<Result> = unknown extends Result ? "before" : string;
+
+interface OrderHints {
+  readonly [order: string]: unknown;
+  readonly before: UnknownAnswer<"write undo after action, so that the compiler knows the type of the action's answer">;
+}
+
+/** The compiler prints the sentence wherever the answer is used. Any value has this member, so a cast still works. */
+interface UnknownAnswer<_Sentence extends string> {
+  toString(): string;
+}
+
 type Undo<Label, Answer, Context> = (
   context: Context & Readonly<Record<Label & string, Answer>>,
 ) => unknown;
@@ -283,7 +296,8 @@ export interface LocalOptions<At, Combines, Unblinds, Result, Context, Label = n
   /** After a restart, the journalled answer is used and the function is not called again. */
   readonly once?: true;
   /** Compensates the action if the session fails, with its answer under the step's label. It implies `once`. */
-  readonly undo?: (At extends Everyone ? NoSharedUndo : unknown) & Undo<Label, Result, Context>;
+  readonly undo?: (At extends Everyone ? NoSharedUndo : unknown) &
+    Undo<Label, Result & OrderHints[OrderOf<Result>], Context>;
   /**
    * Only at `everyone`: the label of a `collect` that the action may read although it is a `View`. Every quorum must
    * give the same result, as with Lagrange interpolation or a threshold signature.

@@ -34,3 +34,28 @@ const voted = choreography("voted", { ...head, session: "Vote* . Pin" }).collect
   undo: ({ Vote }) => expectType<number>(Vote.n),
 });
 expectError(voted.broadcast("Pin", { by: "a", pins: "Vote", undo: () => 0 }));
+
+// Only the answer of a `local` is inferred from its action, so only there does the order matter.
+expectError(
+  two.local("Ask", { at: "a", undo: ({ Ask }) => Ask.length, action: ({ Hold }) => Hold }),
+);
+two.local("Ask", {
+  at: "a",
+  action: ({ device }) => device.id,
+  undo: ({ Ask }) => expectType<string>(Ask),
+});
+two.local("Ask", { at: "a", action: ({ device }) => device.id, undo: () => 0 });
+two.local("Ask", { at: "a", undo: ({ Ask }) => expectType<number>(Ask), action: () => 1 });
+two.broadcast("Ask", {
+  by: "a",
+  undo: ({ Ask }) => expectType<number>(Ask.n),
+  payload: ({ Hold }) => ({ n: Hold.length }),
+  schema,
+});
+
+export const generic = <Value>(book: (id: string) => Value, cancel: (booking: Value) => void) =>
+  two.local("Ask", {
+    at: "a",
+    action: ({ device }) => book(device.id),
+    undo: ({ Ask }) => cancel(Ask),
+  });

@@ -12,3 +12,4 @@ const voted = choreography("voted", {
 voted.local("Next", { at: everyone, action: () => 1, undo: () => 0 }); // mistake
 voted.broadcast("Next", { by: "a", pins: "Vote", undo: () => 0 }); // mistake
 voted.local("Next", { at: "a", action: () => 1, undo: ({ Next }) => Next.id }); // mistake
+voted.local("Next", { at: "a", undo: ({ Next }) => Next.length, action: ({ self }) => self }); // mistake
