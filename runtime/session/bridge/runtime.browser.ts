@@ -10,6 +10,7 @@ export let REQUEST: typeof runtime.REQUEST;
 export let UNSETTLED: typeof runtime.UNSETTLED;
 export let VOTE: typeof runtime.VOTE;
 export let abortCauseOf: typeof runtime.abortCauseOf;
+export let abortRecord: typeof runtime.abortRecord;
 export let abortWatch: typeof runtime.abortWatch;
 export let abortedError: typeof runtime.abortedError;
 export let abortedStep: typeof runtime.abortedStep;
@@ -55,6 +56,7 @@ export let turnIn: typeof runtime.turnIn;
 export let voteStep: typeof runtime.voteStep;
 export let waitFor: typeof runtime.waitFor;
 export let writeNote: typeof runtime.writeNote;
+export let writeRecordAlone: typeof runtime.writeRecordAlone;
 
 export function provide(given: typeof values): void {
   [
@@ -66,6 +68,7 @@ export function provide(given: typeof values): void {
     UNSETTLED,
     VOTE,
     abortCauseOf,
+    abortRecord,
     abortWatch,
     abortedError,
     abortedStep,
@@ -111,5 +114,6 @@ export function provide(given: typeof values): void {
     voteStep,
     waitFor,
     writeNote,
+    writeRecordAlone,
   ] = given;
 }

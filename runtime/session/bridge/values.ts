@@ -10,6 +10,7 @@ export const values = [
   runtime.UNSETTLED,
   runtime.VOTE,
   runtime.abortCauseOf,
+  runtime.abortRecord,
   runtime.abortWatch,
   runtime.abortedError,
   runtime.abortedStep,
@@ -55,4 +56,5 @@ export const values = [
   runtime.voteStep,
   runtime.waitFor,
   runtime.writeNote,
+  runtime.writeRecordAlone,
 ] as const;

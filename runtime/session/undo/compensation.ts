@@ -169,7 +169,10 @@ export class Compensation implements Undoer {
   *#next(): Task<boolean> {
     const { effects, secret, session } = this.#role.env;
     const undoable = this.#queue.get(this.#sites.latest(this.#decided()) ?? "");
-    if (undoable === undefined) return yield* this.#isHosted ? this.#awaitOnWeb() : this.#await();
+    if (undoable === undefined) {
+      for (const key of this.#queue.keys()) this.#conditions.endCalls(key);
+      return yield* this.#isHosted ? this.#awaitOnWeb() : this.#await();
+    }
     const { call, orphan } = undoable;
     const { key } = call;
     const decision = this.#verdicts.on(undoable).decision ?? "keep";

@@ -2,7 +2,15 @@
  * Follows the steps that may have to be undone although the session succeeds: those inside an optional call, and optional
  * messages. Each is kept only if its calls are, and if its message was counted.
  */
-import { UNSETTLED, abortedStep } from "../bridge/runtime.ts";
+import {
+  ProtocolError,
+  UNSETTLED,
+  abortRecord,
+  abortedStep,
+  completedStep,
+  startAgain,
+  writeRecordAlone,
+} from "../bridge/runtime.ts";
 import type { Session } from "../../event/session.ts";
 import type { CallPlan } from "../calls/calls.ts";
 import type { Finishing } from "../finish/complete.ts";
@@ -109,6 +117,12 @@ export class Conditions {
     return this.#conditions.get(key)?.calls.filter(hasAborted) ?? [];
   }
 
+  /** For a role that has ended. A crash or a failed write can leave one of its calls without the end that the decision needs. */
+  endCalls(key: string): void {
+    for (const call of this.#conditions.get(key)?.calls ?? [])
+      if (!hasAborted(call) && !hasWritten(call, completedStep)) writeAbort(call);
+  }
+
   close(): void {
     for (const stop of this.#stops.values()) stop();
   }
@@ -161,7 +175,26 @@ export class Conditions {
   }
 }
 
-function hasAborted({ env: { ledger, session, script, device } }: Scope): boolean {
-  const slot = { session: session.id, step: abortedStep(script.role), authors: [device.id] };
+function hasAborted(scope: Scope): boolean {
+  return hasWritten(scope, abortedStep);
+}
+
+function hasWritten({ env }: Scope, record: (role: string) => string): boolean {
+  const { ledger, session, script, device } = env;
+  const slot = { session: session.id, step: record(script.role), authors: [device.id] };
   return ledger.events(slot).length > 0;
+}
+
+function writeAbort({ env }: Scope): void {
+  const what = "the caller has ended without this session";
+  const error = new ProtocolError({
+    code: "Aborted",
+    reason: "Failed",
+    what,
+    todo: startAgain,
+    where: {},
+  });
+  const { role, abort: event } = env.script;
+  const payload = abortRecord(error, [], true);
+  writeRecordAlone(env, { step: abortedStep(role), event, payload, place: {} });
 }

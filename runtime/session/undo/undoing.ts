@@ -46,7 +46,10 @@ export function* withUndo<Result>(
   const played = function* (): Task<void> {
     try {
       const result = yield* play(earlierAbort(role));
-      take = () => result;
+      take = () => {
+        if (compensation.remark?.reason === "InDoubt") throw compensation.remark;
+        return result;
+      };
     } catch (error) {
       take = () => {
         throw compensation.remark ?? error;

@@ -190,7 +190,7 @@ it("keeps all side effects of a session or undoes all", async () => {
     const story = trace.map(({ epoch, device, text }) => `${epoch} ${device} ${text}`).join("; ");
     // A fault can outlast the 300 epochs for which a simulated role waits in doubt.
     const isCutOff = trace.some(
-      ({ epoch, text }) => epoch >= 300 && /again$|^can receive/.test(text),
+      ({ epoch, text }) => epoch >= 300 && /again$|^can receive|^resumes|^restarts/.test(text),
     );
     const others = broken.filter(({ property }) => property !== "reasons").map(({ what }) => what);
     expect(

@@ -40,6 +40,11 @@ async function play(scripts: Record<string, Script>, devices: number, seed: numb
   const story = trace.map(({ epoch, device, text }) => `${epoch} ${device} ${text}`).join("; ");
   const agency = ends.find(({ role }) => role === "agency");
   const isOpen = ends.length < devices || ends.some(({ error }) => error?.reason === "InDoubt");
+  // A fault can outlast the 300 epochs for which a simulated role waits in doubt.
+  const isCutOff = trace.some(
+    ({ epoch, text }) => epoch >= 300 && /again$|^can receive|^resumes|^restarts/.test(text),
+  );
+  expect(isOpen && !isCutOff, `${seed} stays undecided: ${story}`).toBe(false);
   expect(broken.filter(({ property }) => property !== "reasons")).toEqual([]);
   const isDone = agency?.error === undefined;
   return { isOpen, isDone, saw, booked: [...booked].toSorted(), story: `${seed}: ${story}` };
