@@ -31,6 +31,7 @@ import type { Task } from "../../task.ts";
 import type { End, Trial } from "../trial.ts";
 import { beginTrial } from "./begin-trial.ts";
 import type { Begun } from "./begin-trial.ts";
+import { acknowledgeCalls } from "./acknowledge.ts";
 import { Chance } from "./chance.ts";
 import { SimulatedDevice, unknownDevice } from "./device.ts";
 import { SimulatedDisk } from "./disk.ts";
@@ -391,25 +392,40 @@ export class Simulation {
     return { ...options, ...roleOptions?.(options) };
   }
 
+  #acknowledge(device: SimulatedDevice, options: RoleOptions): void {
+    const { ledger } = device;
+    const isIdle = (): boolean => device.ledger === ledger && device.roles.every(({ end }) => end);
+    acknowledgeCalls(options, (work) => {
+      const run = (): void => device.act(() => void (isIdle() && work()));
+      this.scheduler.plan({ kind: "resume", actor: device.id }, run);
+    });
+  }
+
   #play(device: SimulatedDevice, given: Part, group: SimulatedGroup): SimulatedRole {
     const { keys, time } = device;
     const { scriptOf, slowFunctions, streamIterations = 20 } = this.#options;
     const script = scriptOf?.(given.script, device, given.session) ?? given.script;
     const part = { ...given, script };
     const optionsOf = (inputs?: unknown): RoleOptions => this.#optionsOf(device, part, inputs);
+    const acknowledge = (options: RoleOptions): void => this.#acknowledge(device, options);
     const play = function* (signal: AbortSignal): Task<Outcome> {
       const options = optionsOf(part.inputs(keys, time, device.keeper));
       const role = { ...options, signal, group, drafts: group.draftsOf(device.id) };
-      return yield* scriptTask(hasStream(script) ? withStreamsCut(role, streamIterations) : role);
+      try {
+        return yield* scriptTask(hasStream(script) ? withStreamsCut(role, streamIterations) : role);
+      } finally {
+        acknowledge(options);
+      }
     };
     const { scheduler } = this;
     const played = new SimulatedRole({ device: device.id, role: script.role }, play, {
       isSlow: slowFunctions === true,
       // If erasing fails, the next start tries again.
-      cleanUp: () =>
-        void drive(eraseRoleSecrets({ ...optionsOf(), account: accountSteps })).catch(
-          () => undefined,
-        ),
+      cleanUp: () => {
+        const options = { ...optionsOf(), account: accountSteps };
+        drive(eraseRoleSecrets(options)).catch(() => undefined);
+        acknowledge(options);
+      },
       hasPower: () => device.disk?.hasPower ?? true,
       resume: (run) => {
         scheduler.plan({ kind: "resume", actor: device.id }, () => device.act(run));

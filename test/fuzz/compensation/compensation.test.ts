@@ -139,7 +139,9 @@ function faultsIn(
   bookings: Bookings,
   isCutOff: boolean,
 ): string[] {
-  const own = ends.filter(({ role }) => required.includes(role)).map(({ device }) => device);
+  const own = ends
+    .filter(({ role, error }) => required.includes(role) && error?.reason !== "InDoubt")
+    .map(({ device }) => device);
   return [
     ...bookings.faults,
     ...bookings.splits(own),
