@@ -151,7 +151,17 @@ function standingOf({ env }: Role, role: string, device: string, script?: Script
     script,
     sent.map(({ step }) => labelOf(step)),
   );
-  const isThrough = hasFinished || !mayAct;
+  // A `send` to a family has an event for each member.
+  const isMidway = writes.some(({ label, toEach, toOnly }) => {
+    const events = sent.filter(({ step }) => labelOf(step) === label);
+    const latest = events.filter(({ iteration }) => iteration === events.at(-1)?.iteration);
+    const needed =
+      toEach !== undefined && toOnly === undefined
+        ? membersOf(session.participants, toEach).length
+        : 1;
+    return latest.length > 0 && latest.length < needed;
+  });
+  const isThrough = hasFinished || !(mayAct || isMidway);
   // The message that it timed out on may be the session's last, and its author may have completed.
   const isTimeout = abort !== undefined && abortCauseOf(abort)?.code === "Timeout";
   const hasFailed = abort !== undefined && !isThrough && (mustSend || !isTimeout);

@@ -61,6 +61,27 @@ const quorum = {
   options: { devices: { hotel: 3 }, faults: 1, timeouts: "any" } satisfies VerifyOptions,
 };
 
+/** The last step has an event for each member. The hotel must not complete after the first of them. */
+const notice = {
+  name: "a last message to a family",
+  scripts: {
+    agency: script("notice", "agency", [
+      hear("Room", "hotel"),
+      Object.assign(write("Tell"), { toEach: "guest", undo: () => undefined }),
+      end,
+    ]),
+    hotel: script("notice", "hotel", [
+      Object.assign(write("Room"), { undo: () => undefined }),
+      end,
+    ]),
+    guest: script("notice", "guest", [
+      Object.assign(hear("Tell", "agency"), { addressed: true }),
+      end,
+    ]),
+  },
+  options: { devices: { guest: 2 }, faults: 1, timeouts: "any" } satisfies VerifyOptions,
+};
+
 function broken({ scripts, options }: typeof saga, more: Partial<VerifyOptions> = {}) {
   const { counterexamples, isExhaustive } = verify(scripts, { ...options, ...more });
   expect(isExhaustive).toBe(true);
@@ -72,7 +93,7 @@ function undoOnOwnTimeout({ decision, deciders }: Outlook, self: string): Decisi
   return abort && abortCauseOf(abort)?.code === "Timeout" ? "undo" : decision;
 }
 
-it.each([saga, stay, quorum])("$name holds with the runtime's rules", (model) => {
+it.each([saga, stay, quorum, notice])("$name holds with the runtime's rules", (model) => {
   expect(broken(model)).toEqual({});
 });
 
