@@ -1,5 +1,6 @@
 /** The risks in choreographies that do not stop generation. */
 import { ProtocolError } from "../dsl/errors.ts";
+import { planStreams } from "../dsl/projection/streams.ts";
 import { durationWarnings } from "./check-durations.ts";
 import { localTimeWarnings } from "./check-local-time.ts";
 import { lockRisks } from "./check-locks.ts";
@@ -9,6 +10,7 @@ import { digestOf } from "./digest/digest.ts";
 import type { SourceChoreography } from "./read/choreography.ts";
 import { placeOfNode } from "./read/source.ts";
 import { riskWarnings } from "./risks.ts";
+import type { Risk } from "./risks.ts";
 
 /** @param named shortens a file's path */
 export function warningsIn(
@@ -47,7 +49,17 @@ function protectionWarnings(
   named: (path: string) => string,
 ): readonly string[] {
   const { global } = choreography;
-  return riskWarnings([...lockRisks(global), ...vetoRisks(global)], choreography, named);
+  const streamRisks = planStreams(global).obstacles.map(({ rec, what, todo }): Risk => ({
+    code: "AURA1430",
+    step: rec,
+    what: `the stream keeps all of its events in memory, because ${what}`,
+    todo,
+  }));
+  return riskWarnings(
+    [...lockRisks(global), ...vetoRisks(global), ...streamRisks],
+    choreography,
+    named,
+  );
 }
 
 function importWarnings(

@@ -1,6 +1,7 @@
 /** The scripts of all roles without their functions: a device follows the other roles' steps by them. */
 import { posix } from "node:path";
 import type { ProjectedBody, ProjectedNode } from "../../dsl/projection/local.ts";
+import { streamsOf } from "../../dsl/projection/streams.ts";
 import { recursionsOf } from "../../dsl/projection/turns.ts";
 import type { SourceChoreography } from "../read/choreography.ts";
 import { passedCode } from "../read/contract.ts";
@@ -16,7 +17,7 @@ import { runsOf, writeBody } from "./instructions.ts";
 import type { NameOfScript } from "./instructions.ts";
 import { indented, printValue } from "./layout.ts";
 import type { Written } from "./layout.ts";
-import { writeRecursions } from "./recursions.ts";
+import { writeRecursions, writeStreams } from "./recursions.ts";
 import { firstLine, printName, versionLines } from "./script.ts";
 
 /** A device calls these functions of its own script only. Of other scripts it reads events, deadlines and counts. */
@@ -72,12 +73,14 @@ function writeOutline(
   nameOf: NameOfScript,
 ): Written {
   const recursions = writeRecursions(recursionsOf(global, body));
+  const streams = writeStreams(streamsOf(global, role));
   return withoutComments({
     fields: [
       [`...${head}`, `...${head}`],
       ["role", quoted(role)],
       ["steps", writeBody(body, stepsByLabel(global.steps), nameOf)],
       ...(recursions.items.length === 0 ? [] : [["recursions", recursions] as const]),
+      ...(streams.items.length === 0 ? [] : [["streams", streams] as const]),
     ],
   });
 }

@@ -1,6 +1,6 @@
 /** By which steps a role tells the turns of a recursion, as it is written into its script. */
 import type { AmountCode } from "../../dsl/global.ts";
-import type { Recursion } from "../../dsl/projection/script.ts";
+import type { Recursion, Stream } from "../../dsl/projection/script.ts";
 import type { SourceCode } from "../read/source.ts";
 import { flatFields } from "./instructions.ts";
 import type { WrittenItem } from "./layout.ts";
@@ -14,6 +14,17 @@ export function writeRecursions(recursions: readonly WrittenRecursion[]): {
     items: recursions.map((recursion) => ({
       comment: `${recursion.label}: ${turnsIn(recursion)}.`,
       value: { fields: flatFields(recursion) },
+    })),
+  };
+}
+
+export function writeStreams(streams: readonly Stream[]): {
+  readonly items: readonly WrittenItem[];
+} {
+  return {
+    items: streams.map((stream) => ({
+      comment: `${stream.loop}: continue in a new session after every ${stream.length} iterations.`,
+      value: { fields: flatFields(stream) },
     })),
   };
 }

@@ -1,5 +1,6 @@
 /** A role's local script: data that reads from top to bottom, checked by its local type. */
 import { posix } from "node:path";
+import { streamsOf } from "../../dsl/projection/streams.ts";
 import { recursionsOf } from "../../dsl/projection/turns.ts";
 import { digestOf } from "../digest/digest.ts";
 import { carriedLegacyDigest, legacyDigestOf } from "../digest/legacy.ts";
@@ -18,7 +19,7 @@ import {
 } from "./imports.ts";
 import { runsOf, writeBody } from "./instructions.ts";
 import { indented, printValue } from "./layout.ts";
-import { writeRecursions } from "./recursions.ts";
+import { writeRecursions, writeStreams } from "./recursions.ts";
 import { scriptBinding } from "../script-names.ts";
 
 /** First words of every generated file; by them a stale one is told from an author's. */
@@ -71,6 +72,7 @@ export function scriptParts(
   const scripts = nameScripts(runsOf(body), taken);
   const steps = writeBody(body, stepsByLabel(global.steps), scripts.nameOf);
   const recursions = writeRecursions(recursionsOf(global, body));
+  const streams = writeStreams(streamsOf(global, role));
   const lines = [
     `interface ${expected} extends ScriptOf<typeof ${exportName}, "${role}"> {}`,
     "",
@@ -85,6 +87,9 @@ export function scriptParts(
     ...(recursions.items.length === 0
       ? []
       : [`  recursions: ${printValue(recursions, "  ", "recursions: ,".length)},`]),
+    ...(streams.items.length === 0
+      ? []
+      : [`  streams: ${printValue(streams, "  ", "streams: ,".length)},`]),
     `} as const satisfies ActionsOf<${expected}>;`,
     ...(binding === role ? [] : [`export { ${binding} as ${role} };`]),
     "",

@@ -1,6 +1,15 @@
-/** Warnings about locks and vetoes that may protect nothing. The generator finds them. */
+/** Warnings about locks and vetoes that may protect nothing, and streams that may fill the memory. The generator finds them. */
 
 export const riskRules = /* @__PURE__ */ Object.freeze({
+  AURA1430: {
+    rule: "warning",
+    title: "A stream can run in segments.",
+    explanation:
+      "A stream continues in a new session after every 64 iterations, so that devices can forget " +
+      "the old ones. Every role must be able to tell where a segment ends, and no step may need " +
+      "the events of an earlier one. Otherwise all events stay in memory, and the stream fails " +
+      "when a device has written 65,536.",
+  },
   AURA1530: {
     rule: "warning",
     title: "A release does not run the choreography that takes the lock.",

@@ -347,6 +347,23 @@ export interface Script {
   readonly outline?: true;
   /** The recursions in which the role takes a step, as they are written, the outer ones first. */
   readonly recursions?: readonly Recursion[];
+  /** The streams that the role runs in segments. */
+  readonly streams?: readonly Stream[];
+}
+
+/** A role's part in a stream. The steps after the loop count as part of it. */
+export interface Stream {
+  readonly loop: string;
+  /** Iterations in a segment. */
+  readonly length: number;
+  /** All roles that take part. */
+  readonly roles: readonly string[];
+  /** This role's steps. */
+  readonly steps: readonly string[];
+  /** Those that can be its first in a segment. */
+  readonly firsts: readonly string[];
+  /** It cannot always count the iterations, and leaves a segment when the role that it waits for has. */
+  readonly follows?: boolean;
 }
 
 /** The script of one role in one protocol. */

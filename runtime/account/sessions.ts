@@ -8,6 +8,7 @@ import type { Participants } from "../../dsl/role.ts";
 import type { SignedEvent } from "../event/envelope.ts";
 import { readRecord } from "../event/record.ts";
 import type { SessionRecord } from "../event/record.ts";
+import { castOf } from "../event/session.ts";
 import { sessionOutcome } from "./outcome.ts";
 import type { SessionOutcome } from "./outcome.ts";
 
@@ -98,7 +99,7 @@ export class SessionBook {
     if (opened === undefined) return undefined;
     const { protocol, participants, expires } = opened.session;
     const endings = records.filter(({ record }) => isEnding(record)).map(({ event }) => event);
-    const outcome = sessionOutcome(endings, participants, () => true);
+    const outcome = sessionOutcome(endings, castOf(opened.session), () => true);
     const ended = outcome.status === "open" ? { by: [], blamed: [] } : outcome;
     return Object.freeze({
       id: this.#id,

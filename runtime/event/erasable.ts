@@ -12,6 +12,8 @@ export interface ErasableSecrets {
   save(name: string, secret: Uint8Array): Awaitable<void>;
   /** Does nothing where there is none of this name. */
   erase(name: string): Awaitable<void>;
+  /** @internal For a store that puts `erase` off: erases a secret that no later run can need. */
+  discard?(name: string): Awaitable<void>;
 }
 
 /** In memory: they end with the process, and so do the device's parts of the sessions that it was in. */

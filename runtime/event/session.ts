@@ -42,6 +42,28 @@ export interface Session {
   readonly groupKey?: Uint8Array;
   /** What the id is the hash of: by it a stranger can check all of the above but the account. */
   readonly origin: SessionOrigin;
+  /** @internal */
+  readonly segment?: Segment;
+}
+
+/** Marks a session as a segment of a stream. @internal */
+interface Segment {
+  /** The session in which the stream begins. */
+  readonly of: string;
+  readonly loop: string;
+  readonly index: number;
+  /** The roles that take part. */
+  readonly roles: readonly string[];
+}
+
+/** The participants that end the session. @internal */
+export function castOf({
+  participants,
+  segment,
+}: Pick<Session, "participants" | "segment">): Participants {
+  return Object.fromEntries(
+    Object.entries(participants).filter(([role]) => segment?.roles.includes(role) ?? true),
+  );
 }
 
 /** Canonical bytes of what makes a session this one. */
@@ -89,6 +111,7 @@ const shapes = Object.freeze({
     parent: text,
     label: text,
     iteration: v.optional(v.number()),
+    segment: v.optional(v.array(text)),
   }),
 });
 const limits = Object.freeze({ maxBytes: 256 * 1024, maxDepth: 32 });
@@ -109,7 +132,24 @@ export function readOrigin(origin: SessionOrigin): Omit<Session, "account" | "or
     sealingKeys: undefined,
     ...parsed.output,
   };
-  const end = present({ expires, pace, epochMs, sealingKeys: detached(sealingKeys), groupKey });
+  const { output } = parsed;
+  const segment =
+    "parent" in output && output.segment !== undefined
+      ? {
+          of: output.parent,
+          loop: output.label,
+          index: output.iteration ?? 0,
+          roles: output.segment,
+        }
+      : undefined;
+  const end = present({
+    expires,
+    pace,
+    epochMs,
+    sealingKeys: detached(sealingKeys),
+    groupKey,
+    segment,
+  });
   return { id: idOf(origin), protocol, digest, params, participants, ...end };
 }
 

@@ -98,7 +98,7 @@ function pend(state: InterpreterState, instruction: Instruction): Step {
 }
 
 /** Goes to the next node that asks for something, into loops and out of lists that are done. */
-function arrive(state: InterpreterState): Step {
+export function arrive(state: InterpreterState): Step {
   let goneBack = false;
   for (let at = state; ;) {
     const node = nodeOf(at.frames);

@@ -19,6 +19,10 @@ import { Trails, rankedEnds } from "./trails.ts";
 export class FixedLedger implements Ledger {
   readonly account: string;
   readonly state: AccountState;
+  /** Sessions that were dropped lately. Their events are refused. */
+  expired: ReadonlySet<string> = new Set();
+  /** Events were dropped, here or before a restart, so an author's chain has gaps. */
+  hasGaps = false;
   readonly #store: WriteEvents;
   readonly #events = new Map<string, SignedEvent>();
   readonly #sessions = new Map<string, SessionIndex>();
@@ -60,6 +64,20 @@ export class FixedLedger implements Ledger {
     return this.#admit(bytes, []);
   }
 
+  /** Forgets whole sessions. No subscriber is notified. */
+  drop(events: readonly SignedEvent[]): void {
+    for (const event of events) {
+      this.#events.delete(event.hash);
+      this.#sessions.delete(event.session);
+      this.#apply({ event }, false);
+    }
+    this.#trails.relink();
+  }
+
+  hasExpired(session: string): boolean {
+    return this.expired.has(session);
+  }
+
   get(hash: string): SignedEvent | undefined {
     return this.#events.get(hash);
   }
@@ -94,6 +112,11 @@ export class FixedLedger implements Ledger {
   }
 
   ends(author: string): readonly string[] {
+    if (this.hasGaps)
+      return [...this.#events.values()]
+        .filter((each) => each.author === author)
+        .slice(-1)
+        .map(({ hash }) => hash);
     return rankedEnds(this.#trails.ends(author), (hash) => this.get(hash));
   }
 
@@ -149,6 +172,7 @@ export class FixedLedger implements Ledger {
     const reading = readEvent(bytes, EVENT_LIMITS, hash);
     if (!reading.ok) return refuse(reading.fault, reading.detail);
     const { event } = reading;
+    if (this.hasExpired(event.session)) return refuse("Closed", hash);
     const objection = objectionTo(event, this.account);
     if ("reason" in objection) return refuse(objection.reason, objection.detail);
     const candidate = { event, ...objection };

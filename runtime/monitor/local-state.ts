@@ -2,7 +2,7 @@
  * Where a role may stand after what it has written: the states that the interpreter can be in. The
  * interpreter itself is asked, so that the monitor and the runtime cannot disagree on a script.
  */
-import type { ScriptBody } from "../../dsl/projection/script.ts";
+import type { ScriptBody, Stream } from "../../dsl/projection/script.ts";
 import { nodeOf } from "../interpreter/frames.ts";
 import type {
   Instruction,
@@ -11,6 +11,7 @@ import type {
   Step,
 } from "../interpreter/instruction.ts";
 import { proceed } from "../interpreter/interpreter.ts";
+import { isEntry } from "../interpreter/segment.ts";
 import type { EventsWait } from "../interpreter/wait-rule.ts";
 
 export type LocalState = Single | Forked;
@@ -238,6 +239,20 @@ export function written(
     const after = next.step.instruction;
     const isOwn = after.kind === "AwaitThreshold" && after.wanted.label === instruction.label;
     return [isOwn && next.kind === "single" ? { ...next, cameAt: since } : next];
+  });
+}
+
+/** The states after the role has left a segment: its script, or its parallel block, continues in another session. */
+export function continued(states: readonly LocalState[], stream: Stream): readonly LocalState[] {
+  return states.flatMap((here): readonly LocalState[] => {
+    const { state } = here.step;
+    if (isEntry(state.frames, stream))
+      return [localState({ state, instruction: { kind: "EndOfBlock" } }, here.since)];
+    if (here.kind === "single") return [];
+    return here.blocks.flatMap((block, index) => {
+      const after = continued(block, stream);
+      return after.length === 0 ? [] : [{ ...here, blocks: here.blocks.with(index, after) }];
+    });
   });
 }
 

@@ -79,8 +79,12 @@ export function hasPassedSteps(scripts: readonly Script[]): boolean {
 /** Whether a step of the script, or of one that it calls, has an `undo`. */
 export const hasUndoSteps: (script: Script) => boolean = having((node) => "undo" in node);
 
-/** Whether the script, or one that it calls, has a loop that runs until it is cancelled. */
-export const hasStream: (script: Script) => boolean = having(
+/** Whether the script, or one that it calls, takes part in a loop that runs until it is cancelled. */
+export function hasStream(script: Script): boolean {
+  return script.streams !== undefined || hasEndlessLoop(script);
+}
+
+const hasEndlessLoop = having(
   (node) => node.instruction === "Loop" && node.atMost === UNTIL_CANCELLED,
 );
 

@@ -9,9 +9,10 @@
  * (no event of one session names a parent in another), and when a role came to a wait. There it
  * assumes what is best for the author: an honest device is never blamed.
  */
-import type { Script } from "../../dsl/projection/script.ts";
+import type { Script, Stream } from "../../dsl/projection/script.ts";
 import { addressedStep, labelOf } from "../event/addressed.ts";
 import { SessionComputed, isComputedPayload, isComputedStep } from "../event/computed.ts";
+import { CONTINUED, continuedStep } from "../event/continued.ts";
 import type { SignedEvent } from "../event/envelope.ts";
 import { readSigned } from "../event/group-signed.ts";
 import {
@@ -32,10 +33,11 @@ import { isUnknownVersionRecord } from "../event/unknown-version.ts";
 import { VOTE, votedLabel } from "../event/vote.ts";
 import { usesParams } from "../interpreter/amount.ts";
 import { start } from "../interpreter/interpreter.ts";
+import { enterSegment, entriesOf } from "../interpreter/segment.ts";
 import { isRefused } from "../value/parse.ts";
 import { awaitedIn } from "./awaited.ts";
 import { explain } from "./explain.ts";
-import { localState, reach, written } from "./local-state.ts";
+import { continued, localState, reach, written } from "./local-state.ts";
 import type { LocalState, WriteInstruction } from "./local-state.ts";
 import { localTypes } from "./local-types.ts";
 import type { LocalTypes, ScriptsByRole, WriteStep } from "./local-types.ts";
@@ -47,7 +49,7 @@ import { follow, inSlot, slotKey, together, unseen } from "./seen.ts";
 import type { Mark, Point, Seen } from "./seen.ts";
 
 export interface MonitorOptions {
-  readonly session: Pick<Session, "id" | "participants" | "params" | "groupKey">;
+  readonly session: Pick<Session, "id" | "participants" | "params" | "groupKey" | "segment">;
   /** The scripts of all roles. Events of a role whose script is missing are not checked. */
   readonly scripts: ScriptsByRole;
   /** The event of this hash, where it is here. */
@@ -196,7 +198,18 @@ export class SessionMonitor {
   #beginning(script: Script, self: string): Progress {
     // Without the params, a third party cannot tell how many events or epochs a wait needed.
     if (this.#options.lacksParams === true && usesParams(script)) return { states: undefined };
-    return { states: [localState(start(script, { ...this.#options.session, self }), 0)] };
+    const { segment } = this.#options.session;
+    const first = start(script, { ...this.#options.session, self });
+    if (segment === undefined) return { states: [localState(first, 0)] };
+    const stream = script.streams?.find(({ loop }) => loop === segment.loop);
+    const state = { ...first.state, performed: {} };
+    return {
+      states:
+        stream &&
+        entriesOf(script, stream).map((place) =>
+          localState(enterSegment({ ...state, ...place }, stream, segment.index), 0),
+        ),
+    };
   }
 
   /** Where the author stands once it has written the event; or what is wrong with that. */
@@ -214,6 +227,8 @@ export class SessionMonitor {
     if (record !== undefined) {
       return "code" in record ? record : this.#end(event, record.role, before, seen);
     }
+    const left = event.type === CONTINUED ? this.#leave(event, before, seen) : undefined;
+    if (left !== undefined) return left;
     const label = labelOf(event.step);
     const writers = this.#types
       .of(event.author)
@@ -269,7 +284,24 @@ export class SessionMonitor {
     return { code: "MalformedPayload", what: "it is not a vote" };
   }
 
-  #step(event: SignedEvent, progress: Progress, seen: Seen): Progress | Breach {
+  /** A role leaves a segment between two iterations, and takes no further step of the stream there. */
+  #leave(
+    event: SignedEvent,
+    before: ProgressByRole,
+    seen: Seen,
+  ): ProgressByRole | Breach | undefined {
+    for (const { role, script } of this.#types.of(event.author)) {
+      const stream = script.streams?.find(({ loop }) => continuedStep(role, loop) === event.step);
+      const progress = before.get(role);
+      if (stream === undefined || progress === undefined) continue;
+      const next = this.#step(event, progress, seen, stream);
+      return "code" in next ? next : new Map([...before, [role, next]]);
+    }
+    return undefined;
+  }
+
+  /** @param left the stream, if the event is the record that the role leaves its segment */
+  #step(event: SignedEvent, progress: Progress, seen: Seen, left?: Stream): Progress | Breach {
     if (progress.ended !== undefined) return afterEnd(progress.ended);
     if (progress.states === undefined) return progress;
     const { session } = this.#options;
@@ -284,7 +316,7 @@ export class SessionMonitor {
       if (pins !== undefined) misnamed.push(pins);
       return pins === undefined;
     };
-    const after = written(states, isIt, event.epoch);
+    const after = left ? continued(states, left) : written(states, isIt, event.epoch);
     if (after.length > 0) return { states: after };
     const [breach] = misnamed;
     return breach ?? explain({ event, from: progress.states, world, isWriteOf });
@@ -348,7 +380,9 @@ export class SessionMonitor {
     const world = worldOf({ session, seen, author, types: this.#types });
     const { states, isCut } = reach(progress.states, world);
     const isDone = states.some(
-      ({ step: at, since }) => at.instruction.kind === "Return" && since <= event.epoch,
+      ({ step: { instruction }, since }) =>
+        (instruction.kind === "Return" || instruction.kind === "EndOfBlock") &&
+        since <= event.epoch,
     );
     if (isDone || isCut) return after;
     return explain({ event, from: progress.states, world, isWriteOf });

@@ -11,7 +11,7 @@ import { inSlot, slotKey, unseen } from "./seen.ts";
 import type { Mark, Seen } from "./seen.ts";
 
 export interface SeenBy {
-  readonly session: Pick<Session, "participants">;
+  readonly session: Pick<Session, "participants" | "segment">;
   /** What the author of the event had seen. */
   readonly seen: Seen;
   readonly author: string;
@@ -26,7 +26,8 @@ export interface SeenWorld extends World {
   readonly tally: (wanted: Wanted) => { readonly have: number; readonly of: number };
 }
 
-export function worldOf({ session: { participants }, seen, author, types }: SeenBy): SeenWorld {
+export function worldOf({ session, seen, author, types }: SeenBy): SeenWorld {
+  const { participants, segment } = session;
   const slotOf = ({ label, iteration, addressed }: Wanted): string =>
     slotKey(addressed === undefined ? label : addressedStep(label, author), iteration);
   const marks = (wanted: Wanted): readonly Mark[] =>
@@ -62,6 +63,8 @@ export function worldOf({ session: { participants }, seen, author, types }: Seen
       }
       if (waitStatus(quorum, { counted, declined: 0, absent: 0 }) === "met") return "met";
       if (!quorum.isOptional) return "missing";
+      // Devices may have left in an earlier segment, which this session does not show.
+      if (segment !== undefined) return "short";
       const declined = quorum.authors.length - silentOf(wait.wanted);
       return waitStatus(quorum, { counted: 0, declined, absent: 0 }) === "open" ? "late" : "short";
     },

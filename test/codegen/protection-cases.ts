@@ -74,6 +74,13 @@ export const protectionCases = [
     says: "warning: poll.ts:7:10: step Take: the lease of 'keys' is 60 epochs, and the waits before its release can take 120. Give a lease above 120, with time to acquire the lock, or shorten those waits. (AURA1533)",
   },
   {
+    code: "AURA1430",
+    text: polling("rec Next { Rest . Tick . Next }", [
+      `.rec("Next", { until: "cancelled" }, (l) => l${cooldown("everyone")}.broadcast("Tick", { by: "chair" }).again("Next"))`,
+    ]),
+    says: "warning: poll.ts:7:6: step Next: the stream keeps all of its events in memory, because 'Rest' waits for vetoes. Put that wait into a choreography of its own, and call that. (AURA1430)",
+  },
+  {
     code: "AURA1630",
     text: polling("Rest . Work", [cooldown(), work('"clerk"')]),
     says: "warning: poll.ts:8:8: step Work: 'clerk' can act while another role still waits for vetoes in 'Rest'. Make that wait at: everyone, or let the role that waits send 'clerk' a message after it. (AURA1630)",

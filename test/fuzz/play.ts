@@ -7,6 +7,7 @@ import { changedBody } from "../../dsl/projection/script.ts";
 import { recursionsOf } from "../../dsl/projection/turns.ts";
 import type { Recursion, Script, ScriptBody } from "../../dsl/projection/script.ts";
 import { isComputedStep } from "../../runtime/event/computed.ts";
+import { CONTINUED } from "../../runtime/event/continued.ts";
 import { recordStep } from "../../runtime/event/record.ts";
 import { VOTE } from "../../runtime/event/vote.ts";
 import { Simulation, trialOf } from "../../runtime/simulator/index.ts";
@@ -72,28 +73,39 @@ export async function difference(
   const ends = await world.run(roles);
   const [waiter] = world.waiting();
   if (waiter !== undefined) return `${waiter.device} waits for ever for ${waiter.step}`;
-  return blames[0] ?? eventsDiffer(world, reference) ?? endsDiffer(global, ends, reference);
+  return (
+    blames[0] ?? eventsDiffer(world, reference, scripts) ?? endsDiffer(global, ends, reference)
+  );
 }
 
 /** Where the session is given up, some of what comes before may not be written. */
-function eventsDiffer({ devices }: Simulation, reference: Reference): string | undefined {
+function eventsDiffer(
+  { devices }: Simulation,
+  reference: Reference,
+  scripts: Scripts,
+): string | undefined {
+  // Each segment of a stream numbers its iterations from 0.
+  const hasSegments = Object.values(scripts).some(({ streams }) => streams !== undefined);
+  const plain = (words: string) => (hasSegments ? words.replace(/ \d+:/, ":") : words);
+  const expected = reference.events.map(plain);
   const all = devices.flatMap(({ ledger }) =>
     ledger.sessions().flatMap((session) => ledger.events({ session })),
   );
   const written = all
-    .filter(({ type }) => type !== VOTE)
+    .filter(({ type }) => type !== VOTE && type !== CONTINUED)
     .filter(
       ({ step }) => recordStep(step) === undefined && !isComputedStep(step) && step !== "opened",
     )
     .map(({ author, step, iteration, type, payload }) =>
       wordsOf(author, step, iteration, type === Pinned.name ? pinning : payload),
-    );
-  const strange = written.find((event) => !reference.events.includes(event));
+    )
+    .map(plain);
+  const strange = written.find((event) => !expected.includes(event));
   const isOver = reference.exit === "abort";
   if (strange !== undefined) {
     return `${strange}, though ${isOver ? "the session is given up" : "nobody is to"}`;
   }
-  const missing = reference.events.find((event) => !written.includes(event));
+  const missing = expected.find((event) => !written.includes(event));
   return missing === undefined || isOver ? undefined : `not so: ${missing}`;
 }
 

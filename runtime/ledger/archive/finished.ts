@@ -106,12 +106,15 @@ function sessionUnits(
   const isFinished = (id: string | undefined): boolean => {
     if (id === undefined || !sessions.has(id) || isExpired(id)) return true;
     const session = state.session(id);
-    if (session === undefined || !isOver(session) || keepsSession(session)) return false;
+    if (session === undefined || keepsSession(session)) return false;
     const records = (sessions.get(id) ?? [])
       .filter(({ step }) => step === openedStep)
       .map(readRecord);
     const opened = records.find((record) => record.kind === "opened");
-    return isFinished(opened && callerOf(opened.origin));
+    const isCallerFinished = (): boolean => isFinished(opened && callerOf(opened.origin));
+    // A stream leaves its segments behind while it runs.
+    if (opened?.session.segment !== undefined) return isOver(session) || isCallerFinished();
+    return isOver(session) && isCallerFinished();
   };
   return [...sessions].flatMap(([session, events]) => {
     if (!EVENT_HASH.test(session) || state.closedRoot(session) !== undefined) return [];

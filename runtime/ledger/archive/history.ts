@@ -125,11 +125,16 @@ export class History {
       const { leaves, sessions } = readManifest(manifest);
       this.unarchiveLeaves(leaves);
       this.#manifests.delete(manifest.hash);
-      this.expired.insert(leaves.map(fromHex));
-      this.expiredIds.insert([...sessions, manifest.hash].map(fromHex));
-      this.memory.evict(leaves.map(eventOfLeaf));
+      this.forget(leaves, [...sessions, manifest.hash]);
     }
     return approved.length > 0;
+  }
+
+  /** Deletes events that are in memory, and keeps their leaves. */
+  forget(leaves: readonly string[], ids: readonly string[]): void {
+    this.expired.insert(leaves.map(fromHex));
+    this.expiredIds.insert(ids.map(fromHex));
+    this.memory.evict(leaves.map(eventOfLeaf));
   }
 
   unarchiveLeaves(leaves: readonly string[]): void {

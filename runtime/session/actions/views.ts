@@ -19,18 +19,18 @@ export interface Explained extends Uncounted {
 }
 
 export class Views {
-  readonly #labels = new Set<string>();
+  readonly labels = new Set<string>();
 
   /** Call after each instruction. */
   record(step: Step): void {
     const node = nodeOf(step.state.frames);
     if (node?.label !== undefined && !("failover" in node) && givesView(step))
-      this.#labels.add(node.label);
+      this.labels.add(node.label);
   }
 
   /** Wraps a role's local action, so that its result counts as a View if it reads one. */
   track(label: string, action: Action): Action {
-    const labels = this.#labels;
+    const labels = this.labels;
     if (labels.size === 0 || labels.has(label)) return action;
     // An action that is replayed from the journal is not called, and may have read anything.
     labels.add(label);
@@ -46,7 +46,7 @@ export class Views {
   /** Runs `accept`. If it reads a View and rejects, the event does not count and nobody is blamed. */
   judge(accept: AnyAccept, payload: unknown, context: Facts): Awaitable<Verdict> {
     let view: string | undefined;
-    const watched = watchReads(context, this.#labels, (label) => (view ??= label), true);
+    const watched = watchReads(context, this.labels, (label) => (view ??= label), true);
     const withoutBlame = (verdict: Verdict): Verdict | Explained => {
       if (view === undefined || verdict.accepted || verdict.reason === undefined) return verdict;
       const explanation = `accept rejected it as ${verdict.reason} after reading '${view}', which can differ between honest devices; compare with a pin or a broadcast instead`;

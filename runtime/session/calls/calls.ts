@@ -52,7 +52,7 @@ export class Calls {
   ) {
     this.locks = caller?.locks ?? (account && new account.SessionLocks());
     this.sealedParams = new SealedParams(env.script, env.call?.hasSealedParams ?? false);
-    this.gate = account?.lockGate(env, waitAt);
+    this.gate = account?.lockGate(env);
     this.#env = env;
     this.#waitAt = waitAt;
   }

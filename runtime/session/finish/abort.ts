@@ -112,8 +112,12 @@ export class RoleAbort {
    * @param isOptional whether the wait can continue without that role
    */
   aborts(from?: string, isOptional?: boolean): Aborts {
-    const aborts = this.#hooks.records.aborts(this.caller?.aborts(), from, isOptional);
-    return { ...aborts, decided: aborts.decided || this.#failure !== undefined };
+    // A segment has the roles of its caller, so a device that has left that has left this too.
+    const base = this.env.session.segment && this.caller?.aborts(from, isOptional);
+    const aborts = this.#hooks.records.aborts(base ?? this.caller?.aborts(), from, isOptional);
+    const left =
+      isOptional === true && base ? [...new Set([...aborts.left, ...base.left])] : aborts.left;
+    return { ...aborts, left, decided: aborts.decided || this.#failure !== undefined };
   }
 
   /** The part that all waits at this step have in common. */

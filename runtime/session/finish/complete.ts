@@ -50,8 +50,10 @@ export interface Finishing {
   /** The same for an optional call. It calls `confirm` before it waits. */
   holdCall?: (label: string, confirm: () => void) => Task<ProtocolError | undefined>;
   /** Of a role with an `undo`: called before a callee's first step. */
-  onCall?: (callee: Finishing, call: CallPlan) => void;
+  onCall?: (callee: Finishing, call: CallMade) => void;
 }
+
+export type CallMade = Pick<CallPlan, "label" | "roles" | "onAbort" | "member">;
 
 export interface Returned {
   readonly result: unknown;
@@ -243,6 +245,6 @@ function writeConfirmed({ env, writer }: Finishing, commitment: Commitment | und
 }
 
 /** The role and its completed calls, to any depth. */
-function withCallees(role: Finishing): readonly Finishing[] {
+export function withCallees(role: Finishing): readonly Finishing[] {
   return [role, ...role.callees.flatMap(withCallees)];
 }

@@ -1,6 +1,7 @@
 /**
  * A role's journal: what it computed and saw, so that it continues from the same facts after a restart. It is stored
  * with the device's erasable secrets, as numbered pages of JSON lines. A flush rewrites only the last page.
+ * After a compaction (`run/compact-journal.ts`), page 0 has only a header, which names the page where the entries begin.
  */
 import * as v from "valibot";
 import { ProtocolError } from "../../../dsl/errors.ts";
@@ -14,7 +15,7 @@ const PAGE_LENGTH = 4 * 1024;
 /** Longer entries are split, so that a page fits a key store's record at six bytes a character. */
 const PART_LENGTH = 128 * 1024;
 
-const HEADER = JSON.stringify({ version: FORMAT });
+export const HEADER = JSON.stringify({ version: FORMAT });
 /** Key, offset of this part, length of the entry, and the part. */
 const lineShape = v.custom<[string, number, number, string]>(
   (line) =>
@@ -23,13 +24,26 @@ const lineShape = v.custom<[string, number, number, string]>(
 
 const encoder = new TextEncoder();
 
+/** A list puts no names into a page's bundle. */
+export type JournalParts = readonly [
+  store: ErasableSecrets,
+  name: string,
+  start: { first: number; stale: number },
+  page: { index: number; text: string },
+  recovered: Map<string, string>,
+  recorded: Map<string, string>,
+];
+
 export class Journal {
   readonly #store: ErasableSecrets;
   readonly #name: string;
   readonly #recovered = new Map<string, string>();
+  readonly #recorded = new Map<string, string>();
   readonly #unsaved: string[] = [];
   #page = { index: 0, text: HEADER };
   #saving: Promise<void> | undefined;
+  /** The entries begin at page `first`. A crash may have left the pages from `stale` up to there. */
+  #start = { first: 0, stale: 1 };
 
   constructor(store: ErasableSecrets, name: string) {
     [this.#store, this.#name] = [store, name];
@@ -47,8 +61,9 @@ export class Journal {
    */
   *recover(): Task<void> {
     let entry = "";
-    for (const [index, bytes] of (yield* this.#pages()).entries()) {
-      const text = new TextDecoder().decode(bytes);
+    for (let index = 0; ; index = Math.max(index + 1, this.#start.first)) {
+      const text = yield* this.#load(index);
+      if (text === undefined) return;
       for (const [key, offset, length, part] of linesOf(text, this.#pageName(index))) {
         entry = offset === 0 ? part : entry + part;
         if (entry.length === length) this.#recovered.set(key, entry);
@@ -65,6 +80,12 @@ export class Journal {
   /** Adds an entry, which is durable after the next {@link flush}. */
   record(key: string, entry: string): void {
     if (this.#recovered.get(key) === entry) return;
+    this.#recorded.set(key, entry);
+    this.write(key, entry);
+  }
+
+  /** As {@link record}, even if the journal has the entry. */
+  write(key: string, entry: string): void {
     for (let offset = 0; offset === 0 || offset < entry.length; offset += PART_LENGTH) {
       const part = entry.slice(offset, offset + PART_LENGTH);
       this.#unsaved.push(JSON.stringify([key, offset, entry.length, part]));
@@ -79,13 +100,21 @@ export class Journal {
     }
   }
 
+  /** What `run/compact-journal.ts` works on. */
+  get parts(): JournalParts {
+    return [this.#store, this.#name, this.#start, this.#page, this.#recovered, this.#recorded];
+  }
+
   /** Erases from the end, so that the pages that a crash leaves are found again. */
   *erase(): Task<void> {
-    let count = 0;
-    while (yield* isStored(this.#store, this.#pageName(count))) count += 1;
+    const hasPages = yield* isStored(this.#store, this.#pageName(0));
+    if (hasPages) yield* this.#load(0);
+    let count = hasPages ? Math.max(1, this.#start.first) : 0;
+    while (count > 0 && (yield* isStored(this.#store, this.#pageName(count)))) count += 1;
     // One page more than exist: an interrupted write may have left a temporary file.
-    for (let index = count; index >= 0; index -= 1)
+    for (let index = count; index >= this.#start.stale; index -= 1)
       yield* settled(this.#store.erase(this.#pageName(index)));
+    yield* settled(this.#store.erase(this.#pageName(0)));
   }
 
   #savePage(): Promise<void> | undefined {
@@ -103,13 +132,12 @@ export class Journal {
     return saved.then(commit).finally(() => (this.#saving = undefined));
   }
 
-  *#pages(): Task<readonly Uint8Array[]> {
-    const pages: Uint8Array[] = [];
-    for (;;) {
-      const page = yield* settled(this.#store.load(this.#pageName(pages.length)));
-      if (page === undefined) return pages;
-      pages.push(page);
-    }
+  *#load(index: number): Task<string | undefined> {
+    const page = yield* settled(this.#store.load(this.#pageName(index)));
+    const text = page && new TextDecoder().decode(page);
+    const [, first, stale] = /^\{.*"first":(\d+),"stale":(\d+)\}$/.exec(text ?? "") ?? [];
+    if (first !== undefined) this.#start = { first: Number(first), stale: Number(stale) };
+    return text;
   }
 
   #pageName(index: number): string {

@@ -184,6 +184,17 @@ export class RoleEffects implements TrackedRole {
     this.#report(call, end, true, "unused");
   }
 
+  /** The actions that the role still follows. */
+  get all(): Iterable<Effect> {
+    return this.#effects.values();
+  }
+
+  /** The action is never reported. This is durable after the journal's next flush. */
+  drop(key: string): void {
+    this.#effects.delete(key);
+    this.options.journal.record(PREFIX + key, REPORTED);
+  }
+
   /** An action ended when it was no longer awaited. */
   late(call: ActionCall, end: ActionEnd, once: boolean): void {
     const { onOrphan } = this.options;

@@ -35,6 +35,7 @@ export class Progress implements RunProgress {
   readonly #changes = new Notifier();
   readonly watch = this.#changes.watch;
   #isOver = false;
+  #dropped = 0;
 
   get latest(): Notice | undefined {
     return this.#notices.at(-1);
@@ -58,6 +59,11 @@ export class Progress implements RunProgress {
   tell(notice: Notice): void {
     this.#notices.push(notice);
     this.#changes.notify();
+  }
+
+  /** Keeps only so many notices. A reader that is further behind skips the others. */
+  trim(count: number): void {
+    this.#dropped += this.#notices.splice(0, this.#notices.length - count).length;
   }
 
   /** Without a pause, the role has stopped. */
@@ -91,7 +97,12 @@ export class Progress implements RunProgress {
   #events(): AsyncIterable<Notice> {
     return this.#read(() => {
       let at = 0;
-      return () => (at < this.#notices.length ? this.#notices[at++] : undefined);
+      return () => {
+        at = Math.max(at, this.#dropped);
+        const notice = this.#notices[at - this.#dropped];
+        if (notice !== undefined) at += 1;
+        return notice;
+      };
     });
   }
 

@@ -1,9 +1,12 @@
 /** A new account whose devices all run in this process, each with its own keys and ledger. */
 import { accountRoster } from "../../account/authority.ts";
 import { systemEntropy } from "../../crypto/system-entropy.ts";
+import { CONTINUED } from "../../event/continued.ts";
 import { deviceOf, drawDeviceSecrets, publicSide } from "../../event/device.ts";
 import { assumeCurrentFormat } from "../../ledger/format-support.ts";
 import { MemoryLedger } from "../../ledger/memory.ts";
+import { passedSessions } from "../../ledger/passed.ts";
+import { leafOf } from "../../ledger/snapshot.ts";
 import { inProcessChannel } from "../../sync/channel.ts";
 import { replicate } from "../../sync/replicator.ts";
 import { wallClock } from "../../time/wall-clock.ts";
@@ -23,6 +26,10 @@ export function localAgents(...names: readonly string[]): readonly DeviceAgent[]
     time,
   }));
   agents.forEach((one, index) => {
+    // Not in the middle of an admission.
+    one.ledger.subscribe(({ type }) => {
+      if (type === CONTINUED) time.at(time.epoch(), () => forgetPassed(one.ledger));
+    });
     for (const other of agents.slice(index + 1)) {
       const [near, far] = inProcessChannel();
       replicate(one.ledger, near, other.device.id);
@@ -30,4 +37,12 @@ export function localAgents(...names: readonly string[]): readonly DeviceAgent[]
     }
   });
   return agents.map((options) => new DeviceAgent(options));
+}
+
+/** Without a disk to archive them on, the old segments of streams are deleted. */
+function forgetPassed({ history }: MemoryLedger): void {
+  const events = history.memory.events();
+  const passed = passedSessions(events);
+  const leaves = events.filter(({ session }) => passed.has(session)).map(leafOf);
+  if (passed.size > 0) history.forget(leaves, [...passed]);
 }

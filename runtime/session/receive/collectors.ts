@@ -36,6 +36,7 @@ export class Collectors {
   readonly #env: RoleEnv;
   readonly #views: Views;
   readonly #signal: AbortSignal;
+  readonly #base: Collectors | undefined;
   readonly #byKey = new Map<string, StepCollector>();
   /** The same collectors, by the step and iteration that they read. */
   readonly #bySlot = new Map<string, StepCollector[]>();
@@ -56,8 +57,12 @@ export class Collectors {
   >();
   #changes = 0;
 
-  /** @param signal given to `accept` functions; fires when the role stops */
-  constructor(env: RoleEnv, views: Views, signal: AbortSignal) {
+  /**
+   * @param signal given to `accept` functions; fires when the role stops
+   * @param base in a segment of a stream, the collectors of the steps before the stream
+   */
+  constructor(env: RoleEnv, views: Views, signal: AbortSignal, base?: Collectors) {
+    this.#base = base;
     this.#env = env;
     this.#views = views;
     this.#signal = signal;
@@ -257,8 +262,8 @@ export class Collectors {
     if (accept === undefined) return { accepted: true };
     // Reads the wait's own iteration: a later one may have begun by the time a late event is judged.
     const written = (label: string): unknown => {
-      const iteration = iterationOf(performed, "wait", label) - 1;
-      return this.#byKey.get(slotKey({ label, iteration }))?.written(author);
+      const key = slotKey({ label, iteration: iterationOf(performed, "wait", label) - 1 });
+      return (this.#byKey.get(key) ?? (this.#base && this.#base.#byKey.get(key)))?.written(author);
     };
     const known = {
       facts: wanted.facts,

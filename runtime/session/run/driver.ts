@@ -33,9 +33,9 @@ import type { DriverOptions, RoleOptions } from "./options.ts";
 import type { Outcome } from "./outcome-type.ts";
 import { perform, performReturn } from "./perform.ts";
 import { requireRunnable } from "./preconditions.ts";
+import { sessionEnd } from "./session-end.ts";
 import { closeStages, openStages } from "./stages.ts";
 import type { Stages } from "./stages.ts";
-import { BURST, pause } from "./streams.ts";
 import { accountSteps } from "./account-steps.ts";
 
 /** Runs a script of any format to its end, and then erases the role's secrets. */
@@ -129,18 +129,20 @@ function* runToEnd(stages: Stages): Task<Outcome> {
 }
 
 /** The driver's loop, for a whole script or for one parallel block. */
-function* runSteps(stages: Stages, first: Step): Task<Step & { readonly instruction: Ending }> {
-  const isStream = hasStream(stages.env.script);
-  for (let step = first, count = 1; ; count += 1) {
-    if (isStream && count % BURST === 0) yield* pause(stages);
-    const { state, instruction } = step;
+function* runSteps(base: Stages, first: Step): Task<Step & { readonly instruction: Ending }> {
+  const code = hasStream(base.env.script) ? yield* settled(loadOnDemand()) : undefined;
+  const stream = code && new code.StreamRun(base, [openStages, closeStages, sessionEnd]);
+  const isOutermost = (base.env.session.segment ? base.caller : base)?.caller === undefined;
+  for (let next = first; ;) {
+    const step = stream === undefined ? next : yield* stream.prepare(next);
+    const [{ state, instruction }, stages] = [step, stream?.stages ?? base];
     if (isEnding(instruction)) return { state, instruction };
     const guarded = yield* guard(stages, state, instruction);
     const result =
       "result" in guarded ? guarded.result : yield* runRequest(stages, guarded.request, state);
     stages.views.record(step);
-    if (stages.caller === undefined) stages.options.progress?.learn(learnt(step, result));
-    step = proceed(state, result);
+    if (isOutermost) stages.options.progress?.learn(learnt(step, result));
+    next = proceed(state, result);
   }
 }
 

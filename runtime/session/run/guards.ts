@@ -11,7 +11,9 @@ import type {
 } from "../../interpreter/instruction.ts";
 import { instructionOf } from "../../interpreter/request.ts";
 import { shortPin } from "../../interpreter/short-pin.ts";
+import { settled } from "../../task.ts";
 import type { Task } from "../../task.ts";
+import { loadOnDemand } from "./load.ts";
 import type { Stages } from "./stages.ts";
 
 export type Request = Exclude<Instruction, Ending>;
@@ -28,8 +30,11 @@ export function* guard(
   if (instruction.kind !== "Compute") return { request: instruction };
   const { label, action } = instruction;
   const { calls, views } = stages;
-  const error = calls.gate && (yield* calls.gate(state, label));
-  if (error !== undefined) return { result: { kind: "Failed", error } };
+  for (const [section, iteration] of calls.gate?.(state, label) ?? []) {
+    const { awaitLock } = yield* settled(loadOnDemand());
+    const error = yield* awaitLock(section, iteration, stages.env, stages.abort.waitAt(label));
+    if (error !== undefined) return { result: { kind: "Failed", error } };
+  }
   const node = nodeOf(state.frames);
   // A call with `each` computes its params later, for each member.
   if (node && "each" in node) return { result: { kind: "Computed", value: undefined } };

@@ -75,7 +75,11 @@ export function untilSessionEnd<Result>(
 }
 
 /** The error, if this device knows that the role's session or a calling one has ended. */
-function sessionEnd(role: Finishing, label: string, stops: Stops): ProtocolError | undefined {
+export function sessionEnd(
+  role: Finishing,
+  label: string,
+  stops = stopsActions,
+): ProtocolError | undefined {
   for (let level: Finishing | undefined = role; level !== undefined; level = level.caller) {
     const each = level;
     const aborts = each.records.recorded((abort) => stops(abort, each));

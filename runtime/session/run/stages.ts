@@ -50,8 +50,9 @@ export function openStages(options: DriverOptions, secret: RoleSecret, caller?: 
   const { observe, drafts } = options;
   const env = roleEnv(options, secret, caller?.env);
   const stopped = new AbortController();
+  const base = env.session.segment && caller;
   const views = new Views();
-  const collectors = new Collectors(env, views, stopped.signal);
+  const collectors = new Collectors(env, views, stopped.signal, base?.collectors);
   const notices = new Notices(env, { observe, collectors, onWaiting: () => drafts?.wake() });
   const records = new EndRecords(env);
   const confirmation = new Confirmation(env);

@@ -12,8 +12,7 @@ import {
   writeRecordAlone,
 } from "../bridge/runtime.ts";
 import type { Session } from "../../event/session.ts";
-import type { CallPlan } from "../calls/calls.ts";
-import type { Finishing } from "../finish/complete.ts";
+import type { CallMade, Finishing } from "../finish/complete.ts";
 import type { Site } from "../journal/undo.ts";
 import { eventOf, messageOf, messageVerdict, requestTallies } from "./counted.ts";
 import type { Message } from "./counted.ts";
@@ -131,7 +130,7 @@ export class Conditions {
     role.onCall = (callee, call) => this.#enter(callee, call);
   }
 
-  #enter(callee: Finishing, call: CallPlan): void {
+  #enter(callee: Finishing, call: CallMade): void {
     this.#follow(callee);
     this.#scopes.enter(callee, call);
     if (call.onAbort === undefined) return;

@@ -2,8 +2,7 @@
 import { Confirmation, calledScripts } from "../bridge/runtime.ts";
 import type { Participants } from "../../../dsl/role.ts";
 import type { Session } from "../../event/session.ts";
-import type { CallPlan } from "../calls/calls.ts";
-import type { Finishing } from "../finish/complete.ts";
+import type { CallMade, Finishing } from "../finish/complete.ts";
 import type { Role } from "./decision.ts";
 
 const CALL = "undo call ";
@@ -15,6 +14,8 @@ interface StoredCall {
   readonly participants: Participants;
   /** The caller continues if it fails. */
   readonly isOptional: boolean;
+  /** It is a segment of a stream, with its caller's scripts. */
+  readonly isSegment: boolean;
   /** With `each`: the callee's roles that take part in every member's session. */
   readonly collectors: readonly string[];
 }
@@ -36,7 +37,7 @@ export class Scopes {
     this.#running.set(env.session, { role: root });
   }
 
-  enter(role: Finishing, { label, onAbort, member, roles }: CallPlan): void {
+  enter(role: Finishing, { label, onAbort, member, roles }: CallMade): void {
     const { session, script } = role.env;
     const call = {
       caller: role.caller?.env.session.id ?? "",
@@ -44,6 +45,7 @@ export class Scopes {
       role: script.role,
       participants: session.participants,
       isOptional: onAbort !== undefined,
+      isSegment: session.segment !== undefined,
       collectors: member ? Object.keys(roles).filter((each) => roles[each] !== member.family) : [],
     };
     this.#running.set(session, { role, call });
@@ -71,7 +73,8 @@ export class Scopes {
   #open(id: string, call: StoredCall): Scope | undefined {
     const { label, role, participants, isOptional, collectors } = call;
     const caller = this.get(call.caller);
-    const scripts = calledScripts(caller?.env.scripts ?? {}, label);
+    const around = caller?.env.scripts ?? {};
+    const scripts = call.isSegment ? around : calledScripts(around, label);
     const script = scripts[role];
     if (caller === undefined || script === undefined) return undefined;
     const session = { ...caller.env.session, id, participants, protocol: script.protocol };

@@ -1,0 +1,201 @@
+/**
+ * Decides whether a stream can run in segments, and how each role finds a segment's end. A segment is a session of its
+ * own, with a fixed number of iterations. Devices forget old segments, which keeps their memory bounded.
+ */
+import { allSteps, goesOn, partsOf } from "../global.ts";
+import type { GlobalStep, GlobalType, Rec, Steps } from "../global.ts";
+import { UNTIL_CANCELLED } from "../stream.ts";
+import type { ProjectedBody } from "./local.ts";
+import { projection } from "./project.ts";
+import { allNodes } from "./script.ts";
+import type { Stream } from "./script.ts";
+import { isStep, recursionsOf } from "./turns.ts";
+
+/** Iterations in a segment. All devices of a session must have the same. */
+const SEGMENT_LENGTH = 64;
+
+/** Why a stream stays in one session. */
+interface Obstacle<Code> {
+  readonly rec: Rec<Code>;
+  readonly what: string;
+  readonly todo: string;
+}
+
+type Reason = Omit<Obstacle<unknown>, "rec">;
+
+interface Plans<Code> {
+  /** By role. */
+  readonly streams: ReadonlyMap<string, readonly Stream[]>;
+  readonly obstacles: readonly Obstacle<Code>[];
+}
+
+/** A loop and its surroundings. */
+interface Site<Code> {
+  readonly rec: Rec<Code>;
+  /** The steps on the path to it. */
+  readonly before: Steps<Code>;
+  /** What follows it, up to the end of its parallel block or of the choreography. It runs in the last segment. */
+  readonly after: Steps<Code>;
+  /** The label of a loop around it. */
+  readonly outer: string | undefined;
+  /** Steps follow a parallel around it. */
+  readonly isJoined: boolean;
+}
+
+const CALL_IT = "Put the stream into a choreography of its own, and call that";
+
+const known = new WeakMap<object, Plans<never>>();
+
+/** The streams that a role runs in segments. */
+export function streamsOf<Code>(global: GlobalType<Code>, role: string): readonly Stream[] {
+  const plans = known.get(global) ?? { ...planStreams(global), obstacles: [] };
+  known.set(global, plans);
+  return plans.streams.get(role) ?? [];
+}
+
+export function planStreams<Code>(
+  global: GlobalType<Code>,
+  isStream = (rec: Rec<Code>): boolean => rec.atMost === UNTIL_CANCELLED,
+): Plans<Code> {
+  const all = sitesIn(global.steps, { before: [], after: [], outer: undefined, isJoined: false });
+  const sites = all.filter(({ rec }) => isStream(rec));
+  const streams = new Map<string, readonly Stream[]>();
+  const obstacles: Obstacle<Code>[] = [];
+  for (const site of sites) {
+    const plan = obstacleAt(site, sites) ?? planOf(global, site);
+    if ("what" in plan) obstacles.push({ rec: site.rec, ...plan });
+    else for (const [role, own] of plan) streams.set(role, [...(streams.get(role) ?? []), own]);
+  }
+  return { streams, obstacles };
+}
+
+function sitesIn<Code>(steps: Steps<Code>, around: Omit<Site<Code>, "rec">): readonly Site<Code>[] {
+  return steps.flatMap((step, at) => {
+    const before = [...around.before, ...steps.slice(0, at)];
+    const after = goesOn(step) ? [...steps.slice(at + 1), ...around.after] : [];
+    const here = { ...around, before, after };
+    const inside =
+      step.verb === "parallel"
+        ? { ...here, after: [], isJoined: around.isJoined || after.length > 0 }
+        : { ...here, outer: step.verb === "rec" ? step.label : around.outer };
+    const inner = partsOf(step).flatMap((part) => sitesIn(part.steps, inside));
+    return step.verb === "rec" ? [{ ...here, rec: step }, ...inner] : inner;
+  });
+}
+
+/** Steps of a segment cannot refer to events of another session. */
+function obstacleAt<Code>(site: Site<Code>, streams: readonly Site<Code>[]): Reason | undefined {
+  const { rec, after, outer, isJoined } = site;
+  const [before, inside] = [allSteps(site.before), allSteps([rec, ...after])];
+  const labels = new Set(inside.map(({ label }) => label));
+  const others = streams.filter((other) => other !== site);
+  const later = others.find((other) => allSteps(after).includes(other.rec));
+  const earlier = before.find(({ label }) => labels.has(label));
+  const reader = inside.find((step) => !labels.has(sourceOf(step) ?? step.label));
+  const vetoed = inside.find((step) => step.verb === "wait" && step.vetoedBy !== undefined);
+  const locks = before.flatMap((step) => (step.verb === "acquire" ? step.lock : []));
+  const held = locks.find(
+    (lock) => !before.some((step) => step.verb === "release" && step.lock === lock),
+  );
+  const what = [
+    outer !== undefined && `it is inside 'rec ${outer}'`,
+    isJoined && "steps follow its parallel block",
+    later && `the stream '${later.rec.label}' follows it`,
+    others.some((other) => other.rec.label === rec.label) && "several branches have it",
+    earlier && `'${earlier.label}' is also a step before it`,
+    held !== undefined && `it runs under the lock '${held}'`,
+  ].find((reason) => typeof reason === "string");
+  if (what !== undefined) return { what, todo: CALL_IT };
+  if (reader !== undefined)
+    return {
+      what: `'${reader.label}' reads the events of '${sourceOf(reader)}', a step before it`,
+      todo: `Move '${sourceOf(reader)}' into the stream, or '${reader.label}' before it`,
+    };
+  const todo = "Put that wait into a choreography of its own, and call that";
+  return vetoed && { what: `'${vetoed.label}' waits for vetoes`, todo };
+}
+
+function sourceOf<Code>(step: GlobalStep<Code>): string | undefined {
+  return step.verb === "check" ? step.of : step.verb === "broadcast" ? step.pins : undefined;
+}
+
+/**
+ * A role that knows where each iteration begins counts them. Any other role follows a single device: once that has left
+ * the segment without the awaited event, the event belongs to a later one.
+ */
+function planOf<Code>(
+  global: GlobalType<Code>,
+  { rec, after }: Site<Code>,
+): ReadonlyMap<string, Stream> | Reason {
+  const labels = new Set(allSteps([rec, ...after]).map(({ label }) => label));
+  const parts = Object.keys(global.roles).flatMap((role) => {
+    const body = projection(global, role).body ?? [];
+    const nodes = allNodes(body).filter((node) => isStep(node) && labels.has(node.label ?? ""));
+    const steps = [...new Set(nodes.flatMap(({ label }) => label ?? []))];
+    const firsts = [...new Set(firstsIn([rec, ...after], new Set(steps)).labels)];
+    const leaders = nodes
+      .filter(({ label }) => firsts.includes(label ?? ""))
+      .map((node) =>
+        node.instruction === "AwaitEvent" &&
+        global.roles[node.from] === "one" &&
+        (node.onTimeout ?? node.toOnly) === undefined
+          ? node.from
+          : undefined,
+      );
+    const counts = canCount(global, rec, body, steps);
+    return steps.length === 0 ? [] : [{ role, steps, firsts, leaders, counts }];
+  });
+  const moving = new Set(parts.flatMap(({ role, counts }) => (counts ? role : [])));
+  for (const _ of parts)
+    for (const { role, leaders } of parts)
+      if (leaders.every((leader) => moving.has(leader ?? ""))) moving.add(role);
+  const stuck = parts.find(({ role }) => !moving.has(role));
+  if (stuck !== undefined)
+    return {
+      what: `'${stuck.role}' cannot tell how many iterations have passed`,
+      todo: `Send '${stuck.role}' a message in every iteration, also in the last`,
+    };
+  const head = { loop: rec.label, length: SEGMENT_LENGTH, roles: parts.map(({ role }) => role) };
+  return new Map(
+    parts.map(({ role, steps, firsts, counts }) => [
+      role,
+      { ...head, steps, firsts, ...(!counts && { follows: true }) },
+    ]),
+  );
+}
+
+/** Whether the role knows that an iteration has begun before it waits for that iteration's first event. */
+function canCount<Code>(
+  global: GlobalType<Code>,
+  rec: Rec<Code>,
+  body: ProjectedBody<Code>,
+  steps: readonly string[],
+): boolean {
+  const { atMost, begins = [] } =
+    recursionsOf(global, body).find(({ label }) => label === rec.label) ?? {};
+  const isAmbiguous = allNodes(body).some((node) => {
+    if (node.instruction !== "Branch" || isStep(node)) return false;
+    const ways = Object.keys(node.branches).filter((label) => steps.includes(label));
+    return new Set(ways.map((label) => begins.includes(label))).size > 1;
+  });
+  return atMost !== undefined && !isAmbiguous;
+}
+
+/** The steps that can be a role's first, and whether some path passes without any. */
+function firstsIn<Code>(
+  steps: Steps<Code>,
+  taken: ReadonlySet<string>,
+): { readonly labels: readonly string[]; readonly passes: boolean } {
+  const labels: string[] = [];
+  for (const step of steps) {
+    if (taken.has(step.label)) return { labels: [...labels, step.label], passes: false };
+    const parts = partsOf(step).map((part) => firstsIn(part.steps, taken));
+    labels.push(...parts.flatMap((part) => part.labels));
+    const passes =
+      step.verb === "choice"
+        ? parts.some((part) => part.passes)
+        : parts.every((part) => part.passes) && step.verb !== "again" && step.verb !== "abort";
+    if (!passes) return { labels, passes };
+  }
+  return { labels, passes: true };
+}

@@ -1,0 +1,45 @@
+/** Finds the segments of streams that no device needs any more. A ledger without an archive forgets them. */
+import { sessionOutcome } from "../account/outcome.ts";
+import type { SignedEvent } from "../event/envelope.ts";
+import { abortedStep, completedStep, readRecord } from "../event/record.ts";
+import { callerOf, castOf, membersOf } from "../event/session.ts";
+import { grouped } from "./archive/finished.ts";
+
+/** A family member that falls so many segments behind is not waited for. */
+const WINDOW = 16;
+
+/**
+ * The ids of those segments, and of the sessions that they called. A device resumes in a segment until it has entered
+ * the next, so it must have ended a later one too.
+ */
+export function passedSessions(events: readonly SignedEvent[]): ReadonlySet<string> {
+  const bySession = grouped(events, ({ session }) => session);
+  const has = (session: string, step: string, author: string): boolean =>
+    bySession.get(session)?.some((each) => each.step === step && each.author === author) === true;
+  const opened = events.map(readRecord).filter((record) => record.kind === "opened");
+  const segments = opened.flatMap(({ session }) => {
+    const { id, segment } = session;
+    if (segment === undefined) return [];
+    const cast = castOf(session);
+    const isEnded = Object.keys(cast).every((role) =>
+      membersOf(cast, role).every(
+        (device) =>
+          has(id, completedStep(role), device) || has(segment.of, abortedStep(role), device),
+      ),
+    );
+    const { status } = sessionOutcome(bySession.get(id) ?? [], cast, () => true);
+    // A participant can open a session with any cast, which must not count for the real stream.
+    const stream = JSON.stringify([segment.of, segment.loop, cast]);
+    return { id, stream, index: segment.index, isEnded, isCompleted: status === "completed" };
+  });
+  const passed = new Set<string>();
+  for (const { id, stream, index, isEnded } of segments) {
+    const later = segments.filter((other) => other.stream === stream && other.index > index);
+    const isFar = later.some((other) => other.isCompleted && other.index >= index + WINDOW);
+    if (isFar || (isEnded && later.some((other) => other.isEnded))) passed.add(id);
+  }
+  const calls = opened.map(({ session, origin }) => [session.id, callerOf(origin)] as const);
+  for (const id of passed)
+    for (const [callee, caller] of calls) if (caller === id) passed.add(callee);
+  return passed;
+}

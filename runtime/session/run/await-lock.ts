@@ -1,0 +1,74 @@
+/** The wait of `lock-gate.ts`, which few scripts need. */
+import {
+  ProtocolError,
+  abortWatch,
+  childSession,
+  completedStep,
+  labelOf,
+  membersOf,
+  recentSessions,
+  sessionDuration,
+  sessionOn,
+  startAgain,
+  waitFor,
+} from "../bridge/runtime.ts";
+import type { Task } from "../../task.ts";
+import type { SessionWait } from "../../wait/aborts.ts";
+import type { RoleEnv } from "../role/role-env.ts";
+import type { CriticalSection } from "../calls/lock-gate.ts";
+
+/** Waits until this iteration of the section's acquire has succeeded; otherwise returns why not. */
+export function* awaitLock(
+  section: CriticalSection,
+  iteration: number,
+  env: RoleEnv,
+  wait: SessionWait,
+): Task<ProtocolError | undefined> {
+  const { ledger, session, time } = env;
+  const { label, roles } = section.acquire;
+  const missing = membersOf(session.participants, roles["holder"] ?? "");
+  const aborted = abortWatch(wait);
+  const end = yield* waitFor({
+    ...aborted,
+    // The nested session's id depends on params that this role may not know.
+    listen: (wake) => ledger.subscribe(wake),
+    check: () => (isAcquired(section, iteration, env) ? "held" : aborted.check()),
+    deadline: time.epoch() + sessionDuration(env),
+    atDeadline: () => {
+      const what = `this step needs the lock of '${label}', which was not acquired in time`;
+      return new ProtocolError({
+        code: "Timeout",
+        what,
+        todo: startAgain,
+        where: wait.place,
+        missing,
+      });
+    },
+    missing: () => missing,
+  });
+  return end === "held" ? undefined : end;
+}
+
+function isAcquired(
+  { acquire, labels }: CriticalSection,
+  iteration: number,
+  { ledger, session, device }: RoleEnv,
+): boolean {
+  const players = Object.values(acquire.roles).flatMap((role) =>
+    membersOf(session.participants, role),
+  );
+  const isEntered = ledger
+    .events({ session: session.id, authors: [...new Set([...players, device.id])] })
+    .some((event) => event.iteration >= iteration && labels.has(labelOf(event.step)));
+  if (isEntered) return true;
+  const ends = new Set(Object.keys(acquire.roles).map(completedStep));
+  return recentSessions(ledger).some(({ id, protocol }) => {
+    if (protocol !== acquire.script.protocol) return false;
+    const opened = sessionOn(ledger, id);
+    if (opened === undefined) return false;
+    const { params, digest } = opened;
+    const call = { ...acquire, script: { protocol, digest }, iteration, params };
+    if (childSession(session, call).id !== id) return false;
+    return ledger.events({ session: id, authors: players }).some(({ step }) => ends.has(step));
+  });
+}

@@ -1,0 +1,102 @@
+/** What a role carries into a segment. It is journalled, so that a restart replays only that segment. */
+import { ProtocolError, placeOf, restore, snapshotOf, stored } from "../bridge/runtime.ts";
+import type { Stream } from "../../../dsl/projection/script.ts";
+import type { Facts } from "../../interpreter/instruction.ts";
+import type { Task } from "../../task.ts";
+import { compact } from "./compact-journal.ts";
+import type { RoleEnv } from "../role/role-env.ts";
+import { segmentAround } from "./segment.ts";
+
+export interface Checkpoint {
+  readonly index: number;
+  /** The position among the script's entries. */
+  readonly entry: number;
+  /** The values that the next iteration reads as `last`. */
+  readonly last: Facts;
+  /** The steps whose values can differ between honest devices: those of `Views`, and two sets of `ComputedValues`. */
+  readonly labels: readonly (readonly string[])[];
+}
+
+/** A value that is not plain data has `null` for its snapshot. */
+type Stored = Omit<Checkpoint, "last"> & { readonly last: Record<string, string | null> };
+
+/** Journal keys name their session, or an event of it. */
+const ID = /\b[0-9a-f]{64}\b/;
+
+export function hasCheckpoint(env: RoleEnv, stream: Stream): boolean {
+  return env.secret.journal.recovered(keyOf(env, stream)) !== undefined;
+}
+
+/** @throws ProtocolError `InvalidState` if a value could not be journalled */
+export function readCheckpoint(env: RoleEnv, stream: Stream): Checkpoint {
+  const { last, ...rest } = parse(env.secret.journal.recovered(keyOf(env, stream)) ?? "");
+  const values = Object.entries(last).map(([label, snapshot]) => {
+    if (snapshot !== null) return [label, restore(snapshot)] as const;
+    throw new ProtocolError({
+      code: "InvalidState",
+      what: `the stream cannot resume, because last.${label} is not plain data`,
+      todo: "Let the steps that last names give plain data, without functions or class instances",
+      where: placeOf(env, stream.loop),
+    });
+  });
+  return { ...rest, last: Object.fromEntries(values) };
+}
+
+export function* writeCheckpoint(env: RoleEnv, stream: Stream, checkpoint: Checkpoint): Task<void> {
+  const last = Object.entries(checkpoint.last).map(([label, value]) => {
+    const snapshot = snapshotOf(value);
+    return [label, typeof snapshot === "string" ? snapshot : null] as const;
+  });
+  const entry: Stored = { ...checkpoint, last: Object.fromEntries(last) };
+  // A restart does not return to the previous segment, so the role's last records there must not be lost.
+  yield* stored(env.effects.device.stored());
+  env.secret.journal.record(keyOf(env, stream), JSON.stringify(entry));
+  yield* env.secret.journal.flush();
+}
+
+/**
+ * Call it on entering a segment. The peers have left all segments before the previous one, so the steps of those are
+ * final, and only an `undo` still needs their entries.
+ *
+ * @param sessions the session of `env` and its callers
+ */
+export function* forgetBefore(
+  env: RoleEnv,
+  stream: Stream,
+  index: number,
+  sessions: readonly string[],
+): Task<void> {
+  const { ledger, session, effects, secret } = env;
+  const known = new Map<string, number | undefined>();
+  const segmentAt = (key: string): number | undefined => {
+    const [name = session.id] = ID.exec(key) ?? [];
+    const id = ledger.get(name)?.session ?? name;
+    if (id !== session.id && !known.has(id)) known.set(id, segmentAround(env, stream, id));
+    return known.get(id);
+  };
+  for (const effect of effects.all) {
+    const { key, step, undo } = effect.call;
+    if (effect.end?.status !== "answered" || (effect.isDiscarded ?? effect.wasDiscarded) === true)
+      continue;
+    const at = key.includes(session.id) && stream.steps.includes(step) ? 0 : segmentAt(key);
+    if (at === undefined || at >= index) continue;
+    // A restart does not replay it.
+    effect.usedBy ??= sessions;
+    if (at < index - 1 && undo === undefined) effects.drop(key);
+  }
+  yield* compact(secret.journal, (key, has) => {
+    const isUndone = key.startsWith("undo ") || has(`undo at ${key.slice(key.indexOf("action "))}`);
+    return isUndone || (segmentAt(key) ?? index) >= index - 1;
+  });
+}
+
+function keyOf({ session }: RoleEnv, { loop }: Stream): string {
+  return `stream ${session.id} ${loop}`;
+}
+
+function parse(entry: string): Stored;
+// The journal is authenticated, and `writeCheckpoint` wrote the entry.
+function parse(entry: string): unknown {
+  const checkpoint: unknown = JSON.parse(entry);
+  return checkpoint;
+}

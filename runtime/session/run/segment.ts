@@ -1,0 +1,46 @@
+/** The session of a segment. It is called by the session in which its stream begins, which holds segment 0. */
+import { decode, encode, idOf, present, sessionOn } from "../bridge/runtime.ts";
+import type { Stream } from "../../../dsl/projection/script.ts";
+import type { Session } from "../../event/session.ts";
+import type { RoleEnv } from "../role/role-env.ts";
+
+/** The fields of an origin that a segment copies or follows, as they were signed. */
+interface Binding {
+  readonly params: unknown;
+  readonly cast: unknown;
+  readonly parent?: string;
+  readonly label?: string;
+}
+
+export function segmentOf(base: Session, { loop, roles }: Stream, index: number): Session {
+  const { expires: _, ...inherited } = base;
+  const { id: parent, protocol, digest, groupKey } = base;
+  const { params, cast } = bindingOf(base);
+  const call = { parent, label: loop, iteration: index, protocol, digest, params, cast };
+  const bytes = encode({ ...call, ...present({ groupKey }), segment: roles });
+  const origin = Object.freeze({ kind: "called", bytes } as const);
+  const segment = { of: parent, loop, index, roles };
+  return Object.freeze({ ...inherited, id: idOf(origin), origin, segment });
+}
+
+/**
+ * The index of the segment that a session is, or that has called it. It is 0 if the ledger has forgotten the session,
+ * and `undefined` outside the stream.
+ *
+ * @param env of the role in which the stream begins
+ */
+export function segmentAround(env: RoleEnv, stream: Stream, id: string): number | undefined {
+  const session = sessionOn(env.ledger, id);
+  if (session === undefined) return 0;
+  const { parent, label = "" } = bindingOf(session);
+  if (parent !== env.session.id)
+    return parent === undefined ? parent : segmentAround(env, stream, parent);
+  if (session.segment?.loop === stream.loop) return session.segment.index;
+  return stream.steps.includes(label.split(".", 1)[0] ?? "") ? 0 : undefined;
+}
+
+function bindingOf(session: Session): Binding;
+// Every session's origin has been made here or checked against its shape.
+function bindingOf({ origin: { bytes } }: Session): unknown {
+  return decode(bytes, { maxBytes: bytes.length, maxDepth: 64 });
+}

@@ -1,0 +1,236 @@
+/**
+ * Moves a role through the segments of a stream. Each segment is a nested session with stages of its own, so all that a
+ * role collects in one is freed with it. The rest of the script, or of its parallel block, runs in the last segment.
+ */
+import {
+  ProtocolError,
+  StreamContinued,
+  announce,
+  complete,
+  continuedStep,
+  enterSegment,
+  entriesOf,
+  isEnding,
+  isEntry,
+  nestedSecret,
+  placeOf,
+  withCallees,
+} from "../bridge/runtime.ts";
+import type { Stream } from "../../../dsl/projection/script.ts";
+import type { Ending, InterpreterState, Step, Turn } from "../../interpreter/instruction.ts";
+import type { Place } from "../../interpreter/segment.ts";
+import type { Task } from "../../task.ts";
+import type { RoleSecret } from "../journal/secret.ts";
+import type { Notice } from "../observe/notices.ts";
+import type { sessionEnd } from "./session-end.ts";
+import type { Stages, closeStages, openStages } from "./stages.ts";
+import { forgetBefore, hasCheckpoint, readCheckpoint, writeCheckpoint } from "./checkpoint.ts";
+import type { Checkpoint } from "./checkpoint.ts";
+import { segmentOf } from "./segment.ts";
+import { awaitLeader, awaitPeers, hasArrived, pause, wantedBy } from "./stream-waits.ts";
+
+/** A stream pauses after this many instructions. */
+const BURST = 64;
+/** Notices that a run keeps for readers who start late or are slow. */
+const KEPT_NOTICES = 1000;
+
+/** The functions of this stage, which the bridge cannot name. */
+type Tools = readonly [open: typeof openStages, close: typeof closeStages, end: typeof sessionEnd];
+
+export class StreamRun {
+  /** Where the role's next instruction is performed. */
+  stages: Stages;
+  /** Of the session in which the stream begins. */
+  readonly #base: Stages;
+  readonly #open: Tools[0];
+  readonly #close: Tools[1];
+  readonly #errorIn: Tools[2];
+  #streams: readonly Stream[];
+  /** The segment before the current one. It stays open, because peers may still show that they differ there. */
+  #previous: Stages | undefined;
+  #count = 0;
+
+  constructor(base: Stages, tools: Tools) {
+    [this.#open, this.#close, this.#errorIn] = tools;
+    const { session, script } = base.env;
+    this.stages = this.#base = base;
+    // A parallel block inside a segment ends in it.
+    this.#streams = session.segment === undefined ? (script.streams ?? []) : [];
+  }
+
+  /** Call it before each instruction. Returns the step to perform in its place. */
+  *prepare(step: Step): Task<Step> {
+    if ((this.#count += 1) % BURST === 0) yield* pause(this.stages);
+    try {
+      const { instruction } = step;
+      if (isEnding(instruction)) yield* this.#end(instruction);
+      return isEnding(instruction) ? step : yield* this.#advance(step);
+    } catch (thrown) {
+      const error = this.stages.abort.errorAt(this.stages.step, thrown);
+      yield* this.#end({ kind: "Abort", error });
+      return { state: step.state, instruction: { kind: "Abort", error } };
+    }
+  }
+
+  *#end(ending: Ending): Task<void> {
+    const [stages, base] = [this.stages, this.#base];
+    if (stages === base) return;
+    base.step = stages.step;
+    if (ending.kind === "Abort") return void stages.abort.abort(ending.error);
+    // The base compares the result.
+    yield* complete(stages, { result: undefined, lastStep: stages.step }, {});
+    stages.options.drafts?.retain(stages.env);
+  }
+
+  /** Passes the segments in which the role has nothing left to do. */
+  *#advance(first: Step): Task<Step> {
+    let step = first;
+    for (;;) {
+      const { state, instruction } = step;
+      const { env } = this.stages;
+      const stream = this.#streams.find((each) => isEntry(state.frames, each));
+      if (stream === undefined) return step;
+      const isWait = instruction.kind === "AwaitEvent" || instruction.kind === "AwaitBranch";
+      const ways = isWait ? wantedBy(instruction) : [];
+      const inside = ways.filter(({ label }) => stream.steps.includes(label));
+      if (ways.some((way) => !inside.includes(way) && hasArrived(env, way))) return step;
+      if (this.stages === this.#base && hasCheckpoint(env, stream)) {
+        step = yield* this.#enter(state, stream, readCheckpoint(env, stream));
+      } else if (
+        (isWait ? inside : [state]).every(({ turns }) => this.#beyond(turns, stream) !== undefined)
+      ) {
+        step = yield* this.#leave(state, stream);
+      } else if (isWait && stream.follows === true) {
+        const rest = yield* awaitLeader(this.stages, stream, instruction);
+        if (rest !== undefined) return { state, instruction: rest };
+        step = yield* this.#leave(state, stream);
+      } else return step;
+      if (isEnding(step.instruction)) return yield* this.prepare(step);
+    }
+  }
+
+  get #index(): number {
+    return this.stages.env.session.segment?.index ?? 0;
+  }
+
+  /** The iteration, if the role can tell that it belongs to the next segment. */
+  #beyond(turns: readonly Turn[], { loop, length }: Stream): Turn | undefined {
+    const end = (this.#index + 1) * length;
+    return turns.find(
+      (each) => each.loop === loop && each.atMost !== undefined && each.turn >= end,
+    );
+  }
+
+  *#leave(state: InterpreterState, stream: Stream): Task<Step> {
+    const [stages, base, index] = [this.stages, this.#base, this.#index];
+    const { script, computed } = stages.env;
+    const error = this.#errorIn(stages, stream.loop);
+    if (error !== undefined) throw error;
+    yield* stages.env.secret.journal.flush();
+    stages.writer.writeRecord(continuedStep(script.role, stream.loop), StreamContinued, null);
+    if (stages !== base) {
+      yield* complete(stages, { result: undefined, lastStep: stages.step }, {});
+      // The slowest role compares now: the ledger may forget the previous segment at any moment.
+      yield* this.#compare(stream);
+      yield* awaitPeers(base, stream, index, this.#previous?.env, () =>
+        this.#errorIn(base, stream.loop),
+      );
+      yield* this.#compare(stream);
+      this.#closePrevious();
+      this.#previous = stages;
+    }
+    const { last = [] } = script.recursions?.find(({ label }) => label === stream.loop) ?? {};
+    const values = this.#beyond(state.turns, stream)?.last ?? state.facts;
+    const checkpoint: Checkpoint = {
+      index: index + 1,
+      entry: entriesOf(script, stream).findIndex((place) => isSamePlace(place, state)),
+      last: Object.fromEntries(last.map((label) => [label, values[label]])),
+      labels: [stages.views.labels, computed.labels, computed.derived].map((set) => [...set]),
+    };
+    yield* writeCheckpoint(base.env, stream, checkpoint);
+    return yield* this.#enter(state, stream, checkpoint);
+  }
+
+  /** @throws ProtocolError `Rejected` or `Disagreement` if peers hold other events or values in the previous segment */
+  *#compare({ loop }: Stream): Task<void> {
+    for (const { collectors, results, env } of this.#previous ? withCallees(this.#previous) : []) {
+      yield* collectors.judgeRemaining();
+      yield* results.read();
+      const error = collectors.equivocation(loop) ?? results.verdict(placeOf(env, loop));
+      if (error !== undefined) throw error;
+    }
+  }
+
+  #closePrevious(): void {
+    const [previous, { callees, env }] = [this.#previous, this.#base];
+    if (previous === undefined) return;
+    for (const { results } of withCallees(previous))
+      for (const label of results.uncompared()) env.computed.uncompared.add(label);
+    callees.splice(callees.indexOf(previous), 1);
+    this.#close(previous);
+  }
+
+  *#enter(state: InterpreterState, stream: Stream, checkpoint: Checkpoint): Task<Step> {
+    const [base, { index, entry, last, labels }] = [this.#base, checkpoint];
+    const { env } = base;
+    const session = segmentOf(env.session, stream, index);
+    if (env.ledger.hasExpired?.(session.id) === true)
+      throw new ProtocolError({
+        code: "Timeout",
+        what: "this device has fallen so far behind that the stream's next iterations are gone",
+        todo: "Start a new session to take part again",
+        where: placeOf(env, stream.loop),
+      });
+    announce({ ...env, session });
+    const options = { ...base.options, session, time: env.time, observe: this.#observe };
+    const secret = { ...nestedSecret(env.secret, options), pause: this.#pause };
+    const stages = this.#open(options, secret, base);
+    if (this.stages === base) base.stops.push(() => this.#close(this.stages));
+    stages.step = this.stages.step;
+    base.onCall?.(stages, { label: stream.loop, roles: {} });
+    options.progress?.trim(KEPT_NOTICES);
+    [this.stages, this.#streams] = [stages, [stream]];
+    const { computed } = stages.env;
+    for (const [at, set] of [stages.views.labels, computed.labels, computed.derived].entries())
+      for (const label of labels[at] ?? []) set.add(label);
+    yield* forgetBefore(env, stream, index, base.abort.sessions);
+    const outside = <Value>(values: Readonly<Record<string, Value>>): Record<string, Value> =>
+      Object.fromEntries(
+        // A count's key ends in its label.
+        Object.entries(values).filter(([key]) => !stream.steps.includes(key.replace(/^\w+ /, ""))),
+      );
+    const known = {
+      facts: { ...outside(state.facts), ...last },
+      performed: outside(state.performed),
+    };
+    const place = entriesOf(env.script, stream)[entry];
+    return enterSegment({ ...state, ...known, ...place }, stream, index);
+  }
+
+  /** Observers see one session, which ends once. */
+  readonly #observe = (notice: Notice): void => {
+    const { options, env } = this.#base;
+    const isOwn = notice.session === this.stages.env.session.id;
+    if (isOwn && (notice.kind === "returned" || notice.kind === "aborted")) return;
+    options.observe?.(isOwn ? { ...notice, session: env.session.id } : notice);
+  };
+
+  /** The end of a sleep is journalled, so that it is forgotten with its segment. */
+  readonly #pause: RoleSecret["pause"] = (name, end) => keepPause(this.#base.env.secret, name, end);
+}
+
+function* keepPause({ journal }: RoleSecret, name: string, end: number): Task<number> {
+  const earlier = journal.recovered(`pause ${name}`);
+  if (earlier !== undefined) return Number(earlier);
+  journal.record(`pause ${name}`, String(Math.ceil(end)));
+  yield* journal.flush();
+  return end;
+}
+
+function isSamePlace(one: Place, other: Place): boolean {
+  const [first = [], second = []] = [one, other].map(({ outer, frames }) => [...outer, ...frames]);
+  return (
+    first.length === second.length &&
+    first.every(({ body, index }, at) => body === second[at]?.body && index === second[at].index)
+  );
+}

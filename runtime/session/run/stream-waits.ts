@@ -1,0 +1,147 @@
+/** The waits that a stream adds to those of its script. */
+import {
+  ProtocolError,
+  abortWatch,
+  abortedStep,
+  addressedStep,
+  completedStep,
+  continuedStep,
+  membersOf,
+  nowOf,
+  startAgain,
+  waitFor,
+} from "../bridge/runtime.ts";
+import type { ErrorPlace } from "../../../dsl/errors.ts";
+import type { Stream } from "../../../dsl/projection/script.ts";
+import type { Instruction, Wanted } from "../../interpreter/instruction.ts";
+import type { Task } from "../../task.ts";
+import type { RoleEnv } from "../role/role-env.ts";
+import type { Stages } from "./stages.ts";
+import { segmentOf } from "./segment.ts";
+
+export type Wait = Extract<Instruction, { readonly kind: "AwaitEvent" | "AwaitBranch" }>;
+
+/** Epochs that a device which the stream can do without gets to catch up. */
+const PATIENCE = 10;
+
+/** Returns at the clock's next turn, so that the rest of the process runs beside steps that never wait. */
+export function* pause({ abort, env: { time }, step }: Stages): Task<void> {
+  let isDue = false;
+  yield* waitFor({
+    ...abortWatch(abort.waitAt(step)),
+    check: () => isDue || undefined,
+    listen: (wake) => time.at(time.epoch(), () => ((isDue = true), wake())),
+  });
+}
+
+export function wantedBy(wait: Wait): readonly Wanted[] {
+  return wait.kind === "AwaitEvent" ? [wait.wanted] : wait.alternatives.map((way) => way.wanted);
+}
+
+export function hasArrived({ ledger, session, device }: RoleEnv, wanted: Wanted): boolean {
+  const { label, addressed, iteration, from } = wanted;
+  const step = addressed ? addressedStep(label, device.id) : label;
+  const authors = membersOf(session.participants, from);
+  return ledger.events({ session: session.id, step, iteration, authors }).length > 0;
+}
+
+/**
+ * Waits until the event is here, or its author has left the segment without it.
+ *
+ * @returns the wait with the time that it has left, or nothing if the event is in a later segment
+ */
+export function* awaitLeader(stages: Stages, stream: Stream, wait: Wait): Task<Wait | undefined> {
+  const { env, abort } = stages;
+  const { ledger, session, past, time, minDeadline = 0, call } = env;
+  const all = wantedBy(wait);
+  const { label, from } = wait.kind === "AwaitBranch" ? wait : wait.wanted;
+  const authors = membersOf(session.participants, from);
+  const left = { session: session.id, step: continuedStep(from, stream.loop), authors };
+  const delay = Math.max(...all.map((wanted) => call?.delayAt?.(wanted.label) ?? 0));
+  const deadline = env.keepDeadline(
+    `leader ${label} ${all.map(({ iteration }) => iteration).join()}`,
+    Math.max(nowOf(time) + wait.within + delay, minDeadline),
+  );
+  const scope = abort.waitAt(label, from);
+  const hasLeft = yield* waitFor({
+    ...scope,
+    check: () => {
+      if (scope.aborts().decided || all.some((wanted) => hasArrived(env, wanted))) return false;
+      return ledger.events(left).some((event) => past.isComplete(event)) || undefined;
+    },
+    deadline,
+    atDeadline: () => false,
+    kind: "NewEvents",
+    need: 1,
+    missing: () => authors,
+  });
+  return hasLeft ? undefined : { ...wait, within: Math.max(0, deadline - nowOf(time)) - delay };
+}
+
+/**
+ * Back-pressure: waits until the peers have left the segment before the one that this role has just left. Every role
+ * waits here alike, so no step's deadline runs meanwhile. A device that the stream can do without is awaited only
+ * briefly, and only if it kept up before.
+ *
+ * @param index of the segment that this role has left
+ * @param previous the segment before it, unless a restart lies between
+ * @param failure why the session has ended, if it has
+ */
+export function* awaitPeers(
+  base: Stages,
+  stream: Stream,
+  index: number,
+  previous: RoleEnv | undefined,
+  failure: () => ProtocolError | undefined,
+): Task<void> {
+  const { ledger, session, time, device: self } = base.env;
+  const [left = "", awaited = "", before] = [index, index - 1, index - 2].map((at) =>
+    at > 0 ? segmentOf(session, stream, at).id : at === 0 ? session.id : undefined,
+  );
+  const ends = (id: string, role: string, device: string) => {
+    const step = id === session.id ? continuedStep(role, stream.loop) : completedStep(role);
+    return ledger.events({ session: id, step, authors: [device] });
+  };
+  const peers = stream.roles.flatMap((role) => {
+    const isRequired =
+      typeof session.participants[role] === "string" && !base.confirmation.isOptional(role);
+    return membersOf(session.participants, role)
+      .filter((device) => device !== self.id)
+      .filter(
+        (device) => isRequired || before === undefined || ends(before, role, device).length > 0,
+      )
+      .map((device) => ({ role, device, isRequired }));
+  });
+  const behind = () =>
+    peers.filter(
+      ({ role, device }) =>
+        // With its past, which has the values to compare.
+        !ends(awaited, role, device).some((event) => previous?.past.isComplete(event) ?? true) &&
+        ends(left, role, device).length === 0 &&
+        ledger.events({ session: session.id, step: abortedStep(role), authors: [device] })
+          .length === 0,
+    );
+  const scope = base.abort.waitAt(stream.loop);
+  // Only a simulated role gives up on a required device.
+  const limits = [PATIENCE * (session.pace ?? 1), base.options.maxDoubt ?? Infinity];
+  for (const [round, epochs] of limits.entries()) {
+    const missing = (): readonly string[] =>
+      behind().flatMap(({ device, isRequired }) => (isRequired || round === 0 ? device : []));
+    const end = yield* waitFor({
+      ...scope,
+      sessions: [...new Set([left, awaited, ...scope.sessions])],
+      check: () => failure() ?? (missing().length === 0 || undefined),
+      deadline: nowOf(time) + epochs,
+      atDeadline: () => round === 0 || timeout(missing(), scope.place),
+      kind: "NewEvents",
+      need: missing().length,
+      missing,
+    });
+    if (end instanceof ProtocolError) throw end;
+  }
+}
+
+function timeout(missing: readonly string[], where: ErrorPlace): ProtocolError {
+  const what = `the stream has waited in vain for ${missing.join(", ")} to catch up`;
+  return new ProtocolError({ code: "Timeout", what, todo: startAgain, where, missing });
+}
