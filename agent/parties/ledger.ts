@@ -1,4 +1,7 @@
 /** The private ledger of one session between parties. Its roster is fixed, and it holds no account events. */
+import * as v from "valibot";
+import { byName } from "../../runtime/event/by-name.ts";
+import { CONTINUED } from "../../runtime/event/continued.ts";
 import { EVENT_LIMITS, readEvent } from "../../runtime/event/envelope.ts";
 import type { SignedEvent } from "../../runtime/event/envelope.ts";
 import { openedStep, readRecord } from "../../runtime/event/record.ts";
@@ -6,9 +9,24 @@ import type { Session } from "../../runtime/event/session.ts";
 import { FixedLedger } from "../../runtime/ledger/fixed.ts";
 import { assumeCurrentFormat } from "../../runtime/ledger/format-support.ts";
 import type { WriteEvents } from "../../runtime/ledger/memory.ts";
+import { passedSessions } from "../../runtime/ledger/passed.ts";
 import { fixSealingKeys } from "../../runtime/parties/sealing.ts";
 import { rosterOf } from "../../runtime/parties/roster.ts";
 import type { Party } from "../../runtime/parties/roster.ts";
+
+/** What a ledger knows of the stream segments that it has dropped. */
+export const droppedShape = v.object({
+  /** By author: how many events, and the hash of the last. */
+  counts: byName(v.number()),
+  last: byName(v.string()),
+  /** The sessions of the latest drops. A peer may send their events again. */
+  sessions: v.array(v.array(v.string())),
+});
+
+export type Dropped = v.InferOutput<typeof droppedShape>;
+
+/** More than a peer keeps. */
+const REMEMBERED_DROPS = 40;
 
 export class PartyLedger {
   readonly ledger: FixedLedger;
@@ -20,6 +38,9 @@ export class PartyLedger {
   expected: string | undefined;
   readonly #parties: readonly Party[];
   readonly #self: string;
+  #dropped: Dropped | undefined;
+  /** A role has left a segment since the last look. */
+  #mayDrop = false;
 
   /** @param store makes events durable before anything acts on them */
   constructor(parties: readonly Party[], self: string, store?: WriteEvents) {
@@ -31,6 +52,46 @@ export class PartyLedger {
       }),
     );
     fixSealingKeys(this.ledger, parties);
+  }
+
+  get dropped(): Dropped | undefined {
+    return this.#dropped;
+  }
+
+  set dropped(dropped: Dropped | undefined) {
+    this.#dropped = dropped;
+    this.ledger.expired = new Set(dropped?.sessions.flat());
+    this.ledger.hasGaps = dropped !== undefined;
+  }
+
+  /**
+   * Drops the segments of streams that no party needs any more.
+   *
+   * @param delivered the number of events, from the first, that need not be sent any more
+   * @returns the number of dropped events
+   */
+  dropPassed(delivered: () => number = () => Infinity): number {
+    if (!this.#mayDrop) return 0;
+    this.#mayDrop = false;
+    const { events } = this;
+    const passed = new Set(passedSessions(events));
+    for (const { session } of events.slice(delivered())) passed.delete(session);
+    const gone = events.filter(({ session }) => passed.has(session));
+    if (gone.length === 0) return 0;
+    const { counts = {}, last = {}, sessions = [] } = this.#dropped ?? {};
+    this.dropped = {
+      counts: countsOf(gone, counts),
+      last: { ...last, ...Object.fromEntries(gone.map(({ author, hash }) => [author, hash])) },
+      sessions: [...sessions, [...passed]].slice(-REMEMBERED_DROPS),
+    };
+    this.ledger.drop(gone);
+    for (const event of events.splice(0)) if (!passed.has(event.session)) events.push(event);
+    return gone.length;
+  }
+
+  /** Whether the event is here, or no longer needed. */
+  knows({ hash, session }: SignedEvent): boolean {
+    return this.ledger.get(hash) !== undefined || this.ledger.hasExpired(session);
   }
 
   restore(bytes: Uint8Array): void {
@@ -49,11 +110,12 @@ export class PartyLedger {
     const opening = this.session === undefined ? 1 : 0;
     for (const batch of [events.slice(0, opening), events.slice(opening)])
       this.ledger.receive(batch.filter((event) => this.#belongs(event)).map(({ bytes }) => bytes));
-    return events.every(({ hash }) => this.ledger.get(hash) !== undefined);
+    return events.every((event) => this.knows(event));
   }
 
   #add(event: SignedEvent): void {
     this.events.push(event);
+    this.#mayDrop ||= event.type === CONTINUED;
     this.session ??= openedBy(event);
   }
 
@@ -69,6 +131,16 @@ export class PartyLedger {
     const players = new Set(Object.values(opened?.participants ?? {}).flat());
     return players.size === ids.length && ids.every((id) => players.has(id));
   }
+}
+
+/** The number of events of each author, added to earlier counts. */
+export function countsOf(
+  events: readonly SignedEvent[],
+  earlier: Readonly<Record<string, number>> = {},
+): Record<string, number> {
+  const counts = new Map(Object.entries(earlier));
+  for (const { author } of events) counts.set(author, (counts.get(author) ?? 0) + 1);
+  return Object.fromEntries(counts);
 }
 
 /** Leaves out malformed events. */

@@ -12,6 +12,7 @@ import { Notifier } from "../../../runtime/time/notifier.ts";
 import { waitUntil } from "../../../runtime/time/wait-until.ts";
 import { inboxChannel } from "../../network/log/inbox-address.ts";
 import type { LogClient } from "../../network/log/log-client.ts";
+import type { Dropped } from "../ledger.ts";
 import { inSeconds } from "../seconds.ts";
 import type { Card } from "./card.ts";
 import { RETRY_SECONDS } from "./context.ts";
@@ -27,6 +28,7 @@ interface OutboxOptions extends ContactsContext {
   readonly charter: Charter;
   /** Grows with the ledger. */
   readonly events: readonly SignedEvent[];
+  readonly dropped?: () => Dropped | undefined;
   /** The index of the last event that must be delivered. */
   readonly lastDue: () => number;
   /** The number of events that count as sent at first. */
@@ -60,7 +62,7 @@ export class ContactOutbox {
     if (this.#sent > 0 || this.#askedAt !== undefined) this.resynchronise();
   };
   /** The number of events that an earlier process may have sent. */
-  readonly #inherited: number;
+  #inherited: number;
   /** The number of events that the relay has acknowledged. */
   #sent: number;
   /** The positions of the events to send again, in order. */
@@ -103,6 +105,17 @@ export class ContactOutbox {
     return this.#askedAt !== undefined;
   }
 
+  /** The number of events, from the first, whose positions it no longer needs. */
+  get delivered(): number {
+    return this.#repeats.size === 0 ? this.#sent : 0;
+  }
+
+  /** So many of the delivered events were dropped. */
+  shift(count: number): void {
+    [this.#sent, this.#inherited] = [this.#sent - count, this.#inherited - count];
+    this.#pausedAt = undefined;
+  }
+
   flush(): void {
     const { to, watches, isWatching, lastDue } = this.#options;
     if (this.#isClosed) return;
@@ -123,7 +136,7 @@ export class ContactOutbox {
   answer(has: number): void {
     const { events, device } = this.#options;
     this.#canAsk = true;
-    this.#repeat(lacking(events.slice(0, this.#sent), device.id, has));
+    this.#repeat(lacking(events.slice(0, this.#sent), device.id, has, this.#options.dropped?.()));
     this.#resume();
   }
 
@@ -176,7 +189,7 @@ export class ContactOutbox {
   }
 
   #received(): number {
-    return unbrokenCount(this.#options.events, this.#options.to.id);
+    return unbrokenCount(this.#options.events, this.#options.to.id, this.#options.dropped?.());
   }
 
   #repeat(due: readonly number[]): void {
@@ -261,7 +274,7 @@ export class ContactOutbox {
     if (request === undefined) return;
     // The count must arrive after the repetitions, or the receiver would ask for them.
     const isLast = this.#repeats.size === 0;
-    const sent = unbrokenCount(events.slice(0, this.#sent), device.id);
+    const sent = unbrokenCount(events.slice(0, this.#sent), device.id, this.#options.dropped?.());
     const counts = { has: this.#received(), ...(request.compares && isLast ? { sent } : {}) };
     const abort = this.#options.isAborted?.() === true ? { aborted: true } : {};
     await this.#append(logs, writeRequest(charter, { by: device.id, ...counts, ...abort }, device));

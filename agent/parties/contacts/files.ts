@@ -11,6 +11,8 @@ import type { Files } from "../../../runtime/store/files.ts";
 import { encodeRecord, hasNewerRecord, readRecords } from "../../../runtime/store/record.ts";
 import { stored } from "../../disk/storage.ts";
 import { VERSION, readAs } from "../encoding.ts";
+import { droppedShape } from "../ledger.ts";
+import type { Dropped } from "../ledger.ts";
 import { TAG, charterShape, tagOf } from "./messages.ts";
 import type { Charter } from "./messages.ts";
 
@@ -19,12 +21,17 @@ export interface StoredSession {
   /** The second at which this device learned of it. */
   readonly since: number;
   readonly events: readonly Uint8Array[];
+  readonly dropped?: Dropped | undefined;
   readonly isDamaged?: boolean;
 }
 
 type Shelf = "open" | "archive";
 
-const headerShape = v.object({ charter: charterShape, since: v.number() });
+const headerShape = v.object({
+  charter: charterShape,
+  since: v.number(),
+  dropped: v.optional(droppedShape),
+});
 
 export class SessionFiles {
   readonly #files: Files;
@@ -69,9 +76,12 @@ export class SessionFiles {
     });
   }
 
-  write(shelf: Shelf, { charter, since, events }: StoredSession): void {
+  write(shelf: Shelf, { charter, since, events, dropped }: StoredSession): void {
     const tag = tagOf(charter.session);
-    const bytes = this.#records(tag, [encode({ version: VERSION, charter, since }), ...events]);
+    const bytes = this.#records(tag, [
+      encode({ version: VERSION, charter, since, ...(dropped && { dropped }) }),
+      ...events,
+    ]);
     this.#in(shelf, tag, (folder) => writeWhole(this.#files, folder, tag, bytes));
   }
 

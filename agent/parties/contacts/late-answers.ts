@@ -32,7 +32,7 @@ export class LateAnswers {
   send(stored: StoredPartyLedger, to: Card, has: number, request: Uint8Array): void {
     const [{ device, time }, { events }] = [this.#context, stored.party];
     const due = events.slice(0, lastDue(stored, device.id, to) + 1);
-    if (lacking(due, device.id, has).length === 0) return;
+    if (lacking(due, device.id, has, stored.party.dropped).length === 0) return;
     const isRecent = time.epoch() < (due.at(-1)?.epoch ?? 0) + PATIENCE_SECONDS;
     const kept = isRecent ? this.#requests.add(request) : undefined;
     const answer = this.#answerTo(stored, to);
@@ -58,6 +58,7 @@ export class LateAnswers {
         to,
         charter: stored.charter,
         events: stored.party.events,
+        dropped: () => stored.party.dropped,
         sent: lastDue(stored, this.#context.device.id, to) + 1,
         lastDue: () => -1,
         isWatching: () => false,

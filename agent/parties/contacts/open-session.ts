@@ -55,6 +55,7 @@ export class OpenSession {
           to,
           charter: stored.charter,
           events,
+          dropped: () => stored.party.dropped,
           lastDue: () => lastDue(stored, device.id, to),
           // At its own relay, the device has a connection already.
           isWatching: () => relayOf(to.inbox) !== ownRelay && this.#needsWatching(to),
@@ -104,6 +105,14 @@ export class OpenSession {
     if (!this.#isChecking) this.#check().catch(this.#context.onError);
   }
 
+  /** Drops the old segments of streams, once they are delivered. A running role shows that the protocol is this device's too. */
+  dropPassed(): void {
+    if (this.agent.playing.length === 0) return;
+    const outboxes = [...this.#outboxes.values()];
+    const count = this.stored.dropPassed(() => Math.min(...outboxes.map((each) => each.delivered)));
+    if (count > 0) for (const outbox of outboxes) outbox.shift(count);
+  }
+
   /** Makes up for messages that this device's relay may have lost, in both directions. */
   resynchronise(): void {
     this.#asksOnJoining = !this.#mayAsk();
@@ -123,10 +132,10 @@ export class OpenSession {
       this.#hasAbort.set(to, true);
       this.update();
     }
-    const { events } = this.stored.party;
+    const { events, dropped } = this.stored.party;
     // A party that has heard nothing from this device repeats its invitation until it gets a request.
     const isUnheard = sent > 0 && has === 0 && outbox?.hasAsked === false;
-    if (!isUnheard && sent <= unbrokenCount(events, to.id)) return;
+    if (!isUnheard && sent <= unbrokenCount(events, to.id, dropped)) return;
     if (!this.#mayAsk()) this.#asksOnJoining = true;
     else outbox?.request();
   }

@@ -2,6 +2,7 @@
 import type { SignedEvent } from "../../../runtime/event/envelope.ts";
 import { recordStep } from "../../../runtime/event/record.ts";
 import { firstBatch } from "../ledger.ts";
+import type { Dropped } from "../ledger.ts";
 
 /** Events are merged only up to this size: an inbox that has room for each may have none for their sum. */
 const SMALL_BYTES = 4096;
@@ -20,13 +21,21 @@ export function aborts(events: readonly SignedEvent[]): number[] {
   return positions(events, isAbort);
 }
 
-/** The number of the author's events before the first gap. Later ones can arrive although earlier ones were lost. */
-export function unbrokenCount(events: readonly SignedEvent[], author: string): number {
+/**
+ * The number of the author's events before the first gap. Later ones can arrive although earlier ones were lost. After
+ * a drop it may be too low, which only causes repetitions.
+ */
+export function unbrokenCount(
+  events: readonly SignedEvent[],
+  author: string,
+  dropped?: Dropped,
+): number {
   const next = new Map(
     events.filter((event) => event.author === author).map(({ previous, hash }) => [previous, hash]),
   );
-  let count = 0;
-  for (let hash = next.get(undefined); hash !== undefined; hash = next.get(hash)) count += 1;
+  let count = dropped?.counts[author] ?? 0;
+  for (const start of new Set([undefined, dropped?.last[author]]))
+    for (let hash = next.get(start); hash !== undefined; hash = next.get(hash)) count += 1;
   return count;
 }
 
@@ -34,7 +43,13 @@ export function unbrokenCount(events: readonly SignedEvent[], author: string): n
  * What a receiver lacks that has so many of this device's events, aborts first. Its own events are included: they tell a
  * restored copy that it is behind.
  */
-export function lacking(sent: readonly SignedEvent[], self: string, has: number): number[] {
+export function lacking(
+  sent: readonly SignedEvent[],
+  self: string,
+  all: number,
+  dropped?: Dropped,
+): number[] {
+  const has = all - (dropped?.counts[self] ?? 0);
   const own = positions(sent, ({ author }) => author === self);
   if (has >= own.length) return [];
   const from = (own[has - 1] ?? -1) + 1;

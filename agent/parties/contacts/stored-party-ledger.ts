@@ -27,7 +27,7 @@ export class StoredPartyLedger {
   constructor(
     context: ContactsContext,
     shelf: "open" | "archive",
-    { charter, since, events }: StoredSession,
+    { charter, since, events, dropped }: StoredSession,
   ) {
     [this.#context, this.#shelf, this.charter, this.since] = [context, shelf, charter, since];
     this.#canAppend = events.length > 0;
@@ -35,6 +35,7 @@ export class StoredPartyLedger {
     this.cards = charter.cards.map(parseCard);
     this.party = new PartyLedger(this.cards, context.device.id, (added) => this.#store(added));
     for (const bytes of events) this.party.restore(bytes);
+    this.party.dropped = dropped;
     this.#count(this.party.events);
   }
 
@@ -78,6 +79,16 @@ export class StoredPartyLedger {
     return this.party.ledger.get(event.hash) === undefined && isSignedBy(event, signing.publicKey);
   }
 
+  /** As `PartyLedger.dropPassed`. The next write replaces the file. */
+  dropPassed(delivered: () => number): number {
+    const count = this.party.dropPassed(delivered);
+    if (count === 0) return 0;
+    this.#canAppend = false;
+    this.#bytes.clear();
+    this.#count(this.party.events);
+    return count;
+  }
+
   archive(): void {
     this.#shelf = "archive";
     this.#store([]);
@@ -90,7 +101,7 @@ export class StoredPartyLedger {
     const events = (isAppend ? added : [...this.party.events, ...added]).map(({ bytes }) => bytes);
     this.#canAppend = false;
     if (isAppend) files.append(this.tag, events);
-    else files.write(this.#shelf, { charter, since, events });
+    else files.write(this.#shelf, { charter, since, events, dropped: this.party.dropped });
     this.#canAppend = true;
     this.#count(added);
   }

@@ -11,7 +11,7 @@ import type { Progress } from "../../../runtime/session/observe/progress.ts";
 import { bindRoles } from "../../../runtime/session/open/passed-actions.ts";
 import { SessionRunner } from "../../../runtime/session/open/session-runner.ts";
 import type { SessionRun } from "../../../runtime/session/open/session-runner.ts";
-import { PartyLedger } from "../ledger.ts";
+import { PartyLedger, countsOf } from "../ledger.ts";
 import type { ClientOptions } from "./client-options.ts";
 import type { StoredSession } from "./folder-session.ts";
 import type { Link } from "./link.ts";
@@ -67,8 +67,10 @@ export class ClientRoles {
       offer(events);
     }));
     for (const bytes of stored?.events ?? []) party.restore(bytes);
-    offer(party.events);
-    link.received = party.events.length - link.offered;
+    party.dropped = stored?.dropped;
+    this.#offerKept();
+    const counts = Object.values(countsOf(party.events, party.dropped?.counts));
+    link.received = counts.reduce((sum, count) => sum + count, 0) - link.offered;
     const session = (this.#opened = sessionOf(version, party.ledger, roster));
     const versions = version === protocol ? undefined : protocol.versions;
     const params = versions?.paramsFor(session.params, readOrigin(session.origin)?.params);
@@ -125,6 +127,26 @@ export class ClientRoles {
         roles.every(
           (role) => ledger.events({ session, step: completedStep(role), authors: [id] }).length > 0,
         ),
+    );
+  }
+
+  /** Drops the old segments of streams, once the server has this client's events in them. */
+  dropPassed(): void {
+    const [{ party }, { link, stored, device }] = [this, this.#options];
+    const delivered = (): number => {
+      const own = party.events.flatMap(({ author }, at) => (author === device.id ? at : []));
+      return own[Math.max(0, own.length - link.undelivered)] ?? Infinity;
+    };
+    if (party.dropPassed(delivered) === 0) return;
+    stored?.replaceEvents(party);
+    this.#offerKept();
+  }
+
+  #offerKept(): void {
+    const [{ events, dropped }, { link, device }] = [this.party, this.#options];
+    link.rebase(
+      dropped?.counts[device.id] ?? 0,
+      events.filter(({ author }) => author === device.id),
     );
   }
 

@@ -137,7 +137,8 @@ export class ClientSession {
     if (isKnown && roster !== undefined) this.#begin(applicant, roster);
     if (!isKnown && !this.#isClosed) {
       this.#isEnded = true;
-      this.#link.offer((await this.#stored?.decline(applicant, this.#options)) ?? []);
+      const dropped = this.#stored?.dropped?.counts[this.#welcome?.client ?? ""] ?? 0;
+      this.#link.rebase(dropped, (await this.#stored?.decline(applicant, this.#options)) ?? []);
       this.#connect(applicant);
       await this.#leave();
       throw otherVersion(this.#protocol.name, roster !== undefined);
@@ -336,7 +337,8 @@ export class ClientSession {
     // A party writes the opening itself before it admits any event, so that no other can open another session.
     if (roles?.party.session === undefined) roles?.start();
     link.receive(frame);
-    link.received += frame.events.length;
+    link.received = (frame.from ?? link.received) + frame.events.length;
+    roles?.dropPassed();
     if (frame.events.length > 0 && roles?.party.receiveBytes(frame.events) !== true)
       throw invalidMessage("event");
     this.#isOver = frame.isOver === true && frame.hasMore !== true;

@@ -14,7 +14,8 @@ import type { TimeSource } from "../../../runtime/time/time-source.ts";
 import { canonicalText } from "../../../runtime/value/canonical.ts";
 import { encode } from "../../../runtime/value/cbor.ts";
 import { VERSION, binary, readAs } from "../encoding.ts";
-import { PartyLedger } from "../ledger.ts";
+import { PartyLedger, droppedShape } from "../ledger.ts";
+import type { Dropped } from "../ledger.ts";
 import type { Applicant } from "./client-applicant.ts";
 import type { ClientOptions } from "./client-options.ts";
 import { readFrame, writeFrame } from "./web-frames.ts";
@@ -45,6 +46,7 @@ interface Holder extends Pick<StoredSessionOptions, "isLeaving"> {
   readonly released: Promise<void>;
 }
 
+const EVENT = "event ";
 const recordShape = v.object({ name: v.string(), value: binary() });
 const identityShape = v.object({
   token: binary(32),
@@ -91,23 +93,28 @@ export async function openStored(
 }
 
 export class StoredSession {
-  /** These four are as an earlier run left them. */
+  /** These five are as an earlier run left them. */
   readonly identity: Identity | undefined;
   readonly welcome: Frame<"welcome"> | undefined;
   readonly roster: Frame<"roster"> | undefined;
   readonly events: readonly Uint8Array[];
-  /** It erases nothing until the whole session is removed: a missed result is computed again from the journal. */
+  readonly dropped: Dropped | undefined;
+  /** It puts erasing off until the whole session is removed: a missed result is computed again from the journal. */
   readonly erasable: ErasableSecrets = {
     load: (name) => this.#values.get(name),
     save: (name, secret) => (this.#put(name, secret), this.#writing.settle()),
     erase: () => undefined,
+    discard: (name) => this.#delete(name),
   };
   readonly #log: SessionLog;
   readonly #values = new Map<string, Uint8Array>();
   readonly #writing: WriteBehind<Uint8Array>;
   #size = 0;
   #waste = 0;
+  /** The next write replaces the log. */
   #isNew: boolean;
+  /** In the name of the next event. */
+  #serial = 0;
   #isClosed = false;
 
   constructor(log: SessionLog, key: string, { folder, onError }: StoredSessionOptions) {
@@ -119,16 +126,19 @@ export class StoredSession {
     for (const record of log.records) {
       const { name, value } = read(recordShape, record);
       this.#set(name, value);
+      if (name.startsWith(EVENT))
+        this.#serial = Math.max(this.#serial, Number(name.slice(EVENT.length)) + 1);
     }
-    const [identity, welcome, roster] = ["identity", "welcome", "roster"].map((name) =>
-      this.#values.get(name),
+    const [identity, welcome, roster, dropped] = ["identity", "welcome", "roster", "dropped"].map(
+      (name) => this.#values.get(name),
     );
     const [first, second] = [welcome, roster].map((bytes) => bytes && readFrame(bytes));
     this.identity = identity && read(identityShape, identity);
+    this.dropped = dropped && read(v.object({ dropped: droppedShape }), dropped).dropped;
     this.welcome = first?.type === "welcome" ? first : undefined;
     this.roster = second?.type === "roster" ? second : undefined;
     this.events = [...this.#values].flatMap(([name, value]) =>
-      name.startsWith("event ") ? [value] : [],
+      name.startsWith(EVENT) ? [value] : [],
     );
     [this.#log, this.#isNew] = [log, identity === undefined];
     this.#writing = new WriteBehind(
@@ -148,7 +158,16 @@ export class StoredSession {
   }
 
   keepEvent(bytes: Uint8Array): void {
-    this.#put(`event ${this.#values.size}`, bytes);
+    this.#put(EVENT + this.#serial, bytes);
+    this.#serial += 1;
+  }
+
+  /** Call after the ledger has dropped events. The log is replaced at once, so it never has the counts without the drop. */
+  replaceEvents({ events, dropped }: PartyLedger): void {
+    for (const name of this.#values.keys()) if (name.startsWith(EVENT)) this.#delete(name);
+    for (const [at, { bytes }] of events.entries()) this.#set(EVENT + at, bytes);
+    [this.#serial, this.#isNew] = [events.length, true];
+    this.#put("dropped", encode({ version: VERSION, dropped }));
   }
 
   /** Calls `send` once everything that was kept so far is durable, and never if that fails. */
@@ -167,6 +186,7 @@ export class StoredSession {
       events.forEach(({ bytes }) => this.keepEvent(bytes)),
     );
     for (const bytes of this.events) party.restore(bytes);
+    party.dropped = this.dropped;
     const [{ ledger }, [script]] = [party, Object.values(version.scripts)];
     const [opened] = ledger
       .events({ session: party.session?.id ?? "", step: openedStep })
@@ -192,6 +212,12 @@ export class StoredSession {
     this.#waste += replaced;
     this.#size += value.length - replaced;
     this.#values.set(name, value);
+  }
+
+  /** The log keeps the value until it is next replaced. */
+  #delete(name: string): void {
+    this.#set(name, new Uint8Array());
+    this.#values.delete(name);
   }
 
   #put(name: string, value: Uint8Array): void {

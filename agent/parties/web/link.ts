@@ -11,7 +11,9 @@ export class Link {
   received = 0;
   isDone = false;
   isPeerDone = false;
-  readonly #outbound: Pick<SignedEvent, "bytes">[] = [];
+  #outbound: Pick<SignedEvent, "bytes">[] = [];
+  /** How many events were dropped. All positions count them as if they had been the first. */
+  #base = 0;
   #send: ((frame: Frame<"events">) => void) | undefined;
   #sent = 0;
   #acknowledged = 0;
@@ -24,12 +26,17 @@ export class Link {
   }
 
   get isDelivered(): boolean {
-    return this.#acknowledged === this.#outbound.length;
+    return this.undelivered === 0;
+  }
+
+  /** How many of the latest events the peer has not acknowledged. */
+  get undelivered(): number {
+    return this.offered - this.#acknowledged;
   }
 
   /** How many events have been offered. */
   get offered(): number {
-    return this.#outbound.length;
+    return this.#base + this.#outbound.length;
   }
 
   /** Queues events for the peer. A side that can restart offers only those that it has stored. */
@@ -38,10 +45,16 @@ export class Link {
     if (events.length > 0) this.flush();
   }
 
+  /** Replaces the offered events after a drop. A peer that lacks a dropped one may get some others twice. */
+  rebase(dropped: number, kept: readonly Pick<SignedEvent, "bytes">[]): void {
+    [this.#base, this.#outbound] = [dropped, []];
+    this.offer(kept);
+  }
+
   /** Continues on a new connection, after the events that the peer has. */
   attach(send: (frame: Frame<"events">) => void, have: number): void {
     this.#send = send;
-    this.#sent = Math.min(have, this.#outbound.length);
+    this.#sent = Math.min(have, this.offered);
     if (this.#wasAttached) {
       // Each side learns from the other's first message whether it has missed anything.
       this.backlog.expect();
@@ -80,11 +93,12 @@ export class Link {
     this.#isFlushDue = false;
     do {
       // No longer than one event can be: on a slow link, a browser hears nothing until a message is whole.
-      const events = firstBatch(this.#outbound.slice(this.#sent), EVENT_LIMITS.maxBytes);
-      this.#sent += events.length;
-      const hasMore = this.#sent < this.#outbound.length;
-      const isDone = this.isDone && !hasMore;
-      this.#send?.({ type: "events", events, have: this.received, isDone, hasMore });
-    } while (this.#sent < this.#outbound.length);
+      const from = Math.max(this.#sent, this.#base);
+      const events = firstBatch(this.#outbound.slice(from - this.#base), EVENT_LIMITS.maxBytes);
+      this.#sent = from + events.length;
+      const hasMore = this.#sent < this.offered;
+      const frame = { events, have: this.received, isDone: this.isDone && !hasMore, hasMore };
+      this.#send?.({ type: "events", ...frame, ...(this.#base > 0 && { from }) });
+    } while (this.#sent < this.offered);
   }
 }

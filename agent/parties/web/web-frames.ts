@@ -29,6 +29,8 @@ const frame = v.union([
     events: v.array(binary()),
     have,
     isDone: v.boolean(),
+    /** The position of the first event, once the sender has dropped segments of a stream. */
+    from: v.optional(have),
     /** The sender has more events than fit into this message. */
     hasMore: flag,
     /** From a client in a room: its latest wait. `seconds` remain until its deadline. */

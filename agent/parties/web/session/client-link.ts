@@ -8,7 +8,7 @@ import { refuse } from "../refusals.ts";
 import type { Refusal } from "../refusals.ts";
 import { FINISHED, readFrame, writeFrame } from "../web-frames.ts";
 import type { Frame } from "../web-frames.ts";
-import type { Ending } from "../state/head.ts";
+import type { Ending, Head } from "../state/head.ts";
 
 export interface ClientLinkOptions {
   readonly id: string;
@@ -33,6 +33,7 @@ export interface Progress {
   readonly roster: () => Frame<"roster"> | undefined;
   readonly isDone: boolean;
   readonly isOver: boolean;
+  readonly dropped: Head["dropped"];
 }
 
 /** What a reconnection and a reported wait count against the session's bytes. */
@@ -47,6 +48,8 @@ export class ClientLink {
   #attachedAt = 0;
   /** How many of the session's events have been looked at. */
   #seen = 0;
+  /** The version at which those events were last replaced. */
+  #replacedAt: number | undefined;
   #bytes = 0;
   #storedBytes = 0;
   #hasRoster = false;
@@ -94,11 +97,21 @@ export class ClientLink {
     this.#link.attach((frame) => this.#send({ ...frame, ...over() }), have);
   }
 
-  update(events: readonly SignedEvent[], { roster, isDone, isOver }: Progress): void {
+  update(events: readonly SignedEvent[], { roster, isDone, isOver, dropped }: Progress): void {
     const [{ id }, link] = [this.#options, this.#link];
     const frame = this.#hasRoster || !this.isConnected ? undefined : roster();
     if (frame !== undefined) this.#send(frame);
     this.#hasRoster ||= frame !== undefined;
+    if (dropped !== undefined && dropped.version !== this.#replacedAt) {
+      const { [id]: own = 0, ...others } = dropped.counts;
+      link.rebase(
+        Object.values(others).reduce((sum, count) => sum + count, 0),
+        [],
+      );
+      // The limit is on the bytes that are kept.
+      [link.received, this.#seen, this.#bytes, this.#storedBytes] = [own, 0, 0, 0];
+      this.#replacedAt = dropped.version;
+    }
     const added = events.slice(this.#seen);
     const own = added.filter(({ author }) => author === id);
     this.#seen = events.length;

@@ -5,6 +5,7 @@
 import type { WebSocket } from "ws";
 import { ProtocolError } from "../../../../dsl/errors.ts";
 import { completedStep } from "../../../../runtime/event/record.ts";
+import { hasStream } from "../../../../runtime/monitor/local-types.ts";
 import { makeReceipt } from "../../../../runtime/receipt/make.ts";
 import type { Receipt } from "../../../../runtime/receipt/receipt.ts";
 import { nowOf } from "../../../../runtime/time/time-source.ts";
@@ -71,6 +72,7 @@ export class ServerSession {
       stored,
       time: context.time,
       retention: context.seconds.retention,
+      hasStreams: Object.values(context.protocol?.scripts ?? {}).some(hasStream),
       stamp: (head) => this.#stamp(head),
       dueOf: (head) => this.#dueOf(head),
       onWritten: (head, before) => (

@@ -177,6 +177,7 @@ export class SessionClients {
           ? undefined
           : { type: "roster", parties: partiesOf(head, publicKey), params: fromHex(params) },
       isDone,
+      dropped: head.dropped,
       isOver: isDone && room !== undefined && seats.every(hasFinished),
     };
   }

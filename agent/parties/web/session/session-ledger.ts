@@ -3,7 +3,7 @@ import type { SignedEvent } from "../../../../runtime/event/envelope.ts";
 import { recordStep } from "../../../../runtime/event/record.ts";
 import type { Ledger } from "../../../../runtime/ledger/ledger.ts";
 import { hasEnded } from "../../../../runtime/session/journal/secret.ts";
-import { PartyLedger, readEvents } from "../../ledger.ts";
+import { PartyLedger, countsOf, readEvents } from "../../ledger.ts";
 import { SERVER } from "../roles.ts";
 import { partiesOf } from "../state/gathering.ts";
 import type { Frame } from "../web-frames.ts";
@@ -31,7 +31,7 @@ export class SessionLedger {
   /** Made on first use, because it verifies every event. */
   #party: PartyLedger | undefined;
   /** How many of the log's events the ledger has. */
-  #followed = 0;
+  #position = { count: 0, replacedAt: 0 };
   /** Admits the clients' events once this ledger has had to hold one back. The role then gets them from the log. */
   #bypass: SessionLedger | undefined;
   /** Messages that wait for the lease. A role that another process has taken over must not see them. */
@@ -47,9 +47,23 @@ export class SessionLedger {
 
   /** How many events of each party the ledger has. */
   get counts(): Readonly<Record<string, number>> {
-    const counts: Record<string, number> = {};
-    for (const { author } of this.#party?.events ?? []) counts[author] = (counts[author] ?? 0) + 1;
-    return counts;
+    const { log } = this.#options;
+    const known = log.allEvents.filter((event) => this.#party?.knows(event) === true);
+    return countsOf(known, log.head.dropped?.counts);
+  }
+
+  /** After the log was replaced, it is followed from its start again. */
+  get #followed(): number {
+    const { count, replacedAt } = this.#position;
+    return replacedAt === this.#replacedAt ? count : 0;
+  }
+
+  set #followed(count: number) {
+    this.#position = { count, replacedAt: this.#replacedAt };
+  }
+
+  get #replacedAt(): number {
+    return this.#options.log.head.dropped?.version ?? 0;
   }
 
   /** Whether the role must see no new event now. */
@@ -71,6 +85,8 @@ export class SessionLedger {
     const { saved, isDone } = log.draft;
     if (saved === undefined || isDone) return this.ledger;
     const [party, left] = [this.#open(log.head, context.key.signing.publicKey), { ...saved }];
+    for (const [author, count] of Object.entries(log.head.dropped?.counts ?? {}))
+      left[author] = (left[author] ?? 0) - count;
     let isHeld = false;
     for (const event of log.events) {
       const { author, bytes } = event;
@@ -86,7 +102,7 @@ export class SessionLedger {
   /** Whether the role has events yet to see. */
   get isBehind(): boolean {
     const { log, isRead } = this.#options;
-    const isNew = ({ hash }: SignedEvent): boolean => this.#party?.ledger.get(hash) === undefined;
+    const isNew = (event: SignedEvent): boolean => this.#party?.knows(event) !== true;
     return this.#inbox.length > 0 || (isRead() && log.events.slice(this.#followed).some(isNew));
   }
 
@@ -132,8 +148,10 @@ export class SessionLedger {
   #follow(): PartyLedger {
     const { context, log, isRead, onForwarded } = this.#options;
     const party = (this.#party ??= this.#open(log.head, context.key.signing.publicKey));
-    for (const event of log.events.slice(this.#followed)) {
-      const isKnown = party.ledger.get(event.hash) !== undefined;
+    if (log.hasStreams) party.dropPassed();
+    // Following an event can make the role write, and that can replace the log.
+    for (let event = log.events[this.#followed]; event; event = log.events[this.#followed]) {
+      const isKnown = party.knows(event);
       if (!isKnown && this.#mustWait(() => [event])) break;
       this.#followed += 1;
       if (isKnown) continue;
@@ -153,6 +171,7 @@ export class SessionLedger {
       if (log.draft.saved !== undefined && added.some(isCompletion))
         log.update((now) => ({ ...now, saved: undefined, isSaved: true }));
     });
+    if (head.dropped !== undefined) party.ledger.hasGaps = true;
     if (head.room !== undefined) party.expected = head.session;
     return party;
   }

@@ -2,11 +2,14 @@
  * This process's copy of a session: its head, events and secrets. Without a store, a change counts at once. With one,
  * changes are written together, and only if nobody else has written since the last read. Otherwise they are applied again.
  */
+import { CONTINUED } from "../../../../runtime/event/continued.ts";
 import type { SignedEvent } from "../../../../runtime/event/envelope.ts";
+import { passedSessions } from "../../../../runtime/ledger/passed.ts";
 import { Notifier } from "../../../../runtime/time/notifier.ts";
 import type { TimeSource } from "../../../../runtime/time/time-source.ts";
 import { waitUntil } from "../../../../runtime/time/wait-until.ts";
 import { soon } from "../../../../runtime/time/wall-clock.ts";
+import { countsOf } from "../../ledger.ts";
 import { SessionSecrets } from "../store/session-secrets.ts";
 import type { Revision, SessionRow } from "../store/session-row.ts";
 import { isOpen } from "../state/head.ts";
@@ -18,6 +21,8 @@ export interface ReplicaOptions {
   readonly retention: number;
   /** The last change before each write. */
   readonly stamp: Change;
+  /** Whether old segments may be dropped. Otherwise a client could make some up, to get round its limit of bytes. */
+  readonly hasStreams: boolean;
   readonly dueOf: (head: Head) => number;
   /** Called after each write of this process, with the head before it if the session existed. */
   readonly onWritten: (head: Head, before: Head | undefined) => void;
@@ -34,9 +39,9 @@ const TURNS = 3;
 const RETRY_SECONDS = 1;
 
 export class SessionReplica {
-  /** The stored events, in the order in which every process sends them. */
+  /** The stored events, in the order in which every process sends them. They are replaced whenever `head.dropped` changes. */
   readonly events: SignedEvent[] = [];
-  readonly secrets: SessionSecrets = new SessionSecrets(() => this.#secretsChanged());
+  readonly secrets: SessionSecrets;
   /** The stored head, or the first one until that is stored. */
   head: Head;
   /** The head with the changes that are not stored yet. */
@@ -51,11 +56,14 @@ export class SessionReplica {
   /** Counters of the requests to write and to read, and of those that are met. */
   readonly #writes = { wanted: 0, done: 0 };
   readonly #reads = { wanted: 0, done: 0 };
+  /** A role has left a segment since the last look. */
+  #mayDrop = false;
   #isRunning = false;
   #isClosed = false;
 
   constructor(first: Head | Revision, options: ReplicaOptions) {
     this.#options = options;
+    this.secrets = new SessionSecrets(options.stored && (() => this.touch()));
     this.head = this.draft = "head" in first ? first.head : first;
     if ("head" in first) this.#take(first);
   }
@@ -63,6 +71,15 @@ export class SessionReplica {
   /** Nothing is left to write or to read. */
   get isClean(): boolean {
     return !this.#isRunning;
+  }
+
+  get hasStreams(): boolean {
+    return this.#options.hasStreams;
+  }
+
+  /** With the events that are not stored yet. */
+  get allEvents(): readonly SignedEvent[] {
+    return [...this.events, ...this.#unstored];
   }
 
   update(change: Change): void {
@@ -117,10 +134,6 @@ export class SessionReplica {
     return counter.done >= wanted;
   }
 
-  #secretsChanged(): void {
-    if (this.#options.stored !== undefined) this.touch();
-  }
-
   async #run(stored: SessionRow): Promise<void> {
     if (this.#isRunning) return;
     this.#isRunning = true;
@@ -165,7 +178,9 @@ export class SessionReplica {
     for (let turn = 0; turn < TURNS; turn += 1) await new Promise<void>(soon);
     if (this.#isClosed) return;
     const [{ dueOf, retention }, { wanted }] = [this.#options, this.#writes];
-    const [next, changes, secrets] = [this.#next(), this.#changes.length, this.secrets.edits()];
+    const [next, changes] = [this.#next(), this.#changes.length];
+    const isReplacement = next.head.dropped?.version === next.version;
+    const secrets = isReplacement ? this.secrets.snapshot() : this.secrets.edits();
     const isErased = secrets.length > 0 ? this.secrets.isEmpty : next.head.isErased;
     const head = { ...next.head, isErased };
     const revision = { ...next, head, secrets };
@@ -178,16 +193,28 @@ export class SessionReplica {
     if (isWritten) this.#written(revision, changes, wanted);
     else if (this.version > 0) this.#reads.wanted += 1;
     else this.#options.onGone();
+    if (isWritten && isReplacement) await stored.tables.truncate(stored.id, next.version);
   }
 
   #next(): Omit<Revision, "secrets"> {
     const head = this.#options.stamp(this.draft);
     const isJustOver = head.overAt === undefined && !isOpen(head);
-    return {
-      version: this.version + 1,
-      head: isJustOver ? { ...head, overAt: this.#options.time.epoch() } : head,
-      events: [...this.#unstored],
-    };
+    const version = this.version + 1;
+    const over = isJustOver && { overAt: this.#options.time.epoch() };
+    const passed = this.#passed();
+    const gone = passed.size === 0 ? [] : this.events.filter(({ session }) => passed.has(session));
+    // Replacing the log writes all of it again, so that waits until it saves enough.
+    if (gone.length * 3 <= this.events.length)
+      return { version, head: { ...head, ...over }, events: [...this.#unstored] };
+    const dropped = { version, counts: countsOf(gone, head.dropped?.counts) };
+    const kept = this.events.filter(({ session }) => !passed.has(session));
+    return { version, head: { ...head, ...over, dropped }, events: [...kept, ...this.#unstored] };
+  }
+
+  #passed(): ReadonlySet<string> {
+    const isDue = this.#mayDrop && this.#options.hasStreams && this.draft.saved === undefined;
+    this.#mayDrop = false;
+    return isDue ? passedSessions(this.events) : new Set();
   }
 
   #written(revision: Revision, changes: number, wanted: number): void {
@@ -200,16 +227,22 @@ export class SessionReplica {
   }
 
   #take({ version, head, events, secrets }: Revision): void {
+    const isReplaced = (head.dropped?.version ?? 0) > this.version;
+    if (isReplaced) {
+      this.events.length = 0;
+      this.#hashes.clear();
+    }
     [this.version, this.head] = [version, head];
     this.draft = this.#changes.reduce((draft, change) => change(draft), head);
     for (const event of events) {
       this.events.push(event);
       this.#hashes.add(event.hash);
+      this.#mayDrop ||= event.type === CONTINUED;
     }
     this.#unstored = this.#unstored.filter(({ hash }) => !this.#hashes.has(hash));
     if (this.#options.stored === undefined) return;
     // The write that erased the secrets also removed the edits that would say so.
-    if (head.isErased === true) this.secrets.forgetStored();
+    if (head.isErased === true || isReplaced) this.secrets.forgetStored();
     this.secrets.apply(secrets);
   }
 }

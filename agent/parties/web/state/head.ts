@@ -24,6 +24,10 @@ export interface Head {
    * arrives later, and in whichever process.
    */
   readonly saved?: Readonly<Record<string, number>> | undefined;
+  /** The version whose write last replaced the log, without old segments of streams, and how many events of each party are gone. */
+  readonly dropped?:
+    | { readonly version: number; readonly counts: Readonly<Record<string, number>> }
+    | undefined;
   /** `save` has returned. The server's other roles may still run. */
   readonly isSaved?: boolean | undefined;
   /** The server will write no more events. */

@@ -9,6 +9,8 @@ const READ = `
   UNION ALL
   SELECT version, version, '', events, secrets FROM aura_session_log WHERE service = $1 AND id = $2 AND version > $3
   ORDER BY place`;
+const TRUNCATE = `
+  DELETE FROM aura_session_log WHERE service = $1 AND id = $2 AND version < $3 RETURNING 1`;
 const FIND = {
   token: "SELECT id FROM aura_session_seats WHERE service = $1 AND token = $2 ORDER BY id LIMIT 1",
   room: "SELECT id FROM aura_sessions WHERE service = $1 AND room = $2 AND is_open",
@@ -44,7 +46,7 @@ const values = v.array(v.object({ value: text }));
 
 type Queries = Pick<
   SessionTables,
-  "read" | "find" | "due" | "list" | "counts" | "countOf" | "setting"
+  "read" | "truncate" | "find" | "due" | "list" | "counts" | "countOf" | "setting"
 >;
 
 export function sessionQueries(query: SessionDatabase["query"], service: string): Queries {
@@ -64,6 +66,7 @@ export function sessionQueries(query: SessionDatabase["query"], service: string)
       }));
       return { id, version: first.version, kind: first.kind, head: first.bytes, entries };
     },
+    truncate: async (id, version) => void (await query(TRUNCATE, [service, id, version])),
     find: async (by, value) => v.parse(ids, await lookUp(FIND[by], value))[0]?.id,
     due: async (kind, { due, id } = { due: -Number.MAX_VALUE, id: "" }, limit) =>
       v.parse(dues, await query(DUE, [service, kind, due, id, limit])),

@@ -84,13 +84,16 @@ export class SessionRow {
 
   /** @throws ProtocolError `Storage` for a damaged session */
   revisionOf(row: NonNullable<Awaited<ReturnType<SessionTables["read"]>>>): Revision {
+    const head = this.headOf(row);
+    // Entries that a later one has replaced may not be deleted yet.
+    const entries = row.entries.filter(({ version }) => version >= (head.dropped?.version ?? 0));
     const all = <Item>(part: "events" | "secrets", shape: v.GenericSchema<Item[]>): Item[] =>
-      row.entries.flatMap(({ version, [part]: bytes }) =>
+      entries.flatMap(({ version, [part]: bytes }) =>
         bytes === undefined ? [] : v.parse(shape, decode(this.#open(part, version, bytes), LIMITS)),
       );
     return {
       version: row.version,
-      head: this.headOf(row),
+      head,
       events: readEvents(all("events", eventList)),
       secrets: all("secrets", editList),
     };

@@ -9,11 +9,13 @@ export class SessionSecrets {
   /** `undefined` for an erased one. */
   readonly #changed = new Map<string, Uint8Array | undefined>();
 
-  constructor(onChange: () => void) {
+  /** @param onChange absent without a store */
+  constructor(onChange?: () => void) {
     const change = (name: string, secret?: Uint8Array): void => {
       if (secret === undefined && this.load(name) === undefined) return;
-      this.#changed.set(name, secret);
-      onChange();
+      if (secret === undefined && onChange === undefined) this.#changed.delete(name);
+      else this.#changed.set(name, secret);
+      onChange?.();
     };
     this.erasable = {
       load: (name) => this.load(name),
@@ -39,6 +41,12 @@ export class SessionSecrets {
       const kept = isSame(before, secret.subarray(0, before.length)) ? before.length : 0;
       return [name, kept, secret.subarray(kept)];
     });
+  }
+
+  /** The edits that make all secrets from nothing. */
+  snapshot(): readonly SecretEdit[] {
+    const names = new Set([...this.#stored.keys(), ...this.#changed.keys()]);
+    return [...names].map((name) => [name, 0, this.load(name) ?? null]);
   }
 
   /** Takes note of edits that the store has. */

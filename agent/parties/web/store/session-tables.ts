@@ -75,6 +75,8 @@ export interface SessionTables {
     id: string,
     after: number,
   ) => Promise<(StoredHead & { readonly entries: readonly StoredEntry[] }) | undefined>;
+  /** Deletes the entries of the versions below `version`. */
+  readonly truncate: (id: string, version: number) => Promise<void>;
   /** The id of the session with this seat, of this room's open session, or of the session with this id on the ledger. */
   readonly find: (by: "token" | "room" | "session", value: string) => Promise<string | undefined>;
   /** The sessions of this kind that have a `due`, ordered by it and then by id. */

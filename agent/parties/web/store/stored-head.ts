@@ -14,6 +14,7 @@ const [text, time, flag] = [
   v.optional(v.boolean()),
 ];
 const names = v.array(v.string());
+const counts = v.record(v.string(), v.number());
 const wait = v.object({ step: v.string(), from: names, deadline: v.number() });
 const ending = v.optional(
   v.object({
@@ -57,7 +58,8 @@ const head = v.object({
   isAborted: flag,
   activeAt: v.number(),
   wasJoined: flag,
-  saved: v.optional(v.record(v.string(), v.number())),
+  saved: v.optional(counts),
+  dropped: v.optional(v.object({ version: v.number(), counts })),
   isSaved: flag,
   isDone: v.boolean(),
   ending,

@@ -66,6 +66,7 @@ export class Machine {
       ...tables,
       write: (write) => call(() => this.#write(tables, write)),
       read: (id, after) => call(() => tables.read(id, after)),
+      truncate: (id, version) => call(() => tables.truncate(id, version)),
       find: (by, value) => call(() => tables.find(by, value)),
       due: (kind, after, limit) => call(() => tables.due(kind, after, limit)),
       list: (after, limit) => call(() => tables.list(after, limit)),
