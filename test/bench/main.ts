@@ -16,6 +16,7 @@ import { benchRelay } from "./relay.ts";
 import { benchSignatures } from "./signatures.ts";
 import { benchSimulator } from "./simulator.ts";
 import { benchStrategies } from "./strategies.ts";
+import { benchStream } from "./stream.ts";
 import { checkTypeBudgets } from "./type-budgets.ts";
 import { benchTypes } from "./types.ts";
 import { benchServe } from "./serve.ts";
@@ -35,6 +36,7 @@ const benches: Readonly<Record<string, (print: (line: string) => void) => void |
   signatures: benchSignatures,
   simulator: benchSimulator,
   strategies: benchStrategies,
+  stream: benchStream,
   types: benchTypes,
 };
 
