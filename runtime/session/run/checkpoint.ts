@@ -5,7 +5,7 @@ import type { Facts } from "../../interpreter/instruction.ts";
 import type { Task } from "../../task.ts";
 import { compact } from "./compact-journal.ts";
 import type { RoleEnv } from "../role/role-env.ts";
-import { segmentAround } from "./segment.ts";
+import { segmentAround, segmentOf } from "./segment.ts";
 
 export interface Checkpoint {
   readonly index: number;
@@ -22,6 +22,8 @@ type Stored = Omit<Checkpoint, "last"> & { readonly last: Record<string, string 
 
 /** Journal keys name their session, or an event of it. */
 const ID = /\b[0-9a-f]{64}\b/;
+/** More segments than a journal usually has entries of. */
+const LOOKBACK = 16;
 
 export function hasCheckpoint(env: RoleEnv, stream: Stream): boolean {
   return env.secret.journal.recovered(keyOf(env, stream)) !== undefined;
@@ -67,7 +69,11 @@ export function* forgetBefore(
   sessions: readonly string[],
 ): Task<void> {
   const { ledger, session, effects, secret } = env;
-  const known = new Map<string, number | undefined>();
+  // Looking these up would load archived segments.
+  const latest = Array.from({ length: Math.min(index, LOOKBACK) }, (_, back) => index - back);
+  const known = new Map<string, number | undefined>(
+    latest.map((at) => [segmentOf(session, stream, at).id, at]),
+  );
   const segmentAt = (key: string): number | undefined => {
     const [name = session.id] = ID.exec(key) ?? [];
     const id = ledger.get(name)?.session ?? name;
