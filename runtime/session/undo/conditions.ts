@@ -16,7 +16,7 @@ import type { CallMade, Finishing } from "../finish/complete.ts";
 import type { Site } from "../journal/undo.ts";
 import { eventOf, messageOf, messageVerdict, requestTallies } from "./counted.ts";
 import type { Message } from "./counted.ts";
-import { callVerdict, isRequired } from "./decision.ts";
+import { callVerdict, isRequired, ownRecord } from "./decision.ts";
 import type { Decision, Verdict } from "./decision.ts";
 import { holdCall } from "./hold.ts";
 import { Scopes, optionalCalls } from "./scopes.ts";
@@ -119,7 +119,7 @@ export class Conditions {
   /** For a role that has ended. A crash or a failed write can leave one of its calls without the end that the decision needs. */
   endCalls(key: string): void {
     for (const call of this.#conditions.get(key)?.calls ?? [])
-      if (!hasAborted(call) && !hasWritten(call, completedStep)) writeAbort(call);
+      if (!hasAborted(call) && ownRecord(call, completedStep) === undefined) writeAbort(call);
   }
 
   close(): void {
@@ -175,13 +175,7 @@ export class Conditions {
 }
 
 function hasAborted(scope: Scope): boolean {
-  return hasWritten(scope, abortedStep);
-}
-
-function hasWritten({ env }: Scope, record: (role: string) => string): boolean {
-  const { ledger, session, script, device } = env;
-  const slot = { session: session.id, step: record(script.role), authors: [device.id] };
-  return ledger.events(slot).length > 0;
+  return ownRecord(scope, abortedStep) !== undefined;
 }
 
 function writeAbort({ env }: Scope): void {

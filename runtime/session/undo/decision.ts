@@ -61,6 +61,15 @@ export function isRequired(role: Role): boolean {
   return requiredRoles(role).includes(role.env.script.role);
 }
 
+/** The record that this device has written for the role, such as its abort. */
+export function ownRecord(
+  { env }: Role,
+  stepOf: (role: string) => string,
+): SignedEvent | undefined {
+  const { ledger, session, script, device } = env;
+  return ledger.events({ session: session.id, step: stepOf(script.role), authors: [device.id] })[0];
+}
+
 export function outlookOf(role: Role): Outlook {
   const { participants } = role.env.session;
   const required = requiredRoles(role);

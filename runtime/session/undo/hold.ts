@@ -14,7 +14,7 @@ import type { SignedEvent } from "../../event/envelope.ts";
 import type { Task } from "../../task.ts";
 import type { Finishing } from "../finish/complete.ts";
 import { requestTallies } from "./counted.ts";
-import { isRequired, outlookOf, requiredRoles } from "./decision.ts";
+import { isRequired, outlookOf, ownRecord, requiredRoles } from "./decision.ts";
 import type { Standing } from "./decision.ts";
 
 /** Epochs: for a server's clients to finish their steps, and for a callee's receivers to finish. */
@@ -61,11 +61,9 @@ export function* holdCall(
   confirm: () => void,
 ): Task<ProtocolError | undefined> {
   const { env, abort } = role;
-  const { ledger, session, script, device } = env;
-  const own = { session: session.id, step: abortedStep(script.role), authors: [device.id] };
-  const [record] = ledger.events(own);
+  const record = ownRecord(role, abortedStep);
   if (record !== undefined) return abort.failure ?? abortOf(role, label, record);
-  const isCollector = collectors.includes(script.role);
+  const isCollector = collectors.includes(env.script.role);
   // A member learns no result from its session.
   if (requiredRoles(role).length === 0 || (collectors.length > 0 && !isCollector)) return undefined;
   confirm();
@@ -132,7 +130,8 @@ function* awaitPeers(
   return end === "over" ? undefined : end;
 }
 
-function abortOf({ env }: Finishing, label: string, record: SignedEvent): ProtocolError {
+/** The error that an abort record stands for. */
+export function abortOf({ env }: Finishing, label: string, record: SignedEvent): ProtocolError {
   const aborts = { by: [record.author], left: [], decided: true, cause: abortCauseOf(record) };
   return abortedError(aborts, placeOf(env, label), []);
 }

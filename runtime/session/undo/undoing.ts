@@ -1,8 +1,6 @@
 /** Adds compensation to a role whose script has an `undo`. */
 import {
   ProtocolError,
-  abortCauseOf,
-  abortedError,
   abortedStep,
   drive,
   placeOf,
@@ -13,8 +11,8 @@ import type { Task } from "../../task.ts";
 import type { Finishing } from "../finish/complete.ts";
 import { Compensation } from "./compensation.ts";
 import type { CompensationOptions } from "./compensation.ts";
-import { isServer, serverRoles } from "./decision.ts";
-import { hold, holdServer } from "./hold.ts";
+import { isServer, ownRecord, serverRoles } from "./decision.ts";
+import { abortOf, hold, holdServer } from "./hold.ts";
 import type { NamedScript } from "./steps.ts";
 
 /**
@@ -61,13 +59,10 @@ export function* withUndo<Result>(
 }
 
 /** A role that has aborted before a restart must not replay: it could reach its end, and complete after all. */
-function earlierAbort({ env, records }: Finishing): ProtocolError | undefined {
-  const { ledger, session, script, device } = env;
-  const step = abortedStep(script.role);
-  const [abort] = ledger.events({ session: session.id, step, authors: [device.id] });
-  if (abort === undefined || records.isCompleted()) return undefined;
-  const aborts = { by: [device.id], left: [], decided: true, cause: abortCauseOf(abort) };
-  return abortedError(aborts, placeOf(env, step), []);
+function earlierAbort(role: Finishing): ProtocolError | undefined {
+  const record = ownRecord(role, abortedStep);
+  if (record === undefined || role.records.isCompleted()) return undefined;
+  return abortOf(role, record.step, record);
 }
 
 function storageError({ env }: Finishing, cause: unknown): ProtocolError {
