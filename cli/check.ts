@@ -235,7 +235,10 @@ function asJson({ file, problems, lengths }: FileReport) {
     accepted: problems.length === 0,
     choreographies:
       lengths.length > 0
-        ? lengths.map(({ name, endsWithin }) => ({ name, endsWithin }))
+        ? lengths.map(({ name, endsWithin }) => ({
+            name,
+            endsWithin: isUnbounded(endsWithin) ? null : endsWithin,
+          }))
         : undefined,
     diagnostics: problems.map((problem) => {
       const { code, role, step, places } = problem;

@@ -97,4 +97,14 @@ it("gives a stream no bound", async () => {
     "test/fixtures/protocols/feed/choreography.ts",
   ]);
   expect(out).toContain("  feed can run until it is cancelled.");
+  const json = await aura(process.cwd(), [
+    "check",
+    "--format",
+    "json",
+    "test/fixtures/protocols/feed/choreography.ts",
+  ]);
+  expect(JSON.parse(json.out.join("\n"))).toHaveProperty(
+    "0.choreographies",
+    expect.arrayContaining([{ name: "feed", endsWithin: null }]),
+  );
 });
