@@ -39,7 +39,7 @@ function placed(path: string, protocol: string, scripts: ScriptsByRole): string 
   return isCalled(protocol, scripts) ? `${path} in ${protocol}` : path;
 }
 
-function isCalled(protocol: string, scripts: ScriptsByRole): boolean {
+export function isCalled(protocol: string, scripts: ScriptsByRole): boolean {
   return Object.values(scripts).every((script) => script.protocol !== protocol);
 }
 

@@ -1,6 +1,6 @@
 /** Many runs of a protocol, and what they came to. */
 import type { ProtocolError } from "../../../dsl/errors.ts";
-import { pathsOf } from "./coverage.ts";
+import { isCalled, pathsOf } from "./coverage.ts";
 import type { Broken, Report, RunScenario } from "./run-scenario.ts";
 import type { Scenario } from "./scenario.ts";
 import type { Trial } from "../trial.ts";
@@ -39,6 +39,9 @@ export async function runSeries(
     for (const { error } of report.ends) {
       const end = error === undefined ? "a result" : wayOf(error);
       ends.set(end, (ends.get(end) ?? 0) + 1);
+      // A callee can use the same labels and reasons as its caller.
+      const protocol = error?.where.protocol;
+      if (protocol === undefined || !isCalled(protocol, trial.scripts)) reached.add(end);
       const isHasty = error?.code === "Timeout" && scenario.faults.length === 0;
       if (isHasty) hasty.set(end, (hasty.get(end) ?? 0) + 1);
     }
@@ -48,7 +51,7 @@ export async function runSeries(
     }
     done(index + 1);
   }
-  const notReached = pathsOf(trial.scripts).filter((path) => !ends.has(path) && !reached.has(path));
+  const notReached = pathsOf(trial.scripts).filter((path) => !reached.has(path));
   return { runs: scenarios.length, ends, hasty, notReached, broken: [...broken.values()] };
 }
 

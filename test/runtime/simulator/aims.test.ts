@@ -146,6 +146,27 @@ describe("a series", () => {
     ] as const;
     expect(await missed({ scripts: { a, b } }, [{ ...calm, faults }])).toEqual([never]);
   });
+
+  it("does not count a callee's timeout for the caller's step with the same label", async () => {
+    const twice = (role: string, node: ScriptNode) =>
+      scriptOf(
+        role,
+        {
+          instruction: "RunSubProtocol",
+          label: "Sub",
+          script: { ...scriptOf(role, node, done), protocol: "inner" },
+          roles: { a: "a", b: "b" },
+          params: () => ({}),
+        },
+        node,
+        done,
+      );
+    const scripts = { a: twice("a", say("Ask", "")), b: twice("b", hear("Ask", "a")) };
+    const faults = [
+      { kind: "mute", devices: ["alice"], at: 0, aim: { step: "Ask", deadlines: 2 } },
+    ] as const;
+    expect(await missed({ scripts }, [{ ...calm, faults }])).toEqual(["Timeout at Ask"]);
+  });
 });
 
 describe("Paxos, with default settings", { timeout: 1e8 }, () => {
