@@ -2,7 +2,7 @@
 import { sameCode } from "../dsl/code.ts";
 import { allSteps, calleesIn, partsOf } from "../dsl/global.ts";
 import type { Acquire, Callee, GlobalStep, Steps } from "../dsl/global.ts";
-import { lengthOf } from "../dsl/length.ts";
+import { isUnbounded, lengthOf } from "../dsl/length.ts";
 import { constantOf } from "./check-durations.ts";
 import { fieldOf, operationOf } from "./check-operations.ts";
 import { expressionOf } from "./read/source.ts";
@@ -105,6 +105,13 @@ function outlasted({ steps }: Callee): readonly Risk[] {
     // Terms that depend on parameters follow the number, and only add to it.
     const epochs = Number(/^\d+(?= \+|$)/.exec(lengthOf({ roles: {}, steps: held }))?.[0] ?? 0);
     if (!(epochs > lease)) return [];
+    if (isUnbounded(String(epochs)))
+      return {
+        code: "AURA1533",
+        step,
+        what: `the lease of '${step.lock}' is ${lease} epochs, and a stream before its release can outlast any lease`,
+        todo: "Acquire and release the lock in each iteration, or give the loop an atMost",
+      };
     return {
       code: "AURA1533",
       step,

@@ -46,12 +46,24 @@ export function fieldOf(params: SourceCode, name: string): ts.Node | undefined {
   const expression = expressionOf(params);
   if (expression === undefined) return undefined;
   const graph = graphOf(expression.getSourceFile());
-  const result = resultOf(expression.compilerNode, graph);
-  if (result === undefined || !ts.isObjectLiteralExpression(result)) return undefined;
-  const field = result.properties.findLast(
-    (each) => ts.isSpreadAssignment(each) || keyOf(each.name) === name,
+  const field = propertiesOf(expression.compilerNode, graph).findLast(
+    (each) => each === undefined || keyOf(each.name) === name,
   );
   return resultOf(field, graph);
+}
+
+/** An object's properties, with those that it spreads. `undefined` stands for any that the source does not show. */
+function propertiesOf(
+  code: ts.Node,
+  graph: ModuleGraph,
+  seen: readonly ts.Node[] = [],
+): readonly (Exclude<ts.ObjectLiteralElementLike, ts.SpreadAssignment> | undefined)[] {
+  const object = resultOf(code, graph);
+  if (object === undefined || seen.includes(object) || !ts.isObjectLiteralExpression(object))
+    return [undefined];
+  return object.properties.flatMap((each) =>
+    ts.isSpreadAssignment(each) ? propertiesOf(each.expression, graph, [...seen, object]) : each,
+  );
 }
 
 /** Looks through constants, and through functions that only return an expression. */
@@ -67,6 +79,7 @@ function resultOf(
   if (ts.isFunctionLike(node)) return "body" in node ? follow(node.body) : undefined;
   if (ts.isBlock(node))
     return node.statements.length === 1 ? follow(node.statements[0]) : undefined;
+  if (ts.isCallExpression(node) && node.arguments.length === 0) return follow(node.expression);
   if (ts.isReturnStatement(node)) return follow(node.expression);
   if (!ts.isIdentifier(node)) return node;
   const [target] = targetsOf(node, graph);

@@ -2,26 +2,37 @@
 import { allSteps, isEventStep, ownerOf, receiversOf, rolesAt } from "../dsl/global.ts";
 import type { Callee, GlobalStep, Steps } from "../dsl/global.ts";
 import type { Risk } from "./risks.ts";
+import { isCode } from "./source-text.ts";
 
-/** For each role that has not heard of its end, the label of a `wait` with vetoes. */
-type Unaware = ReadonlyMap<string, string>;
+interface OpenWait {
+  /** The label of a `wait` with vetoes. */
+  readonly wait: string;
+  /** A later message to the role, which it continues without after a timeout or a veto. */
+  readonly optional?: string;
+}
+
+/** The roles that have not heard of a wait's end. */
+type Unaware = ReadonlyMap<string, OpenWait>;
 
 type Step = GlobalStep<unknown>;
 
 export function vetoRisks(global: Callee): readonly Risk[] {
   const walk = new VetoWalk(global);
   walk.sequence(global.steps, new Map());
-  return [...walk.early].map(([step, { role, wait }]) => ({
+  return [...walk.early].map(([step, { role, wait, optional }]) => ({
     code: "AURA1630",
     step,
     what: `'${role}' can act while another role still waits for vetoes in '${wait}'`,
-    todo: `Make that wait at: everyone, or let the role that waits send '${role}' a message after it`,
+    todo:
+      optional === undefined
+        ? `Make that wait at: everyone, or let the role that waits send '${role}' a message after it`
+        : `Make '${optional}' a required message, or let '${role}' decide by it in a choice`,
   }));
 }
 
 class VetoWalk {
   /** The first step in which each unaware role acts. */
-  readonly early = new Map<Step, { readonly role: string; readonly wait: string }>();
+  readonly early = new Map<Step, OpenWait & { readonly role: string }>();
   readonly #roles: readonly string[];
   readonly #agains = new Map<string, Unaware>();
 
@@ -34,18 +45,31 @@ class VetoWalk {
   }
 
   #after(step: Step, before: Unaware): Unaware {
-    if (isEventStep(step)) return without(this.#act(step, before), receiversOf(step, this.#roles));
+    if (isEventStep(step)) {
+      const [sent, receivers] = [this.#act(step, before), receiversOf(step, this.#roles)];
+      if (step.onTimeout === undefined) return without(sent, receivers);
+      return new Map(
+        [...sent].map(([role, open]) => [
+          role,
+          receivers.includes(role) ? { ...open, optional: step.label } : open,
+        ]),
+      );
+    }
     if ("callee" in step) return this.#call(step, before);
     switch (step.verb) {
       case "wait": {
         if (step.vetoedBy === undefined) return before;
-        const all = new Map(this.#roles.map((role) => [role, step.label]));
+        const all = new Map(this.#roles.map((role) => [role, { wait: step.label }]));
         return without(all, rolesAt(step.at, this.#roles));
       }
       case "local":
         return this.#act(step, before);
       case "choice": {
-        const decided = this.#act(step, before);
+        // A decision may depend on whether an optional message came.
+        const informed = rolesAt(step.by, this.#roles).filter(
+          (role) => before.get(role)?.optional !== undefined,
+        );
+        const decided = this.#act(step, without(before, informed));
         return union(step.branches.map(({ steps }) => this.sequence(steps, decided)));
       }
       case "rec": {
@@ -70,8 +94,9 @@ class VetoWalk {
   }
 
   #act(step: Step, unaware: Unaware, role = ownerOf(step) ?? ""): Unaware {
-    const wait = unaware.get(role);
-    if (wait !== undefined) this.early.set(step, { role, wait });
+    const open = unaware.get(role);
+    if (open !== undefined && !mentions(step, open.optional))
+      this.early.set(step, { ...open, role });
     return without(unaware, [role]);
   }
 
@@ -80,20 +105,31 @@ class VetoWalk {
     const { callee, roles } = step;
     const players = Object.entries(roles);
     const entering = players.flatMap(([name, role]) => {
-      const wait = before.get(role);
-      return wait === undefined ? [] : [[name, wait] as const];
+      const open = before.get(role);
+      return open === undefined ? [] : [[name, open] as const];
     });
     const inner = new VetoWalk(callee);
     const end = inner.sequence(callee.steps, new Map(entering));
     const early = [...inner.early.values()].find(
-      ({ role, wait }) => before.get(roles[role] ?? "") === wait,
+      ({ role, wait }) => before.get(roles[role] ?? "")?.wait === wait,
     );
     if (early !== undefined) this.#act(step, before, roles[early.role]);
     const own = vetoWaitIn(callee);
-    const outside = own === undefined ? before : new Map(this.#roles.map((role) => [role, own]));
-    const inside = new Map([...end].map(([name, wait]) => [roles[name] ?? "", wait]));
+    const outside =
+      own === undefined ? before : new Map(this.#roles.map((role) => [role, { wait: own }]));
+    const inside = new Map([...end].map(([name, open]) => [roles[name] ?? "", open]));
     return union([without(outside, Object.values(roles)), inside]);
   }
+}
+
+/** Whether the step's inline code names `label`. */
+function mentions(step: Step, label: string | undefined): boolean {
+  return (
+    label !== undefined &&
+    Object.values(step).some(
+      (option) => isCode(option) && option.text.split(/[^\w$]+/).includes(label),
+    )
+  );
 }
 
 function vetoWaitIn({ steps }: Callee): string | undefined {

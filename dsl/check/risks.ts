@@ -47,6 +47,7 @@ export const riskRules = /* @__PURE__ */ Object.freeze({
     explanation:
       "A role skips a wait that is at another role, so it takes its next step at once, and a " +
       "veto cannot undo that. Put the wait at everyone, or let the role that waits send a " +
-      "message afterwards.",
+      "message afterwards. An optional message counts only if its receiver then makes a choice " +
+      "or reads it in an inline action.",
   },
 } as const);

@@ -97,6 +97,8 @@ describe("a plain call", () => {
 });
 
 describe("a lease of 60 epochs", () => {
+  const terms =
+    'export const terms = { operation: "door", lease: MINUTE }; export const termsOf = () => terms;';
   const loop = (atMost: string) =>
     `.rec("Loop", { atMost: ${atMost} }, (r) => r${choice('.again("Loop")', "")})`;
 
@@ -110,6 +112,30 @@ describe("a lease of 60 epochs", () => {
       false,
     ],
     ["Take . Rest . Tell . Give", [acquire(), rest("55"), tell("chair", "voter"), release()], true],
+    [
+      "Take . Rest . Give",
+      [acquire("Take", "keys", "() => ({ ...terms, tries: 1 })"), rest("100"), release()],
+      true,
+    ],
+    [
+      "Take . Rest . Give",
+      [acquire("Take", "keys", "() => ({ ...termsOf() })"), rest("100"), release()],
+      true,
+    ],
+    [
+      "Take . Rest . Give",
+      [acquire("Take", "keys", "() => ({ ...terms, lease: 600 })"), rest("100"), release()],
+      false,
+    ],
+    [
+      "Take . Rest . Give",
+      [
+        acquire("Take", "keys", "({ params }) => ({ ...terms, ...params })"),
+        rest("100"),
+        release(),
+      ],
+      false,
+    ],
     ["Take . Give . Rest", [acquire(), release(), rest("100")], false],
     ["Rest . Take . Give", [rest("100"), acquire(), release()], false],
     ["Take . { Yes . Rest | No } . Give", [acquire(), choice(rest("55"), ""), release()], true],
@@ -122,14 +148,26 @@ describe("a lease of 60 epochs", () => {
     ["Take . rec Loop { { Yes . Loop | No } } . Give", [acquire(), loop("5"), release()], false],
     ["Take . Sub . Give", [acquire(), call("Sub", "slow"), release()], true],
   ])("in %s, case %#", (session, steps, warns) => {
-    expect(warned(session, steps, callee("slow", "Rest", rest("2 * MINUTE")))).toEqual(
+    expect(warned(session, steps, callee("slow", "Rest", rest("2 * MINUTE")) + terms)).toEqual(
       warns ? ["Take AURA1533"] : [],
+    );
+  });
+
+  it("around a stream is not told to grow", () => {
+    const stream = loop("0").replace("atMost: 0", 'until: "cancelled"');
+    bench.write(
+      "poll.ts",
+      polling("Take . rec Loop { { Yes . Loop | No } } . Give", [acquire(), stream, release()]),
+    );
+    expect(generate({ files: ["poll.ts"], cwd: bench.folder }).warnings).toContainEqual(
+      expect.stringContaining("a stream before its release can outlast any lease"),
     );
   });
 });
 
 describe("a wait for vetoes", () => {
   const more = callee("cool", "Rest", cooldown()) + callee("act", "Work", work('"voter"'));
+  const optional = tell("chair", "clerk", 'within: 5, onTimeout: "absent"');
 
   it.each<readonly [string, readonly string[], readonly string[]]>([
     ["Rest . Tell", [cooldown(), tell("clerk", "chair")], ["Tell"]],
@@ -138,6 +176,17 @@ describe("a wait for vetoes", () => {
     ["Sub . Work", [call("Sub", "cool"), work('"clerk"')], ["Work"]],
     ["Sub . Work", [call("Sub", "cool"), work('"voter"')], ["Work"]],
     ["{ Yes . Rest | No } . Work", [choice(cooldown(), ""), work('"clerk"')], ["Work"]],
+    ["Rest . Tell? . Work", [cooldown(), optional, work('"clerk"')], ["Work"]],
+    [
+      "Rest . Tell? . Work",
+      [cooldown(), optional, work('"clerk"').replace("() => 1", "({ Tell }) => Tell")],
+      [],
+    ],
+    [
+      "Rest . Tell? . { Yes | No }",
+      [cooldown(), optional, choice("", "").replaceAll("chair", "clerk")],
+      [],
+    ],
     ["Rest . Work", [cooldown("everyone"), work('"clerk"')], []],
     ["Rest . Work", [cooldown(), work('"chair"')], []],
     ["Rest . Work", [cooldown(), work("everyone")], []],
