@@ -68,16 +68,17 @@ export class PartyLedger {
    * Drops the segments of streams that no party needs any more.
    *
    * @param delivered the number of events, from the first, that need not be sent any more
-   * @returns the number of dropped events
+   * @returns the positions that the dropped events had
    */
-  dropPassed(delivered: () => number = () => Infinity): number {
-    if (!this.#mayDrop) return 0;
+  dropPassed(delivered: () => number = () => Infinity): readonly number[] {
+    if (!this.#mayDrop) return [];
     this.#mayDrop = false;
     const { events } = this;
     const passed = new Set(passedSessions(events));
     for (const { session } of events.slice(delivered())) passed.delete(session);
     const gone = events.filter(({ session }) => passed.has(session));
-    if (gone.length === 0) return 0;
+    const positions = events.flatMap(({ session }, at) => (passed.has(session) ? at : []));
+    if (gone.length === 0) return positions;
     const { counts = {}, last = {}, sessions = [] } = this.#dropped ?? {};
     this.dropped = {
       counts: countsOf(gone, counts),
@@ -86,7 +87,7 @@ export class PartyLedger {
     };
     this.ledger.drop(gone);
     for (const event of events.splice(0)) if (!passed.has(event.session)) events.push(event);
-    return gone.length;
+    return positions;
   }
 
   /** Whether the event is here, or no longer needed. */

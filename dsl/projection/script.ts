@@ -358,6 +358,8 @@ export interface Stream {
   readonly length: number;
   /** All roles that take part. */
   readonly roles: readonly string[];
+  /** The single-device roles among them that the others do not wait for. */
+  readonly optional?: readonly string[];
   /** This role's steps. */
   readonly steps: readonly string[];
   /** Those that can be its first in a segment. */

@@ -2,7 +2,7 @@
  * Decides whether a stream can run in segments, and how each role finds a segment's end. A segment is a session of its
  * own, with a fixed number of iterations. Devices forget old segments, which keeps their memory bounded.
  */
-import { allSteps, goesOn, partsOf } from "../global.ts";
+import { allSteps, canBeMissing, goesOn, ownerOf, partsOf } from "../global.ts";
 import type { GlobalStep, GlobalType, Rec, Steps } from "../global.ts";
 import { UNTIL_CANCELLED } from "../stream.ts";
 import type { ProjectedBody } from "./local.ts";
@@ -155,7 +155,12 @@ function planOf<Code>(
       what: `'${stuck.role}' cannot tell how many iterations have passed`,
       todo: `Send '${stuck.role}' a message in every iteration, also in the last`,
     };
-  const head = { loop: rec.label, length: SEGMENT_LENGTH, roles: parts.map(({ role }) => role) };
+  const roles = parts.map(({ role }) => role);
+  const missable = allSteps(global.steps).filter(canBeMissing).map(ownerOf);
+  const optional = roles.filter((role) => global.roles[role] === "one" && missable.includes(role));
+  // Some role must set the pace.
+  const hasOptional = optional.length > 0 && optional.length < roles.length;
+  const head = { loop: rec.label, length: SEGMENT_LENGTH, roles, ...(hasOptional && { optional }) };
   return new Map(
     parts.map(({ role, steps, firsts, counts }) => [
       role,

@@ -52,17 +52,17 @@ interface Segment {
   readonly of: string;
   readonly loop: string;
   readonly index: number;
-  /** The roles that take part. */
-  readonly roles: readonly string[];
+  /** The roles whose records end it, and all that take part. */
+  readonly roles: readonly (readonly string[])[];
 }
 
-/** The participants that end the session. @internal */
-export function castOf({
-  participants,
-  segment,
-}: Pick<Session, "participants" | "segment">): Participants {
+/** The participants whose records end the session, or with `1` all that write such records. @internal */
+export function castOf(
+  { participants, segment }: Pick<Session, "participants" | "segment">,
+  list: 0 | 1 = 0,
+): Participants {
   return Object.fromEntries(
-    Object.entries(participants).filter(([role]) => segment?.roles.includes(role) ?? true),
+    Object.entries(participants).filter(([role]) => segment?.roles[list]?.includes(role) ?? true),
   );
 }
 
@@ -111,7 +111,7 @@ const shapes = Object.freeze({
     parent: text,
     label: text,
     iteration: v.optional(v.number()),
-    segment: v.optional(v.array(text)),
+    segment: v.optional(v.array(v.array(text))),
   }),
 });
 const limits = Object.freeze({ maxBytes: 256 * 1024, maxDepth: 32 });

@@ -5,8 +5,8 @@ import { abortedStep, completedStep, readRecord } from "../event/record.ts";
 import { callerOf, castOf, membersOf } from "../event/session.ts";
 import { grouped } from "./archive/finished.ts";
 
-/** A family member that falls so many segments behind is not waited for. */
-const WINDOW = 16;
+/** A device that the stream can do without is left behind after so many segments. */
+export const WINDOW = 16;
 
 /**
  * The ids of those segments, and of the sessions that they called. A device resumes in a segment until it has entered
@@ -20,16 +20,16 @@ export function passedSessions(events: readonly SignedEvent[]): ReadonlySet<stri
   const segments = opened.flatMap(({ session }) => {
     const { id, segment } = session;
     if (segment === undefined) return [];
-    const cast = castOf(session);
+    const [deciders, cast] = [castOf(session), castOf(session, 1)];
     const isEnded = Object.keys(cast).every((role) =>
       membersOf(cast, role).every(
         (device) =>
           has(id, completedStep(role), device) || has(segment.of, abortedStep(role), device),
       ),
     );
-    const { status } = sessionOutcome(bySession.get(id) ?? [], cast, () => true);
+    const { status } = sessionOutcome(bySession.get(id) ?? [], deciders, () => true);
     // A participant can open a session with any cast, which must not count for the real stream.
-    const stream = JSON.stringify([segment.of, segment.loop, cast]);
+    const stream = JSON.stringify([segment.of, segment.loop, deciders, cast]);
     return { id, stream, index: segment.index, isEnded, isCompleted: status === "completed" };
   });
   const passed = new Set<string>();

@@ -81,11 +81,13 @@ export const hasUndoSteps: (script: Script) => boolean = having((node) => "undo"
 
 /** Whether the script, or one that it calls, takes part in a loop that runs until it is cancelled. */
 export function hasStream(script: Script): boolean {
-  return script.streams !== undefined || hasEndlessLoop(script);
+  return script.streams !== undefined || hasInnerStream(script);
 }
 
-const hasEndlessLoop = having(
-  (node) => node.instruction === "Loop" && node.atMost === UNTIL_CANCELLED,
+const hasInnerStream = having((node) =>
+  node.instruction === "Loop"
+    ? node.atMost === UNTIL_CANCELLED
+    : "script" in node && "streams" in node.script,
 );
 
 function having(test: (node: ScriptNode) => boolean): (script: Script) => boolean {

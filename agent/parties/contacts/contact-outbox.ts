@@ -7,7 +7,9 @@
  * the original did, and it gives way to new events.
  */
 import { ProtocolError } from "../../../dsl/errors.ts";
+import { CONTINUED } from "../../../runtime/event/continued.ts";
 import type { SignedEvent } from "../../../runtime/index.ts";
+import { WINDOW } from "../../../runtime/ledger/passed.ts";
 import { Notifier } from "../../../runtime/time/notifier.ts";
 import { waitUntil } from "../../../runtime/time/wait-until.ts";
 import { inboxChannel } from "../../network/log/inbox-address.ts";
@@ -105,14 +107,23 @@ export class ContactOutbox {
     return this.#askedAt !== undefined;
   }
 
-  /** The number of events, from the first, whose positions it no longer needs. */
+  /** The number of events, from the first, that may be dropped. All may, if a stream has left the receiver behind. */
   get delivered(): number {
-    return this.#repeats.size === 0 ? this.#sent : 0;
+    const { events, device } = this.#options;
+    const count = Math.min(this.#sent, ...this.#repeats);
+    const ends = events
+      .slice(count)
+      .filter(({ type, author }) => type === CONTINUED && author === device.id);
+    const isLeftBehind = new Set(ends.map(({ session }) => session)).size > WINDOW + 2;
+    // A repetition that is under way has its position.
+    return isLeftBehind ? Infinity : this.#repeats.size === 0 ? count : 0;
   }
 
-  /** So many of the delivered events were dropped. */
-  shift(count: number): void {
-    [this.#sent, this.#inherited] = [this.#sent - count, this.#inherited - count];
+  /** The events at these positions were dropped. */
+  shift(gone: readonly number[]): void {
+    const shifted = (count: number): number => count - gone.filter((at) => at < count).length;
+    [this.#sent, this.#inherited] = [shifted(this.#sent), shifted(this.#inherited)];
+    this.#repeats.clear();
     this.#pausedAt = undefined;
   }
 

@@ -1,6 +1,7 @@
 /** A session with contacts, from its first event until it is archived. */
 import { ProtocolError } from "../../../dsl/errors.ts";
 import { present } from "../../../dsl/present.ts";
+import { CONTINUED } from "../../../runtime/event/continued.ts";
 import { rolesPlayedBy } from "../../../runtime/event/session.ts";
 import { DeviceAgent } from "../../../runtime/session/open/agent.ts";
 import { eraseRole } from "../../../runtime/session/journal/erase.ts";
@@ -63,7 +64,11 @@ export class OpenSession {
           onSent: () => this.update(),
         }),
       );
-    ledger.subscribe(() => this.update());
+    ledger.subscribe(({ type }) => {
+      // Not in the middle of an admission.
+      if (type === CONTINUED) void Promise.resolve().then(() => this.#dropPassed());
+      this.update();
+    });
     const { effects } = this.agent;
     effects.changes.watch(() => {
       if (!this.#isHeld || effects.hasUnhandled) return;
@@ -106,11 +111,11 @@ export class OpenSession {
   }
 
   /** Drops the old segments of streams, once they are delivered. A running role shows that the protocol is this device's too. */
-  dropPassed(): void {
+  #dropPassed(): void {
     if (this.agent.playing.length === 0) return;
     const outboxes = [...this.#outboxes.values()];
-    const count = this.stored.dropPassed(() => Math.min(...outboxes.map((each) => each.delivered)));
-    if (count > 0) for (const outbox of outboxes) outbox.shift(count);
+    const gone = this.stored.dropPassed(() => Math.min(...outboxes.map((each) => each.delivered)));
+    if (gone.length > 0) for (const outbox of outboxes) outbox.shift(gone);
   }
 
   /** Makes up for messages that this device's relay may have lost, in both directions. */

@@ -141,7 +141,6 @@ export class Sessions {
     const events = eventsIn(message, stored.charter);
     if (events.some((event) => stored.hasForgotten(event)))
       this.open.get(stored.tag)?.abandon(RESTORED);
-    this.open.get(stored.tag)?.dropPassed();
     stored.receive(events);
     this.#answer(message, stored);
     if (this.open.get(stored.tag)?.isUnsolicited === true) this.#evict();

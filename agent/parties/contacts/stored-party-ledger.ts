@@ -1,7 +1,8 @@
 /** A session's private ledger, backed by its file. */
 import { isSignedBy } from "../../../runtime/event/envelope.ts";
 import type { SignedEvent } from "../../../runtime/event/envelope.ts";
-import { recordStep } from "../../../runtime/event/record.ts";
+import { readRecord, recordStep } from "../../../runtime/event/record.ts";
+import { sessionOn } from "../../../runtime/session/journal/erase.ts";
 import { PartyLedger } from "../ledger.ts";
 import { contactOf, parseCard } from "./card.ts";
 import type { Card, FromContact } from "./card.ts";
@@ -75,18 +76,23 @@ export class StoredPartyLedger {
   /** Whether this device signed the event and no longer has it. */
   hasForgotten(event: SignedEvent): boolean {
     const { id, signing } = this.#context.device;
-    if (event.author !== id || event.session !== this.charter.session) return false;
-    return this.party.ledger.get(event.hash) === undefined && isSignedBy(event, signing.publicKey);
+    if (event.author !== id || this.party.knows(event)) return false;
+    const record = readRecord(event);
+    const opened =
+      record.kind === "opened" ? record.session : sessionOn(this.party.ledger, event.session);
+    // A party can also show this device's events of other sessions.
+    const isOwn = [event.session, opened?.segment?.of].includes(this.charter.session);
+    return isOwn && isSignedBy(event, signing.publicKey);
   }
 
   /** As `PartyLedger.dropPassed`. The next write replaces the file. */
-  dropPassed(delivered: () => number): number {
-    const count = this.party.dropPassed(delivered);
-    if (count === 0) return 0;
+  dropPassed(delivered: () => number): readonly number[] {
+    const gone = this.party.dropPassed(delivered);
+    if (gone.length === 0) return gone;
     this.#canAppend = false;
     this.#bytes.clear();
     this.#count(this.party.events);
-    return count;
+    return gone;
   }
 
   archive(): void {

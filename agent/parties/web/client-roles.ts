@@ -137,7 +137,7 @@ export class ClientRoles {
       const own = party.events.flatMap(({ author }, at) => (author === device.id ? at : []));
       return own[Math.max(0, own.length - link.undelivered)] ?? Infinity;
     };
-    if (party.dropPassed(delivered) === 0) return;
+    if (party.dropPassed(delivered).length === 0) return;
     stored?.replaceEvents(party);
     this.#offerKept();
   }

@@ -6,6 +6,7 @@ import { REMEMBERED } from "../../account/counters.ts";
 import { isPayloadOf } from "../../account/events.ts";
 import { type SessionState, isOver } from "../../account/sessions.ts";
 import type { AccountState } from "../../account/state.ts";
+import { CONTINUED } from "../../event/continued.ts";
 import { EVENT_HASH, MAX_COUNT, type SignedEvent } from "../../event/envelope.ts";
 import { getOrMake } from "../../get-or-make.ts";
 import { openedStep, readRecord } from "../../event/record.ts";
@@ -112,8 +113,10 @@ function sessionUnits(
       .map(readRecord);
     const opened = records.find((record) => record.kind === "opened");
     const isCallerFinished = (): boolean => isFinished(opened && callerOf(opened.origin));
-    // A stream leaves its segments behind while it runs.
-    if (opened?.session.segment !== undefined) return isOver(session) || isCallerFinished();
+    // A stream leaves its segments behind while it runs, but a restart returns to the last one.
+    const isLeft =
+      isOver(session) && sessions.get(id)?.some(({ type }) => type === CONTINUED) === true;
+    if (opened?.session.segment !== undefined) return isLeft || isCallerFinished();
     return isOver(session) && isCallerFinished();
   };
   return [...sessions].flatMap(([session, events]) => {

@@ -114,6 +114,7 @@ export class RoleAbort {
   aborts(from?: string, isOptional?: boolean): Aborts {
     // A segment has the roles of its caller, so a device that has left that has left this too.
     const base = this.env.session.segment && this.caller?.aborts(from, isOptional);
+    if (base?.decided === true) return base;
     const aborts = this.#hooks.records.aborts(base ?? this.caller?.aborts(), from, isOptional);
     const left =
       isOptional === true && base ? [...new Set([...aborts.left, ...base.left])] : aborts.left;

@@ -58,6 +58,8 @@ export class ResultCheck {
   readonly #hooks: ResultCheckHooks;
   /** A line for each value that everyone computed. */
   readonly #computed: string[] = [];
+  /** The step of each line. */
+  readonly #labels: string[] = [];
   /** The same lines with exact descriptions, and one for the result. */
   readonly #exact: Pick<Description, "text" | "detail">[] = [];
   /** The steps whose values need an exact hash, and whether that covers them completely. */
@@ -76,10 +78,21 @@ export class ResultCheck {
   note(call: string, label: string, value: unknown): void {
     if (!this.#env.rules.comparesResults) return;
     const line = `${call} = ${canonicalText(value)}`;
+    this.#labels.push(label);
     this.#computed.push(
       line.length <= MAX_LINE ? line : toHex(labelled("aura/session/agreed/v1", line)),
     );
     this.#noteExact(call, label, this.#env.computed.describer.describe(detached(value), "after"));
+  }
+
+  /** Removes the values of these steps, which another session is to compare, and returns their lines. */
+  take(steps: readonly string[]): readonly string[] {
+    const places = this.#labels.flatMap((label, at) => (steps.includes(label) ? at : []));
+    return places.toReversed().flatMap((at) => {
+      this.#labels.splice(at, 1);
+      this.#exact.splice(at, 1);
+      return this.#computed.splice(at, 1);
+    });
   }
 
   #noteExact(call: string, label: string, description: Description): void {

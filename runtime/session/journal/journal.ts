@@ -31,21 +31,23 @@ export type JournalParts = readonly [
   start: { first: number; stale: number },
   page: { index: number; text: string },
   recovered: Map<string, string>,
-  recorded: Map<string, string>,
+  recorded: Map<string, string> | undefined,
 ];
 
 export class Journal {
   readonly #store: ErasableSecrets;
   readonly #name: string;
   readonly #recovered = new Map<string, string>();
-  readonly #recorded = new Map<string, string>();
+  /** This run's entries, if it may compact the journal. */
+  readonly #recorded: Map<string, string> | undefined;
   readonly #unsaved: string[] = [];
   #page = { index: 0, text: HEADER };
   #saving: Promise<void> | undefined;
   /** The entries begin at page `first`. A crash may have left the pages from `stale` up to there. */
   #start = { first: 0, stale: 1 };
 
-  constructor(store: ErasableSecrets, name: string) {
+  constructor(store: ErasableSecrets, name: string, isCompacted = false) {
+    this.#recorded = isCompacted ? new Map() : undefined;
     [this.#store, this.#name] = [store, name];
   }
 
@@ -80,7 +82,7 @@ export class Journal {
   /** Adds an entry, which is durable after the next {@link flush}. */
   record(key: string, entry: string): void {
     if (this.#recovered.get(key) === entry) return;
-    this.#recorded.set(key, entry);
+    this.#recorded?.set(key, entry);
     this.write(key, entry);
   }
 

@@ -18,6 +18,7 @@ import { rolesPlayedBy } from "../../event/session.ts";
 import type { Session } from "../../event/session.ts";
 import { FORMAT, refuseNewer } from "../../format.ts";
 import type { Ledger } from "../../ledger/ledger.ts";
+import { hasStream } from "../../monitor/local-types.ts";
 import {
   anything,
   boolean,
@@ -91,7 +92,7 @@ export function* beginSecret(
   const isLost = isNew && hasWritten;
   // A new secret must not pass for the lost one after the next restart.
   const store = isLost ? memorySecrets() : device.erasable;
-  const journal = new Journal(store, name);
+  const journal = new Journal(store, name, hasStream(script));
   if (!isNew) yield* journal.recover();
   const isBound = hasWritten || journal.keys.some((key) => key.startsWith("action "));
   const inputs = (isBound ? resumedInputs : renewedInputs)(

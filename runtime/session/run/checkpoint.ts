@@ -13,6 +13,8 @@ export interface Checkpoint {
   readonly entry: number;
   /** The values that the next iteration reads as `last`. */
   readonly last: Facts;
+  /** What everyone computed in segment 0, which a restart does not replay. Segment 1 compares it. */
+  readonly agreed: readonly string[];
   /** The steps whose values can differ between honest devices: those of `Views`, and two sets of `ComputedValues`. */
   readonly labels: readonly (readonly string[])[];
 }

@@ -14,7 +14,7 @@ export function* compact(
   yield* journal.flush();
   const [store, name, start, page, recovered, recorded] = journal.parts;
   const [first, { stale }] = [page.index + 1, start];
-  if (first < (dueAt.get(journal) ?? 2)) return;
+  if (recorded === undefined || first < (dueAt.get(journal) ?? 2)) return;
   // A stream in another parallel block shares the journal.
   dueAt.set(journal, Infinity);
   Object.assign(page, { index: first, text: HEADER });

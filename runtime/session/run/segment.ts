@@ -12,7 +12,9 @@ interface Binding {
   readonly label?: string;
 }
 
-export function segmentOf(base: Session, { loop, roles }: Stream, index: number): Session {
+export function segmentOf(base: Session, stream: Stream, index: number): Session {
+  const { loop, roles: all, optional = [] } = stream;
+  const roles = [all.filter((role) => !optional.includes(role)), all];
   const { expires: _, ...inherited } = base;
   const { id: parent, protocol, digest, groupKey } = base;
   const { params, cast } = bindingOf(base);

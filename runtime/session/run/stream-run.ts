@@ -17,11 +17,12 @@ import {
   withCallees,
 } from "../bridge/runtime.ts";
 import type { Stream } from "../../../dsl/projection/script.ts";
-import type { Ending, InterpreterState, Step, Turn } from "../../interpreter/instruction.ts";
+import type { InterpreterState, Step, Turn } from "../../interpreter/instruction.ts";
 import type { Place } from "../../interpreter/segment.ts";
 import type { Task } from "../../task.ts";
 import type { RoleSecret } from "../journal/secret.ts";
 import type { Notice } from "../observe/notices.ts";
+import type { RoleEnv } from "../role/role-env.ts";
 import type { sessionEnd } from "./session-end.ts";
 import type { Stages, closeStages, openStages } from "./stages.ts";
 import { forgetBefore, hasCheckpoint, readCheckpoint, writeCheckpoint } from "./checkpoint.ts";
@@ -61,25 +62,34 @@ export class StreamRun {
   /** Call it before each instruction. Returns the step to perform in its place. */
   *prepare(step: Step): Task<Step> {
     if ((this.#count += 1) % BURST === 0) yield* pause(this.stages);
+    const { state, instruction } = step;
     try {
-      const { instruction } = step;
-      if (isEnding(instruction)) yield* this.#end(instruction);
-      return isEnding(instruction) ? step : yield* this.#advance(step);
+      if (!isEnding(instruction)) return yield* this.#advance(step);
+      if (instruction.kind === "Abort") throw instruction.error;
+      yield* this.#finish();
+      return step;
     } catch (thrown) {
-      const error = this.stages.abort.errorAt(this.stages.step, thrown);
-      yield* this.#end({ kind: "Abort", error });
-      return { state: step.state, instruction: { kind: "Abort", error } };
+      return { state, instruction: { kind: "Abort", error: this.#abort(thrown) } };
     }
   }
 
-  *#end(ending: Ending): Task<void> {
+  /** Completes the last segment. The base compares the result. */
+  *#finish(): Task<void> {
     const [stages, base] = [this.stages, this.#base];
     if (stages === base) return;
     base.step = stages.step;
-    if (ending.kind === "Abort") return void stages.abort.abort(ending.error);
-    // The base compares the result.
     yield* complete(stages, { result: undefined, lastStep: stages.step }, {});
     stages.options.drafts?.retain(stages.env);
+  }
+
+  #abort(thrown: unknown): ProtocolError {
+    const [{ abort, env, step }, base] = [this.stages, this.#base];
+    if (this.stages === base)
+      return thrown instanceof ProtocolError ? thrown : abort.errorAt(step, thrown);
+    // A step fails in many ways once the ledger has dropped its segment.
+    const isGone = env.ledger.hasExpired?.(env.session.id) === true;
+    const error = isGone ? leftBehind(env, step) : abort.errorAt(step, thrown);
+    return abort.abort(base.abort.failure ?? error);
   }
 
   /** Passes the segments in which the role has nothing left to do. */
@@ -145,6 +155,7 @@ export class StreamRun {
       index: index + 1,
       entry: entriesOf(script, stream).findIndex((place) => isSamePlace(place, state)),
       last: Object.fromEntries(last.map((label) => [label, values[label]])),
+      agreed: stages === base ? base.results.take(stream.steps).toSorted() : [],
       labels: [stages.views.labels, computed.labels, computed.derived].map((set) => [...set]),
     };
     yield* writeCheckpoint(base.env, stream, checkpoint);
@@ -153,7 +164,7 @@ export class StreamRun {
 
   /** @throws ProtocolError `Rejected` or `Disagreement` if peers hold other events or values in the previous segment */
   *#compare({ loop }: Stream): Task<void> {
-    for (const { collectors, results, env } of this.#previous ? withCallees(this.#previous) : []) {
+    for (const { collectors, results, env } of withCallees(this.#previous ?? this.#base)) {
       yield* collectors.judgeRemaining();
       yield* results.read();
       const error = collectors.equivocation(loop) ?? results.verdict(placeOf(env, loop));
@@ -171,22 +182,17 @@ export class StreamRun {
   }
 
   *#enter(state: InterpreterState, stream: Stream, checkpoint: Checkpoint): Task<Step> {
-    const [base, { index, entry, last, labels }] = [this.#base, checkpoint];
+    const [base, { index, entry, last, agreed, labels }] = [this.#base, checkpoint];
     const { env } = base;
     const session = segmentOf(env.session, stream, index);
-    if (env.ledger.hasExpired?.(session.id) === true)
-      throw new ProtocolError({
-        code: "Timeout",
-        what: "this device has fallen so far behind that the stream's next iterations are gone",
-        todo: "Start a new session to take part again",
-        where: placeOf(env, stream.loop),
-      });
+    if (env.ledger.hasExpired?.(session.id) === true) throw leftBehind(env, stream.loop);
     announce({ ...env, session });
     const options = { ...base.options, session, time: env.time, observe: this.#observe };
     const secret = { ...nestedSecret(env.secret, options), pause: this.#pause };
     const stages = this.#open(options, secret, base);
     if (this.stages === base) base.stops.push(() => this.#close(this.stages));
     stages.step = this.stages.step;
+    if (agreed.length > 0) stages.results.note("earlier", stream.loop, agreed);
     base.onCall?.(stages, { label: stream.loop, roles: {} });
     options.progress?.trim(KEPT_NOTICES);
     [this.stages, this.#streams] = [stages, [stream]];
@@ -217,6 +223,15 @@ export class StreamRun {
 
   /** The end of a sleep is journalled, so that it is forgotten with its segment. */
   readonly #pause: RoleSecret["pause"] = (name, end) => keepPause(this.#base.env.secret, name, end);
+}
+
+function leftBehind(env: RoleEnv, step: string): ProtocolError {
+  return new ProtocolError({
+    code: "Timeout",
+    what: "this device has fallen so far behind that the stream's next iterations are gone",
+    todo: "Start a new session to take part again",
+    where: placeOf(env, step),
+  });
 }
 
 function* keepPause({ journal }: RoleSecret, name: string, end: number): Task<number> {

@@ -94,7 +94,7 @@ export function* awaitPeers(
   previous: RoleEnv | undefined,
   failure: () => ProtocolError | undefined,
 ): Task<void> {
-  const { ledger, session, time, device: self } = base.env;
+  const { ledger, session, time, script, device: self } = base.env;
   const [left = "", awaited = "", before] = [index, index - 1, index - 2].map((at) =>
     at > 0 ? segmentOf(session, stream, at).id : at === 0 ? session.id : undefined,
   );
@@ -104,9 +104,9 @@ export function* awaitPeers(
   };
   const peers = stream.roles.flatMap((role) => {
     const isRequired =
-      typeof session.participants[role] === "string" && !base.confirmation.isOptional(role);
+      typeof session.participants[role] === "string" && stream.optional?.includes(role) !== true;
     return membersOf(session.participants, role)
-      .filter((device) => device !== self.id)
+      .filter((device) => device !== self.id || role !== script.role)
       .filter(
         (device) => isRequired || before === undefined || ends(before, role, device).length > 0,
       )

@@ -107,6 +107,8 @@ export class Conditions {
   isUnsent(key: string): boolean {
     const { scope, message } = this.#conditions.get(key) ?? {};
     if (scope === undefined || message === undefined) return false;
+    // A stream has dropped the segment, with the message.
+    if (scope.env.ledger.hasExpired?.(scope.env.session.id) === true) return false;
     const isOver = this.#role.env.effects.hasStopped || hasAborted(scope);
     return isOver && eventOf(scope.env, message) === undefined;
   }

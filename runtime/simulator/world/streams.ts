@@ -8,23 +8,34 @@ type Role = RoleOptions & { readonly signal: AbortSignal };
 
 export function withStreamsCut(role: Role, iterations: number): Role {
   const end = new AbortController();
-  const script = cutAfter(role.script, iterations, (reason) => end.abort(reason));
+  const { time } = role;
+  // An epoch later, so that receivers can finish those iterations.
+  const cancel = (reason: string): Promise<void> =>
+    new Promise(
+      (resolve) => void time.at(time.epoch() + 1, () => resolve(end.abort(reason)), "work"),
+    );
+  const script = cutAfter(role.script, iterations, cancel);
   return { ...role, script, signal: AbortSignal.any([role.signal, end.signal]) };
 }
 
 /** The script with a step that calls `cancel` once a loop without an exit has run `iterations` times. */
-function cutAfter(script: Script, iterations: number, cancel: (reason: string) => void): Script {
+function cutAfter(
+  script: Script,
+  iterations: number,
+  cancel: (reason: string) => Promise<void>,
+): Script {
   const endless = endlessLoops(script);
   let count = 0;
-  const action = (): void => {
-    count += 1;
-    if (count >= iterations) cancel(`the simulator ends a stream after ${iterations} iterations`);
+  const action = (context: { readonly signal: AbortSignal }): Promise<void> | undefined => {
+    // Simulated time passes only for an action that has read its signal.
+    if ((count += 1) < iterations || context.signal.aborted) return undefined;
+    return cancel(`the simulator ends a stream after ${iterations} iterations`);
   };
   const cut = (node: ScriptNode): readonly ScriptNode[] => {
     if (node.instruction === "RunSubProtocol")
       return [{ ...node, script: cutAfter(node.script, iterations, cancel) }];
     const repeats = node.instruction === "Again" && endless.has(node.label);
-    return repeats ? [{ instruction: "Compute", label: "Aside", action }, node] : [node];
+    return repeats ? [{ instruction: "Compute", label: node.label, action }, node] : [node];
   };
   return { ...script, steps: changedBody(script.steps, (body) => body.flatMap(cut)) };
 }

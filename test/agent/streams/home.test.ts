@@ -121,3 +121,15 @@ describe.each(["account", "contacts"])("%s", (kind) => {
     expect(sizes().journal).toBe(0);
   });
 });
+
+it("ends a stream with contacts on a device that was restored from an image", async () => {
+  const { world, charged, reopen } = await open("contacts", 1000);
+  await world.until(() => charged.length > 5);
+  const backup = world.backup("sink");
+  await world.until(() => charged.length > 7);
+  await world.close("sink");
+  world.restore("sink", backup, { isImage: true });
+  await reopen("sink");
+  await world.pass(60);
+  expect(world.errors.join()).toContain("this device was restored from a backup");
+});

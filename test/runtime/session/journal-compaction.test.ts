@@ -20,6 +20,7 @@ async function rounds(pages: Map<string, Uint8Array>, allowed: number) {
       erase: (name) => write(() => pages.delete(name)),
     },
     "role",
+    true,
   );
   let durable = -1;
   try {

@@ -2,12 +2,13 @@
 import { expect, it, vi } from "vitest";
 import { changedBody } from "../../../dsl/projection/script.ts";
 import type { Script, ScriptNode } from "../../../dsl/projection/script.ts";
-import { localAgents } from "../../../runtime/index.ts";
+import { DeviceAgent, localAgents, virtualClock } from "../../../runtime/index.ts";
 import type { Notice } from "../../../runtime/index.ts";
 import { recentSessions } from "../../../runtime/ledger/live.ts";
 import { faultKinds, runScenario, swarm } from "../../../runtime/simulator/index.ts";
 import type { Trial } from "../../../runtime/simulator/index.ts";
 import { Chance } from "../../../runtime/simulator/world/chance.ts";
+import { watched } from "../../agent/parties/shop.ts";
 import { feed } from "../../fixtures/protocols/feed/generated/feed.protocol.ts";
 import { pulse } from "../../fixtures/protocols/feed/generated/pulse.protocol.ts";
 import { rooms } from "../../fixtures/protocols/feed/generated/rooms.protocol.ts";
@@ -32,6 +33,41 @@ function edited<P extends { readonly scripts: Readonly<Record<string, Script>> }
   const steps = changedBody(script?.steps ?? [], (body) => body.flatMap(change));
   return { ...protocol, scripts: { ...protocol.scripts, [role]: { ...script, steps } } };
 }
+
+/** The protocol with one more step at the end of each of the role's iterations. */
+function withMix<P extends { readonly scripts: Readonly<Record<string, Script>> }>(
+  protocol: P,
+  role: string,
+  mix: ScriptNode,
+): P {
+  const { scripts } = edited(protocol, role, (node) =>
+    node.instruction === "Again" ? [mix, node] : [node],
+  );
+  const streams = scripts[role]?.streams?.map((each) => ({
+    ...each,
+    steps: [...each.steps, "Mix"],
+  }));
+  return { ...protocol, scripts: { ...scripts, [role]: { ...scripts[role], streams } } };
+}
+
+it("agrees on what everyone has computed, although a restart skips the first segments", async () => {
+  const mix = { instruction: "Compute", label: "Mix", given: [], action: () => 1 } as ScriptNode;
+  const { scripts } = withMix(withMix(withSegmentsOf(2, rooms), "agency", mix), "hotel", mix);
+  const begin: Trial["begin"] = () => ({
+    inputs: (_, time) => ({
+      count: 8,
+      book: (turn: number) =>
+        new Promise((resolve) => time.at(time.epoch() + 1, () => resolve(turn))),
+      cancel: () => 0,
+      saw: () => 0,
+    }),
+  });
+  const faults = [{ kind: "crash", devices: ["alice"], at: 5, until: 6 }] as const;
+  const scenario = { ...swarm(1, { devices: 2, threshold: 2, faults: [] }), faults };
+  const { ends, trace } = await runScenario({ scripts, begin }, scenario);
+  expect(trace.map(({ text }) => text)).toContain("restarts");
+  expect(ends.map(({ error }) => error)).toEqual([undefined, undefined]);
+});
 
 it(
   "gives the right total under faults, or an abort that blames nobody wrongly",
@@ -115,8 +151,12 @@ it("forgets old segments, and shows one session to observers", async () => {
     return sessions.push(recentSessions(ben.ledger).length);
   };
   const joined = ben.join(await ben.invitations(protocol).next(), { inputs: { store } });
+  const error = joined.result.catch((thrown: { what: string }) => thrown.what);
   const notices: Notice[] = [];
   for await (const notice of joined.events()) notices.push(notice);
+  expect(await error).toBe(
+    'the session was aborted by ann, for the reason "Aborted: this device cancelled its part"',
+  );
   expect(Math.max(...sessions)).toBeLessThan(12);
   expect(new Set(notices.map(({ session }) => session))).toEqual(new Set([run.session.id]));
   expect(notices.filter(({ kind }) => kind === "computed").length).toBeGreaterThan(400);
@@ -160,6 +200,60 @@ it("continues without a member, and tells it when it has fallen too far behind",
   run.cancel();
 }, 120_000);
 
+it("tells a slow member that it was left behind, and not that its peers are silent", async () => {
+  const [monitor, ...nodes] = localAgents("m", "a", "b", "c");
+  const protocol = withSegmentsOf(1, pulse);
+  let turns = 0;
+  const inputs = { store: (turn: number) => (turns = turn) };
+  const stall = async ({ turn }: { turn: number }) => {
+    if (turn === 3) await vi.waitFor(() => expect(turns).toBeGreaterThan(25), 100_000);
+  };
+  const slow = withMix(protocol, "node", {
+    instruction: "Compute",
+    label: "Mix",
+    action: stall,
+  } as ScriptNode);
+  const steps = slow.scripts.node.recursions.map((each) => ({
+    ...each,
+    steps: [...each.steps, "Mix"],
+    ends: ["Mix"],
+  }));
+  Object.assign(slow.scripts.node, { recursions: steps });
+  const run = monitor.start(protocol, {
+    participants: { monitor: "m", node: ["a", "b", "c"] },
+    inputs,
+  });
+  const runs = nodes.map(async (node, at) => {
+    const own = at === 2 ? slow : protocol;
+    return node.join(await node.invitations(own).next(), { inputs });
+  });
+  await expect((await runs[2])?.result).rejects.toThrow("this device has fallen so far behind");
+  run.cancel();
+}, 120_000);
+
+it("continues without a single device whose steps are all optional, and forgets", async () => {
+  const [ann] = localAgents("ann", "ben");
+  const hasty = edited(withSegmentsOf(1, rooms), "agency", (node) =>
+    node.label === "Room"
+      ? [{ ...node, within: 1, delay: undefined } as unknown as ScriptNode]
+      : [node],
+  );
+  const time = virtualClock();
+  const agent = new DeviceAgent({ device: ann.device, ledger: ann.ledger, time });
+  let most = 0;
+  const saw = () => (most = Math.max(most, recentSessions(ann.ledger).length));
+  const inputs = { count: 40, book: () => 0, cancel: () => 0, saw };
+  const run = watched(
+    agent.start(hasty, { participants: { agency: "ann", hotel: "ben" }, inputs }).result,
+  );
+  while (!run.isOver) {
+    await new Promise((resolve) => setTimeout(resolve, 5));
+    time.advanceTo(time.epoch() + 1);
+  }
+  expect(run.error).toBeUndefined();
+  expect(most).toBeLessThan(24);
+});
+
 it("blames a step that is out of order in a later segment", async () => {
   const [[ann, ben], protocol] = [localAgents("ann", "ben"), withSegmentsOf(2, total)];
   // Source skips its wait for Sum from the second segment on.
@@ -186,24 +280,28 @@ it("blames a step that is out of order in a later segment", async () => {
   run.cancel();
 });
 
-it("fails when devices compute different values at everyone, although the stream has no end", async () => {
-  const [ann, ben] = localAgents("ann", "ben");
-  const computing = (role: string, sixth: number) => {
-    let count = 0;
-    const action = () => ((count += 1) === 6 ? sixth : 0);
-    const mix = { instruction: "Compute", label: "Mix", given: [], action } as ScriptNode;
-    return edited(withSegmentsOf(2, feed), role, (node) =>
-      node.instruction === "Again" ? [mix, node] : [node],
+it.each([
+  [1, 6],
+  [5, 8],
+])(
+  "fails when devices compute different values in iteration %i of an endless stream",
+  async (turn, stored) => {
+    const [ann, ben] = localAgents("ann", "ben");
+    const computing = (role: string, value: number) => {
+      let count = 0;
+      const action = () => ((count += 1) === turn + 1 ? value : 0);
+      const mix = { instruction: "Compute", label: "Mix", given: [], action } as ScriptNode;
+      return withMix(withSegmentsOf(2, feed), role, mix);
+    };
+    const values: number[] = [];
+    const inputs = { store: (value: number) => (value > 20 && run.cancel(), values.push(value)) };
+    const run = ann.start(computing("sensor", 1), { participants, inputs });
+    const own = computing("log", 2);
+    const { result } = ben.join(await ben.invitations(own).next(), { inputs });
+    const errors = await Promise.all(
+      [run.result, result].map((each) => each.catch((error: { code: string }) => error.code)),
     );
-  };
-  const values: number[] = [];
-  const inputs = { store: (value: number) => (value > 20 && run.cancel(), values.push(value)) };
-  const run = ann.start(computing("sensor", 1), { participants, inputs });
-  const own = computing("log", 2);
-  const { result } = ben.join(await ben.invitations(own).next(), { inputs });
-  const errors = await Promise.all(
-    [run.result, result].map((each) => each.catch((error: { code: string }) => error.code)),
-  );
-  expect(errors).toContain("Disagreement");
-  expect(values).toEqual(upTo(8));
-});
+    expect(errors).toContain("Disagreement");
+    expect(values).toEqual(upTo(stored));
+  },
+);

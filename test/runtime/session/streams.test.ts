@@ -38,6 +38,13 @@ it("ends in a test after the given number of iterations", async () => {
   expect(values).toEqual([0, 1, 2]);
 });
 
+it("lets a receiver finish those iterations, although its sender never waits", async () => {
+  const trial = trialOf({ scripts: ticks.scripts });
+  const { ends, trace } = await runScenario(trial, swarm(1, { devices: 2, faults: [] }));
+  expect(trace.filter(({ text }) => text.startsWith("receives Tick"))).toHaveLength(20);
+  expect(ends[0]?.error).toMatchObject({ reason: "Cancelled", where: { step: "Next" } });
+});
+
 it.each([feed, ticks])("$name holds in the model checker and under faults", async ({ scripts }) => {
   expect(verify(scripts, { devices: {}, timeouts: "any", faults: 1 })).toMatchObject({
     holds: true,
