@@ -5,7 +5,7 @@ import { allSteps } from "../dsl/global.ts";
 import { graphOf } from "./reach/graph.ts";
 import type { ModuleGraph } from "./reach/graph.ts";
 import { isBuiltIn } from "./reach/resolve.ts";
-import { topLevelOf, unwrapped } from "./reach/syntax.ts";
+import { localConstantOf, topLevelOf, unwrapped } from "./reach/syntax.ts";
 import { targetsOf, valueOf } from "./reach/targets.ts";
 import { Options } from "./read/calls.ts";
 import type { SourceChoreography } from "./read/choreography.ts";
@@ -108,6 +108,9 @@ function numberIn(
     if (kind === SyntaxKind.MinusToken) return left - right;
     return kind === SyntaxKind.PlusToken ? left + right : Number.NaN;
   }
+  const local = ts.isIdentifier(node) ? localConstantOf(node) : undefined;
+  if (local !== undefined)
+    return INTENDED.test(local.parent.getFullText()) ? Number.NaN : inner(valueOf(local));
   let name = node;
   while (ts.isPropertyAccessExpression(name)) name = unwrapped(name.expression);
   const [target] = ts.isIdentifier(name) ? targetsOf(name, graph) : [];

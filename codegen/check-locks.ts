@@ -14,9 +14,10 @@ type Taking = Acquire<unknown>;
 
 /** The protocol that takes the account's locks. */
 const TAKE_LOCK = "take-lock";
+const GIVE_LOCK = "give-lock";
 
 export function lockRisks(global: Callee): readonly Risk[] {
-  return [retaken, renamed, called, outlasted].flatMap((find) => find(global));
+  return [retaken, renamed, called, releasedEarly, outlasted].flatMap((find) => find(global));
 }
 
 function acquiresIn(steps: Steps<unknown>): readonly Taking[] {
@@ -77,9 +78,7 @@ function isOneLock(first: Taking, second: Taking, isOwn: boolean): boolean {
   const hasSameRoles =
     isOwn && Object.entries(first.roles).every(([name, role]) => second.roles[name] === role);
   if (first.callee.name !== TAKE_LOCK && !hasSameRoles) return false;
-  const [one, other] = [first, second].map(({ params }) =>
-    isCode(params) ? operationOf(params) : undefined,
-  );
+  const [one, other] = [first, second].map(({ params }) => operationIn(params));
   return one === undefined ? isOwn && sameCode(first.params, second.params) : one === other;
 }
 
@@ -95,6 +94,55 @@ function called({ steps, result }: Callee): readonly Risk[] {
       todo: "Use acquire and release",
     };
   });
+}
+
+function releasedEarly({ steps }: Callee): readonly Risk[] {
+  return acquiresIn(steps).flatMap((taking) => {
+    const { lock } = taking;
+    const givers = new Set(
+      allSteps(steps).flatMap((step) =>
+        step.verb === "release" && step.lock === lock ? step.callee.name : [],
+      ),
+    );
+    if (taking.callee.name === TAKE_LOCK) givers.add(GIVE_LOCK);
+    // A call of the choreography that takes the lock has a warning already.
+    givers.delete(taking.callee.name);
+    const held = operationIn(taking.params);
+    const gives = (step: Step): boolean => {
+      if (step.verb !== "call") return false;
+      if (!givers.has(step.callee.name)) return allSteps(step.callee.steps).some(gives);
+      const given = operationIn(step.params);
+      return held === undefined || given === undefined || given === held;
+    };
+    return whileHeld(stepsAfter(taking, steps) ?? [], lock)
+      .filter(gives)
+      .map((step): Risk => ({
+        code: "AURA1532",
+        step,
+        what: `this call can release the lock '${lock}', and the steps after it still count on holding it`,
+        todo: "Remove the call, or make it the lock's only release on this path",
+      }));
+  });
+}
+
+function operationIn(params: unknown): string | undefined {
+  return isCode(params) ? operationOf(params) : undefined;
+}
+
+/** The steps, nested ones too, that come before the release on their path. */
+function whileHeld(steps: Steps<unknown>, lock: string): readonly Step[] {
+  const endsHold = (step: Step): boolean => {
+    if (step.verb === "release") return step.lock === lock;
+    const ends = partsOf(step).map((part) => part.steps.some(endsHold));
+    return (
+      step.verb === "again" || (step.verb === "choice" ? ends.every(Boolean) : ends.includes(true))
+    );
+  };
+  const last = steps.findIndex(endsHold);
+  return (last < 0 ? steps : steps.slice(0, last + 1)).flatMap((step) => [
+    step,
+    ...partsOf(step).flatMap((part) => whileHeld(part.steps, lock)),
+  ]);
 }
 
 function outlasted({ steps }: Callee): readonly Risk[] {

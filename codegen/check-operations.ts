@@ -4,7 +4,7 @@ import { allSteps } from "../dsl/global.ts";
 import type { SourceProblem } from "./problem.ts";
 import { graphOf } from "./reach/graph.ts";
 import type { ModuleGraph } from "./reach/graph.ts";
-import { keyOf, unwrapped } from "./reach/syntax.ts";
+import { isConstStatement, keyOf, localConstantOf, unwrapped } from "./reach/syntax.ts";
 import { targetsOf, valueOf } from "./reach/targets.ts";
 import type { SourceChoreography } from "./read/choreography.ts";
 import { expressionOf } from "./read/source.ts";
@@ -66,7 +66,7 @@ function propertiesOf(
   );
 }
 
-/** Looks through constants, and through functions that only return an expression. */
+/** Looks through constants, and through functions that only declare constants and return an expression. */
 function resultOf(
   code: ts.Node | undefined,
   graph: ModuleGraph,
@@ -77,11 +77,15 @@ function resultOf(
   const follow = (next: ts.Node | undefined): ts.Node | undefined =>
     resultOf(next, graph, [...seen, code]);
   if (ts.isFunctionLike(node)) return "body" in node ? follow(node.body) : undefined;
-  if (ts.isBlock(node))
-    return node.statements.length === 1 ? follow(node.statements[0]) : undefined;
+  if (ts.isBlock(node)) {
+    const [only, other] = node.statements.filter((each) => !isConstStatement(each));
+    return other === undefined ? follow(only) : undefined;
+  }
   if (ts.isCallExpression(node) && node.arguments.length === 0) return follow(node.expression);
   if (ts.isReturnStatement(node)) return follow(node.expression);
   if (!ts.isIdentifier(node)) return node;
+  const local = localConstantOf(node);
+  if (local !== undefined) return follow(local);
   const [target] = targetsOf(node, graph);
   return target?.kind === "code" ? follow(target.part) : undefined;
 }

@@ -9,6 +9,8 @@ interface OpenWait {
   readonly wait: string;
   /** A later message to the role, which it continues without after a timeout or a veto. */
   readonly optional?: string;
+  /** The wait is in another block of a `parallel` step, so no message can tell of its end. */
+  readonly isParallel?: true;
 }
 
 /** The roles that have not heard of a wait's end. */
@@ -17,17 +19,21 @@ type Unaware = ReadonlyMap<string, OpenWait>;
 type Step = GlobalStep<unknown>;
 
 export function vetoRisks(global: Callee): readonly Risk[] {
-  const walk = new VetoWalk(global);
+  const walk = new VetoWalk(Object.keys(global.roles));
   walk.sequence(global.steps, new Map());
-  return [...walk.early].map(([step, { role, wait, optional }]) => ({
+  return [...walk.early].map(([step, { role, ...open }]) => ({
     code: "AURA1630",
     step,
-    what: `'${role}' can act while another role still waits for vetoes in '${wait}'`,
-    todo:
-      optional === undefined
-        ? `Make that wait at: everyone, or let the role that waits send '${role}' a message after it`
-        : `Make '${optional}' a required message, or let '${role}' decide by it in a choice`,
+    what: `'${role}' can act while ${open.isParallel ? "a parallel block" : "another role"} still waits for vetoes in '${open.wait}'`,
+    todo: adviceFor(role, open),
   }));
+}
+
+function adviceFor(role: string, { optional, isParallel }: OpenWait): string {
+  if (isParallel) return "Move this step after that wait, and make the wait at: everyone";
+  return optional === undefined
+    ? `Make that wait at: everyone, or let the role that waits send '${role}' a message after it`
+    : `Make '${optional}' a required message, or let '${role}' decide by it in a choice`;
 }
 
 class VetoWalk {
@@ -36,8 +42,8 @@ class VetoWalk {
   readonly #roles: readonly string[];
   readonly #agains = new Map<string, Unaware>();
 
-  constructor({ roles }: Callee) {
-    this.#roles = Object.keys(roles);
+  constructor(roles: readonly string[]) {
+    this.#roles = roles;
   }
 
   sequence(steps: Steps<unknown>, unaware: Unaware): Unaware {
@@ -82,6 +88,10 @@ class VetoWalk {
         return new Map();
       case "parallel": {
         const ends = step.blocks.map(({ steps }) => this.sequence(steps, before));
+        for (const block of step.blocks) {
+          const others = step.blocks.flatMap((other) => (other === block ? [] : other.steps));
+          this.#beside(block.steps, vetoWaitIn({ steps: others }));
+        }
         // A role has heard of an earlier wait's end if it has in any block.
         const told = [...before.keys()].filter((role) => ends.some((end) => !end.has(role)));
         return without(union(ends), told);
@@ -91,6 +101,14 @@ class VetoWalk {
       case "abort":
         return new Map();
     }
+  }
+
+  /** A role runs its blocks concurrently, so even the one that waits can act early in another. */
+  #beside(block: Steps<unknown>, wait: string | undefined): void {
+    if (wait === undefined) return;
+    const walk = new VetoWalk(this.#roles);
+    walk.sequence(block, new Map(this.#roles.map((role) => [role, { wait, isParallel: true }])));
+    for (const [step, open] of walk.early) if (open.isParallel) this.early.set(step, open);
   }
 
   #act(step: Step, unaware: Unaware, role = ownerOf(step) ?? ""): Unaware {
@@ -108,7 +126,7 @@ class VetoWalk {
       const open = before.get(role);
       return open === undefined ? [] : [[name, open] as const];
     });
-    const inner = new VetoWalk(callee);
+    const inner = new VetoWalk(Object.keys(callee.roles));
     const end = inner.sequence(callee.steps, new Map(entering));
     const early = [...inner.early.values()].find(
       ({ role, wait }) => before.get(roles[role] ?? "")?.wait === wait,
@@ -132,7 +150,7 @@ function mentions(step: Step, label: string | undefined): boolean {
   );
 }
 
-function vetoWaitIn({ steps }: Callee): string | undefined {
+function vetoWaitIn({ steps }: Pick<Callee, "steps">): string | undefined {
   return allSteps(steps).flatMap((step) => {
     if ("callee" in step) return vetoWaitIn(step.callee) ?? [];
     return step.verb === "wait" && step.vetoedBy !== undefined ? step.label : [];

@@ -134,3 +134,17 @@ export function topLevelOf(node: ts.Node): ts.Node {
   const isTop = ts.isVariableStatement(statement) && ts.isSourceFile(statement.parent);
   return isTop ? node : topLevelOf(node.parent);
 }
+
+/** The `const` that `name` refers to, if it is declared in the innermost block around `name`. */
+export function localConstantOf(name: ts.Identifier): ts.VariableDeclaration | undefined {
+  const scope = ts.findAncestor(name, (each) => ts.isBlock(each) || ts.isFunctionLike(each));
+  if (scope === undefined || !ts.isBlock(scope)) return undefined;
+  return scope.statements
+    .filter(isConstStatement)
+    .flatMap(({ declarationList }) => declarationList.declarations)
+    .find((each) => keyOf(each.name) === name.text);
+}
+
+export function isConstStatement(node: ts.Node): node is ts.VariableStatement {
+  return ts.isVariableStatement(node) && (node.declarationList.flags & ts.NodeFlags.Const) !== 0;
+}

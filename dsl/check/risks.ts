@@ -27,11 +27,12 @@ export const riskRules = /* @__PURE__ */ Object.freeze({
   },
   AURA1532: {
     rule: "warning",
-    title: "A lock is taken with acquire.",
+    title: "A lock is taken with acquire and released with release.",
     explanation:
       "After a plain call, nothing checks that every path releases the lock, or that other " +
-      "roles act only once it is held. Use acquire and release. A choreography that returns " +
-      "the grant to its caller gets no warning.",
+      "roles act only once it is held. A plain call that releases a held lock leaves the steps " +
+      "after it unprotected. Use acquire and release. A choreography that returns the grant " +
+      "to its caller gets no warning.",
   },
   AURA1533: {
     rule: "warning",
@@ -48,6 +49,7 @@ export const riskRules = /* @__PURE__ */ Object.freeze({
       "A role skips a wait that is at another role, so it takes its next step at once, and a " +
       "veto cannot undo that. Put the wait at everyone, or let the role that waits send a " +
       "message afterwards. An optional message counts only if its receiver then makes a choice " +
-      "or reads it in an inline action.",
+      "or reads it in an inline action. A step in a block parallel to the wait runs during it, " +
+      "whichever role takes it: move it after the wait.",
   },
 } as const);

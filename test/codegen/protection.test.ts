@@ -96,6 +96,28 @@ describe("a plain call", () => {
   });
 });
 
+describe("a plain call that releases", () => {
+  const early = call("Early", "giveLock");
+  const gate = early.replace('"door"', '"gate"');
+
+  it.each<readonly [string, readonly string[], boolean]>([
+    ["Take . Early . Rest . Give", [acquire(), early, rest("5"), release()], true],
+    ["Take . { Yes . Early | No } . Give", [acquire(), choice(early, ""), release()], true],
+    ["Take . Early . Give", [acquire(), call("Early", "wrapper"), release()], true],
+    ["Take . Early . Give", [acquire(), gate, release()], false],
+    ["Take . Give . Early", [acquire(), release(), early], false],
+    [
+      "Take . { Yes . Give | No . Free } . Early",
+      [acquire(), choice(release(), release("Free")), early],
+      false,
+    ],
+  ])("in %s, case %#", (session, steps, warns) => {
+    expect(warned(session, steps, callee("wrapper", "Early", early))).toEqual(
+      warns ? ["Early AURA1532"] : [],
+    );
+  });
+});
+
 describe("a lease of 60 epochs", () => {
   const terms =
     'export const terms = { operation: "door", lease: MINUTE }; export const termsOf = () => terms;';
@@ -153,6 +175,17 @@ describe("a lease of 60 epochs", () => {
     );
   });
 
+  it.each([
+    ['const lease = 60; return { operation: "door", lease };', true],
+    ["const half = 30; const all = { lease: 2 * half }; return all;", true],
+    ["const MINUTE = 600; return { lease: MINUTE };", false],
+    ["let lease = 60; lease *= 10; return { lease };", false],
+    ["const all = { lease: 60 }; all.lease = 600; return all;", false],
+  ])("in the function body %s", (body, warns) => {
+    const steps = [acquire("Take", "keys", `() => { ${body} }`), rest("100"), release()];
+    expect(warned("Take . Rest . Give", steps)).toEqual(warns ? ["Take AURA1533"] : []);
+  });
+
   it("around a stream is not told to grow", () => {
     const stream = loop("0").replace("atMost: 0", 'until: "cancelled"');
     bench.write(
@@ -168,8 +201,19 @@ describe("a lease of 60 epochs", () => {
 describe("a wait for vetoes", () => {
   const more = callee("cool", "Rest", cooldown()) + callee("act", "Work", work('"voter"'));
   const optional = tell("chair", "clerk", 'within: 5, onTimeout: "absent"');
+  const beside = (waiting: string, label: string, other: string) =>
+    `.parallel("Rest || ${label}", { Rest: (b) => b${waiting}, ${label}: (b) => b${other} })`;
 
   it.each<readonly [string, readonly string[], readonly string[]]>([
+    ["( Rest || Work )", [beside(cooldown(), "Work", work('"clerk"'))], ["Work"]],
+    ["( Rest || Work )", [beside(cooldown("everyone"), "Work", work('"chair"'))], ["Work"]],
+    ["( Rest || Sub )", [beside(cooldown(), "Sub", call("Sub", "act"))], ["Sub"]],
+    ["( Rest || Work )", [beside(rest("48"), "Work", work('"clerk"'))], []],
+    [
+      "( Rest || Sub ) . Work",
+      [beside(cooldown("everyone"), "Sub", work("everyone", "Sub")), work('"clerk"')],
+      [],
+    ],
     ["Rest . Tell", [cooldown(), tell("clerk", "chair")], ["Tell"]],
     ["Rest . Tell . Work", [cooldown(), tell("chair", "voter"), work('"clerk"')], ["Work"]],
     ["Rest . Sub", [cooldown(), call("Sub", "act")], ["Sub"]],
