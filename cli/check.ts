@@ -229,7 +229,7 @@ export function problemLines(problem: SourceProblem): readonly string[] {
   ];
 }
 
-function asJson({ file, problems, lengths }: FileReport) {
+function asJson({ file, problems, lengths, warnings = [] }: FileReport) {
   return {
     file,
     accepted: problems.length === 0,
@@ -244,6 +244,8 @@ function asJson({ file, problems, lengths }: FileReport) {
       const { code, role, step, places } = problem;
       return { code, message: messageOf(problem), role, step, places };
     }),
+    // Not among the diagnostics, each of which means that the file is refused.
+    warnings: warnings.length > 0 ? warnings : undefined,
   };
 }
 
