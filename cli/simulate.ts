@@ -9,6 +9,7 @@ import { choreographyFile } from "./explorer/file.ts";
 import { expectCurrent } from "./current.ts";
 import { MAX_RUNS, between, deviceCount, naturalNumber, replayCode } from "./flags.ts";
 import { loadTrial } from "./load.ts";
+import { mayNeedTrial } from "./needs-trial.ts";
 import { runnable } from "./passed.ts";
 import {
   expectSteps,
@@ -58,7 +59,8 @@ export const addSimulate: AddCommand = (program, host, exit) => {
       const flags = trialWords(options);
       const again = (report: Report) =>
         `aura simulate ${protocol}${flags} --replay ${wordOf(report.scenario)}`;
-      const isShown = choreographyFile(resolve(host.cwd, plan.place)) !== undefined;
+      const source = choreographyFile(resolve(host.cwd, plan.place));
+      const isShown = source !== undefined;
       const see = ({ scenario }: Report): readonly string[] =>
         isShown ? [`Explore: aura explore ${plan.place}${flags} --replay ${wordOf(scenario)}`] : [];
       const lines =
@@ -70,7 +72,8 @@ export const addSimulate: AddCommand = (program, host, exit) => {
             ];
       for (const line of lines) host.out(line);
       const isBare = plan.trial.begin === undefined;
-      if (isBare && options.json !== true && series.broken.some(isOfReasons)) host.out(writeTrial);
+      const hasFailed = isBare && options.json !== true && series.broken.some(isOfReasons);
+      if (hasFailed && mayNeedTrial(plan.trial, source)) host.out(writeTrial);
       if (series.broken.length > 0) exit(1);
     });
 };

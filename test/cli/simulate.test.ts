@@ -64,6 +64,47 @@ it.each(["simulate", "attack"])(
   },
 );
 
+it.each([
+  ["plain", "", false],
+  ["typed", "device: type<{ key: string }>(),", true],
+])(
+  "prints what an action threw, and advises a trial only for inputs: %s",
+  async (name, head, advises) => {
+    bench.write(
+      `${name}/choreography.ts`,
+      `import { choreography, one, type } from "aura-choreography/dsl";
+    export const pay = choreography("pay", { roles: { a: one, b: one }, ${head} session: "Sum . Pay", within: 9 })
+      .local("Sum", { at: "a", action: (): number => { throw new Error("paid\\ntwice\\u001B[2J"); } })
+      .send("Pay", { by: "a", to: "b" })
+      .returns("nothing");`,
+    );
+    expect((await bench.aura("generate", `${name}/choreography.ts`)).errors).toEqual([]);
+    const { code, out } = await simulate(name, "--runs", "1", "--faults", "none");
+    expect(code).toBe(1);
+    expect(out.join("\n")).toContain("Cause: Error: paid twice\uFFFD[2J.");
+    expect(out.join("\n").includes("Write a trial.ts")).toBe(advises);
+  },
+);
+
+it("words a disagreement at the end of a role that returns nothing", async () => {
+  bench.write(
+    "odd/choreography.ts",
+    `import { choreography, everyone, many } from "aura-choreography/dsl";
+    import * as v from "valibot";
+    export const inner = choreography("inner", { roles: { m: many }, session: "Share* . Last", within: 60 })
+      .collect("Share", { by: "m", schema: v.string(), payload: ({ self }): string => self, atLeast: 2 })
+      .local("Last", { at: everyone, combines: "Share", action: ({ Share }) => Share.map(({ payload }) => payload).join() })
+      .returns("Last");
+    export const odd = choreography("odd", { roles: { m: many }, session: "In" })
+      .call("In", { choreography: inner, roles: { m: "m" }, params: () => ({}) })
+      .returns("nothing");`,
+  );
+  expect((await bench.aura("generate", "odd/choreography.ts")).errors).toEqual([]);
+  const { out } = await simulate("odd", "--runs", "4", "--faults", "none", "--devices", "4");
+  expect(out.join("\n")).toContain("Disagreement at the end of role m");
+  expect(out.join("\n")).not.toContain("completed.");
+});
+
 it("says which wait is too short where no device has a fault", async () => {
   const scripts = JSON.stringify(join(root, "test/runtime/scripts.ts"));
   const poll = (wait: string) => `import { compute, gather, say, scriptOf } from ${scripts};

@@ -1,20 +1,28 @@
 /** The branches and timeouts of a protocol, and which of them a run has reached. */
+import * as v from "valibot";
 import { allNodes, changedBody, isEventWait } from "../../../dsl/projection/script.ts";
 import type { Script, ScriptNode } from "../../../dsl/projection/script.ts";
+import type { SignedEvent } from "../../event/envelope.ts";
+import { readRecord } from "../../event/record.ts";
 import type { ScriptsByRole } from "../../monitor/local-types.ts";
 import type { Notice } from "../../session/observe/notices.ts";
 import { isPromise } from "../../task.ts";
+import { readCbor } from "../../value/cbor.ts";
 
 type Waiting = Extract<Notice, { readonly kind: "waiting" }>;
 
-/** Every branch, every wait that time can end, and the aborts of the outermost choreography. */
+/** Every branch, every wait that time can end, every optional call, and the aborts of the outermost choreography. */
 export function pathsOf(scripts: ScriptsByRole): readonly string[] {
   const pathsIn = ({ protocol, steps }: Script): readonly string[] => {
     const nodes = allNodes(steps);
     // A role that has waited for a choice already holds the branch's first event.
     const told = new Set(nodes.flatMap((node) => (isOffer(node) ? firstsOf(node) : [])));
     return nodes.flatMap((node) => {
-      if (node.instruction === "RunSubProtocol") return pathsIn(node.script);
+      if (node.instruction === "RunSubProtocol") {
+        const isOptional = node.onAbort !== undefined && node.each === undefined;
+        const own = isOptional ? [placed(absence(node.label), protocol, scripts)] : [];
+        return [...own, ...pathsIn(node.script)];
+      }
       if (node.instruction === "Abort")
         return isCalled(protocol, scripts) ? [] : `aborted: ${node.reason}`;
       return told.has(node) ? [] : pathsAt(node).map((path) => placed(path, protocol, scripts));
@@ -59,9 +67,17 @@ export class Coverage {
   readonly #scripts: ScriptsByRole;
   /** The open waits, by role and step. */
   readonly #waits = new Map<string, Waiting>();
+  /** The calls that have just failed, by the caller's session and device. */
+  readonly #failed = new Map<
+    string,
+    readonly { readonly label: string; readonly reason: string }[]
+  >();
+  readonly #openingOf: (notice: Notice) => SignedEvent | undefined;
 
-  constructor(scripts: ScriptsByRole) {
+  /** @param openingOf finds the event that opened a notice's session */
+  constructor(scripts: ScriptsByRole, openingOf: (notice: Notice) => SignedEvent | undefined) {
     this.#scripts = scripts;
+    this.#openingOf = openingOf;
   }
 
   /** The same script, whose decisions are recorded. */
@@ -86,6 +102,7 @@ export class Coverage {
   }
 
   take(notice: Notice): void {
+    this.#followCalls(notice);
     const { session, device, role, step, protocol, epoch } = notice;
     const key = `${session} ${device} ${role} ${step}`;
     if (notice.kind === "waiting") this.#waits.set(key, notice);
@@ -97,9 +114,39 @@ export class Coverage {
       this.#add(notice.kind === "received" ? absence(step) : timeout(step), protocol);
   }
 
+  /** A call was absent if its callee aborted and the caller went on. */
+  #followCalls(notice: Notice): void {
+    if (notice.kind === "blamed") return;
+    const key = `${notice.session} ${notice.device}`;
+    for (const { label, reason } of this.#failed.get(key) ?? []) {
+      // The caller may go straight on to an `abort` step of its own.
+      if (notice.kind !== "aborted" || (notice.step === "abort" && notice.reason !== reason))
+        this.#add(absence(label), notice.protocol);
+    }
+    this.#failed.delete(key);
+    if (notice.kind !== "aborted") return;
+    const call = callOpenedBy(this.#openingOf(notice));
+    if (call === undefined) return;
+    const caller = `${call.parent} ${notice.device}`;
+    const failure = { label: call.label, reason: notice.reason };
+    this.#failed.set(caller, [...(this.#failed.get(caller) ?? []), failure]);
+  }
+
   #add(path: string, protocol: string): void {
     this.reached.add(placed(path, protocol, this.#scripts));
   }
+}
+
+const callShape = v.object({ parent: v.string(), label: v.string() });
+
+function callOpenedBy(
+  opening: SignedEvent | undefined,
+): v.InferOutput<typeof callShape> | undefined {
+  const record = opening && readRecord(opening);
+  if (record?.kind !== "opened") return undefined;
+  const { bytes } = record.origin;
+  const reading = readCbor(bytes, { maxBytes: bytes.length, maxDepth: 32 });
+  return reading.ok && v.is(callShape, reading.value) ? reading.value : undefined;
 }
 
 function decides({ steps }: Script): boolean {

@@ -1,9 +1,11 @@
 /** What must hold of every run, whatever befell its devices. */
+import { ProtocolError } from "../../../dsl/errors.ts";
 import type { Blame } from "../../../dsl/errors.ts";
 import { allNodes, isEventWait } from "../../../dsl/projection/script.ts";
 import type { EventWait } from "../../../dsl/projection/script.ts";
 import { toHex } from "../../crypto/hash.ts";
 import type { SignedEvent } from "../../event/envelope.ts";
+import { printable } from "../../event/show.ts";
 import { canonicalText } from "../../value/canonical.ts";
 import { secretsIn } from "../../value/secret.ts";
 import { isPartial } from "../../interpreter/wait-rule.ts";
@@ -116,7 +118,7 @@ export const properties = Object.freeze({
   reasons: ({ ends, honest }) =>
     ends.flatMap(({ device, error }) =>
       honest.has(device) && error !== undefined && ownFailures.has(error.code)
-        ? [`${device} failed: ${error.message.replace(/\.$/, "")}`]
+        ? [`${device} failed: ${withCause(error).replace(/\.$/, "")}`]
         : [],
     ),
 
@@ -129,6 +131,22 @@ export const properties = Object.freeze({
     return wrong === undefined ? [] : [wrong];
   },
 } satisfies Readonly<Record<string, Property>>);
+
+/** The error's message and what the user's code threw, on one line that is safe for a terminal. */
+function withCause(error: ProtocolError): string {
+  let { cause } = error;
+  while (cause instanceof ProtocolError) ({ cause } = cause);
+  const text = cause === undefined ? error.message : `${error.message} Cause: ${thrownText(cause)}`;
+  return printable(text.replaceAll(/\s+/g, " "));
+}
+
+function thrownText(thrown: unknown): string {
+  if (typeof thrown !== "object" || thrown === null) return String(thrown);
+  if (thrown instanceof Error) return `${thrown.name}: ${thrown.message}`;
+  return "message" in thrown && typeof thrown.message === "string"
+    ? thrown.message
+    : "an object that is not an Error";
+}
 
 export function namesResult({ scripts }: Trial, role: string): boolean {
   return allNodes(scripts[role]?.steps ?? []).some(

@@ -1,6 +1,7 @@
 /** Runs a scenario to its end, and judges it. */
 import type { Notice } from "../../session/observe/notices.ts";
 import type { SignedEvent } from "../../event/envelope.ts";
+import { openedStep } from "../../event/record.ts";
 import { withLabel, writtenSteps } from "./aims.ts";
 import { Coverage } from "./coverage.ts";
 import { faultyWorld } from "./faults.ts";
@@ -186,7 +187,11 @@ class Witness {
   readonly #onlooker: Onlooker | undefined;
 
   constructor({ scripts }: Trial, scenario: Scenario, onlooker?: Onlooker) {
-    this.coverage = new Coverage(scripts);
+    this.coverage = new Coverage(scripts, ({ device, session }) =>
+      [...(this.world?.device(device).ledgers.values() ?? [])]
+        .flatMap((ledger) => ledger.events({ session, step: openedStep }))
+        .at(0),
+    );
     this.#onlooker = onlooker;
     const liars = liarsIn(scenario);
     this.honest = new Set(scenario.devices.filter((device) => !liars.has(device)));

@@ -3,6 +3,7 @@ import type { ProtocolError } from "../../../dsl/errors.ts";
 import { isCalled, pathsOf } from "./coverage.ts";
 import type { Broken, Report, RunScenario } from "./run-scenario.ts";
 import type { Scenario } from "./scenario.ts";
+import { stepInWords } from "./trace.ts";
 import type { Trial } from "../trial.ts";
 
 export interface Series {
@@ -64,5 +65,5 @@ function firstOfEach(broken: readonly Broken[]): readonly Broken[] {
 function wayOf({ code, what, where }: ProtocolError): string {
   // Only the reason of the script itself is short: what others gave up for is quoted.
   const isOwn = code === "Aborted" && where.step === "abort";
-  return isOwn ? `aborted: ${what}` : `${code} at ${where.step ?? "the start"}`;
+  return isOwn ? `aborted: ${what}` : `${code} at ${stepInWords(where.step ?? "the start")}`;
 }

@@ -1,5 +1,6 @@
 /** What the devices of a run did, step by step: to compare two runs, and to show one. */
 import { labelled, toHex } from "../../crypto/hash.ts";
+import { completedStep } from "../../event/record.ts";
 import type { Notice } from "../../session/observe/notices.ts";
 
 export interface TraceStep {
@@ -10,9 +11,15 @@ export interface TraceStep {
   readonly event?: string;
 }
 
+/** A step's label, or words for the record that ends a role without a result. */
+export function stepInWords(step: string): string {
+  const prefix = completedStep("");
+  return step.startsWith(prefix) ? `the end of role ${step.slice(prefix.length)}` : step;
+}
+
 /** What a device does, in a few words; nothing for what nobody else could see. */
 export function wordsOf(notice: Notice): string | undefined {
-  const { step } = notice;
+  const step = stepInWords(notice.step);
   switch (notice.kind) {
     case "wrote":
       return `writes ${step}`;
@@ -23,7 +30,7 @@ export function wordsOf(notice: Notice): string | undefined {
     case "blamed":
       return `blames ${notice.blame.device}: ${notice.blame.reason}`;
     case "returned":
-      return `returns ${step}`;
+      return step === notice.step ? `returns ${step}` : "returns";
     case "aborted":
       return `aborts at ${step}`;
     case "computed":

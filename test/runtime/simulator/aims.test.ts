@@ -147,6 +147,29 @@ describe("a series", () => {
     expect(await missed({ scripts: { a, b } }, [{ ...calm, faults }])).toEqual([never]);
   });
 
+  it("lists an optional call until a run continues without it", async () => {
+    const calling = (role: string, node: ScriptNode) => {
+      const call = {
+        instruction: "RunSubProtocol",
+        script: { ...scriptOf(role, node, done), protocol: "inner" },
+        roles: { a: "a", b: "b" },
+        params: () => ({}),
+        onAbort: "absent",
+      } as const;
+      return scriptOf(role, { ...call, label: "First" }, { ...call, label: "Second" }, done);
+    };
+    const scripts = { a: calling("a", say("Ask", "")), b: calling("b", hear("Ask", "a")) };
+    expect(await missed({ scripts }, [calm])).toEqual([
+      "Timeout at Ask in inner",
+      "absent at First",
+      "absent at Second",
+    ]);
+    const faults = [
+      { kind: "mute", devices: ["alice"], at: 0, aim: { step: "Ask", deadlines: 1 } },
+    ] as const;
+    expect(await missed({ scripts }, [{ ...calm, faults }])).toEqual(["absent at Second"]);
+  });
+
   it("does not count a callee's timeout for the caller's step with the same label", async () => {
     const twice = (role: string, node: ScriptNode) =>
       scriptOf(
