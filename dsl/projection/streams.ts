@@ -156,8 +156,8 @@ function planOf<Code>(
       todo: `Send '${stuck.role}' a message in every iteration, also in the last`,
     };
   const roles = parts.map(({ role }) => role);
-  const missable = allSteps(global.steps).filter(canBeMissing).map(ownerOf);
-  const optional = roles.filter((role) => global.roles[role] === "one" && missable.includes(role));
+  const missable = new Set(allSteps(global.steps).filter(canBeMissing).map(ownerOf));
+  const optional = roles.filter((role) => global.roles[role] === "one" && missable.has(role));
   // Some role must set the pace.
   const hasOptional = optional.length > 0 && optional.length < roles.length;
   const head = { loop: rec.label, length: SEGMENT_LENGTH, roles, ...(hasOptional && { optional }) };

@@ -19,7 +19,7 @@ export function stepInWords(step: string): string {
 
 /** What a device does, in a few words; nothing for what nobody else could see. */
 export function wordsOf(notice: Notice): string | undefined {
-  const step = stepInWords(notice.step);
+  const { step } = notice;
   switch (notice.kind) {
     case "wrote":
       return `writes ${step}`;
@@ -30,7 +30,7 @@ export function wordsOf(notice: Notice): string | undefined {
     case "blamed":
       return `blames ${notice.blame.device}: ${notice.blame.reason}`;
     case "returned":
-      return step === notice.step ? `returns ${step}` : "returns";
+      return `returns ${step}`;
     case "aborted":
       return `aborts at ${step}`;
     case "computed":

@@ -212,7 +212,7 @@ it("tells a slow member that it was left behind, and not that its peers are sile
     instruction: "Compute",
     label: "Mix",
     action: stall,
-  } as ScriptNode);
+  });
   const steps = slow.scripts.node.recursions.map((each) => ({
     ...each,
     steps: [...each.steps, "Mix"],
