@@ -1,6 +1,7 @@
 /** Sessions of devices that each have the protocol of one role. */
 import { readdirSync } from "node:fs";
 import { join } from "node:path";
+import { isDeepStrictEqual } from "node:util";
 import { describe, expect, it } from "vitest";
 import { connect } from "../../agent/parties/web/client.ts";
 import { serve } from "../../agent/parties/web/server.ts";
@@ -26,8 +27,10 @@ describe("outlines", () => {
   const shapeOf = async (module: string): Promise<unknown> => {
     const exported: Record<string, AnyProtocol> = await import(join(fixtures, module));
     const protocol = Object.values(exported).find((each) => "scripts" in each);
-    const text = JSON.stringify(protocol, (key, value: unknown) => {
+    const text = JSON.stringify(protocol, function (key, value: unknown) {
       if (key === "outline") return undefined;
+      // Zod hides the function of a random default behind a getter.
+      if (key === "defaultValue" && !isDeepStrictEqual(value, this[key])) return "code";
       return typeof value === "function" ? "code" : value;
     });
     return JSON.parse(text);

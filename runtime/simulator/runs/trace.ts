@@ -17,6 +17,13 @@ export function stepInWords(step: string): string {
   return step.startsWith(prefix) ? `the end of role ${step.slice(prefix.length)}` : step;
 }
 
+/** A step of a trace for a reader, without the name of the record that ends a role. */
+export function displayed({ text }: TraceStep): string {
+  const end = completedStep("");
+  if (text.startsWith(`returns ${end}`)) return "returns";
+  return text.startsWith(`aborts at ${end}`) ? "aborts at its end" : text;
+}
+
 /** What a device does, in a few words; nothing for what nobody else could see. */
 export function wordsOf(notice: Notice): string | undefined {
   const { step } = notice;
