@@ -30,6 +30,8 @@ export class SimulatedDisk implements Files {
   plan: Plan | undefined;
   /** Takes no more bytes. */
   isFull = false;
+  /** Writes that failed for lack of space. */
+  refusals = 0;
   /** Told when the power goes. */
   onLoss: () => void = () => undefined;
   #names = new Map<string, Node>();
@@ -189,7 +191,9 @@ export class SimulatedDisk implements Files {
   }
 
   #requireSpace(): void {
-    if (this.isFull) throw new Error("ENOSPC: no space");
+    if (!this.isFull) return;
+    this.refusals += 1;
+    throw new Error("ENOSPC: no space");
   }
 
   #alive(): void {

@@ -40,6 +40,7 @@ import { keysOf, rosterOf, votesOf } from "./keys.ts";
 import { SimulatedNetwork } from "./network.ts";
 import type { NetworkOptions, NetworkStats } from "./network.ts";
 import { sealingSecretOf } from "./parties.ts";
+import { outlastingFullDisk } from "./full-disk.ts";
 import { SimulatedRole } from "./role.ts";
 import type { Waiter } from "./role.ts";
 import { SimulatedTimeSource, SimulationScheduler } from "./scheduler.ts";
@@ -47,7 +48,7 @@ import type { Strategy } from "./scheduler.ts";
 import { strategies } from "./strategies.ts";
 import { accountSteps } from "../../session/run/account-steps.ts";
 import { withStreamsCut } from "./streams.ts";
-import { hasStream } from "../../monitor/local-types.ts";
+import { hasStream, hasUndoSteps } from "../../monitor/local-types.ts";
 
 export interface SimulationOptions {
   /** A role cancels after so many iterations of a loop that has no exit. Defaults to 20. */
@@ -408,7 +409,7 @@ export class Simulation {
     const part = { ...given, script };
     const optionsOf = (inputs?: unknown): RoleOptions => this.#optionsOf(device, part, inputs);
     const acknowledge = (options: RoleOptions): void => this.#acknowledge(device, options);
-    const play = function* (signal: AbortSignal): Task<Outcome> {
+    const attempt = function* (signal: AbortSignal): Task<Outcome> {
       const options = optionsOf(part.inputs(keys, time, device.keeper));
       const role = { ...options, signal, group, drafts: group.draftsOf(device.id) };
       try {
@@ -417,6 +418,10 @@ export class Simulation {
         acknowledge(options);
       }
     };
+    const play = (signal: AbortSignal): Task<Outcome> =>
+      device.disk !== undefined && Object.values(part.scripts).some(hasUndoSteps)
+        ? outlastingFullDisk(device.disk, optionsOf(), () => attempt(signal))
+        : attempt(signal);
     const { scheduler } = this;
     const played = new SimulatedRole({ device: device.id, role: script.role }, play, {
       isSlow: slowFunctions === true,

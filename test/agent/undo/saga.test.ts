@@ -200,6 +200,18 @@ describe.each(["account", "contacts"])("a saga (%s)", (kind) => {
     expect([...trip.booked]).toEqual([]);
   });
 
+  it.each(NAMES)("leaves nothing booked if the disk of %s is full at a cancel", async (name) => {
+    const trip = await Trip.open(kind);
+    const { run, answer } = await trip.stallAt("deposit");
+    trip.world.device(name).failsWrite = () => true;
+    run.cancel();
+    answer();
+    await trip.world.pass(30);
+    trip.world.device(name).failsWrite = () => false;
+    await trip.world.pass(300);
+    expect([...trip.booked]).toEqual([]);
+  });
+
   it("reports an undo that hangs, and calls it again", async () => {
     const trip = await Trip.open(kind);
     trip.onBook = soldOut("flight to Oslo");

@@ -11,8 +11,7 @@ import { tryBooking } from "../../fixtures/protocols/saga/generated/try-booking.
 import { tryHandover } from "../../fixtures/protocols/saga/generated/try-handover.protocol.ts";
 import { seedOfRun, sized } from "../../seed.ts";
 
-// A role that cannot record its abort resumes later, which takes a `Home`.
-const faults = faultKinds.filter((kind) => kind !== "corrupt" && kind !== "full");
+const faults = faultKinds.filter((kind) => kind !== "corrupt");
 
 async function play(scripts: Record<string, Script>, devices: number, seed: number) {
   const booked = new Set<string>();
