@@ -67,6 +67,7 @@ export class RoleEffects implements TrackedRole {
   #tasks = 0;
   #save: "running" | "abandoned" | "done" | undefined;
   #wasSaveCutOff = false;
+  #isReviewing = false;
 
   constructor(device: Effects, options: RoleEffectsOptions) {
     [this.device, this.options] = [device, options];
@@ -268,7 +269,10 @@ export class RoleEffects implements TrackedRole {
 
   /** Once the role has stopped, reports the finished actions that neither a result nor a later run accounts for. */
   review(): void {
+    // Each report asks for a review, which would nest as deep as there are effects.
+    if (this.#isReviewing) return;
     if (this.#end !== undefined && this.#save !== "running") {
+      this.#isReviewing = true;
       const isPaused = this.#end === "interrupted" && this.#resumes;
       for (const [key, effect] of this.#effects) {
         const { call, end, usedBy, isJournalled, isDiscarded, wasDiscarded } = effect;
@@ -279,6 +283,7 @@ export class RoleEffects implements TrackedRole {
         const isUnused = isDiscarded ?? (wasDiscarded === true || this.#end === "completed");
         if (!isKept || isDiscarded) this.#report(call, end, true, isUnused ? "unused" : undefined);
       }
+      this.#isReviewing = false;
     }
     if (this.isDone && !this.isFinal) this.device.roles.delete(this);
     this.undoer?.changed();

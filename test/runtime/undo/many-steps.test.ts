@@ -1,0 +1,39 @@
+/** A role that fails with more effects than the stack has frames. */
+import { expect, it } from "vitest";
+import { localAgents } from "../../../runtime/index.ts";
+import { again, compute, loop, protocolOf, scriptOf } from "../scripts.ts";
+
+const COUNT = 4000;
+const all = Array.from({ length: COUNT }, (_, at) => at);
+
+function book({ turn }: { turn: number }) {
+  if (turn === COUNT) throw new Error("sold out");
+  return turn;
+}
+
+async function fail(options: object, onOrphan: (orphan: object) => unknown) {
+  const step = { ...compute("Book", book), once: true as const, ...options };
+  const protocol = protocolOf({
+    desk: scriptOf("desk", loop("Next", 2 * COUNT, step, again("Next"))),
+  });
+  const [ann] = localAgents("ann");
+  const run = ann.start(protocol, {
+    participants: { desk: "ann" },
+    onOrphan: (orphan) => void onOrphan(orphan),
+  });
+  await expect(run.result).rejects.toMatchObject({ reason: "ActionFailed" });
+}
+
+it("reports every once action", async () => {
+  const answers: unknown[] = [];
+  await fail({}, (orphan) => answers.push(Reflect.get(orphan, "answer")));
+  expect(answers).toEqual(all);
+});
+
+it("undoes every step, the latest first", async () => {
+  const [undone, orphans] = [Array<number>(), Array<object>()];
+  const undo = ({ Book }: { Book: number }) => undone.push(Book);
+  await fail({ undo }, (orphan) => orphans.push(orphan));
+  await expect.poll(() => undone.length, { timeout: 60_000 }).toBe(COUNT);
+  expect([undone, orphans]).toEqual([all.toReversed(), []]);
+});
