@@ -1,4 +1,5 @@
 /** Devices for tests: from a protocol to its result, in a world without networks, disks and clocks. */
+import { present } from "../../dsl/present.ts";
 import type { Duration } from "../../dsl/duration.ts";
 import { ProtocolError } from "../../dsl/errors.ts";
 import type { Blame } from "../../dsl/errors.ts";
@@ -27,7 +28,7 @@ export type Play<Params, Who, Brought, Actions = unknown> = Passing<Actions> & {
   readonly parties?: boolean;
   /** How much real time an action may take, such as a query of a slow database: a duration, or seconds. Defaults to `"2s"`. */
   readonly actionTimeout?: number | Duration;
-  /** After so many iterations of a loop that has no exit, the session is cancelled. Defaults to 20. */
+  /** After so many iterations of a stream, the session is cancelled. Defaults to 20, or to 1,000 if the stream has an exit. */
   readonly streamIterations?: number;
 } & (object extends Params ? { readonly params?: Params } : { readonly params: Params }) &
   (unknown extends Brought
@@ -80,7 +81,7 @@ export function fleet(...devices: readonly string[]): Fleet {
       actions,
       parties = false,
       actionTimeout = 2,
-      streamIterations = 20,
+      streamIterations,
     }: AnyPlay,
   ): Promise<Played<unknown>> {
     requireProtocol(protocol);
@@ -89,7 +90,6 @@ export function fleet(...devices: readonly string[]): Fleet {
     const events: Notice[] = [];
     const simulation = new Simulation(1, {
       patience: patience(actionTimeout),
-      streamIterations,
       notice: (notice) => void events.push(notice),
     });
     simulation.addAccountWithDevices(devices);
@@ -98,7 +98,8 @@ export function fleet(...devices: readonly string[]): Fleet {
       params: given,
       inputs: ({ id }: Device, _: TimeSource, keeper: AccountKeeper) => inputs?.(id, keeper),
     });
-    const trial = trialOf({ scripts: withActions(protocol.scripts, actions), begin, parties });
+    const scripts = withActions(protocol.scripts, actions);
+    const trial = trialOf({ scripts, begin, parties, ...present({ streamIterations }) });
     const roles = await simulation.start(trial);
     const ends = await simulation.run(roles);
     const errors = ends.flatMap(({ error }) => error ?? []);

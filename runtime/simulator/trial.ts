@@ -56,6 +56,8 @@ export interface TrialFor<Scripts extends ScriptsByRole> {
   readonly scripts: Scripts;
   /** The participants share no account: the session gets a private ledger. */
   readonly parties?: boolean;
+  /** After so many iterations of a stream, the session is cancelled. Defaults to 20, or to 1,000 if the stream has an exit. */
+  readonly streamIterations?: number;
   /** Called once a session. */
   readonly begin?: (setting: Setting) => Awaitable<Beginning<ParamsOf<Scripts>, InputsOf<Scripts>>>;
   /**

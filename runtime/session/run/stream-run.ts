@@ -64,13 +64,20 @@ export class StreamRun {
     if ((this.#count += 1) % BURST === 0) yield* pause(this.stages);
     const { state, instruction } = step;
     try {
-      if (!isEnding(instruction)) return yield* this.#advance(step);
+      if (!isEnding(instruction)) return this.#named(yield* this.#advance(step));
       if (instruction.kind === "Abort") throw instruction.error;
       yield* this.#finish();
       return step;
     } catch (thrown) {
       return { state, instruction: { kind: "Abort", error: this.#abort(thrown) } };
     }
+  }
+
+  /** A cancellation reaches the base, whose error must name the segment's step. */
+  #named(step: Step): Step {
+    const named = "wanted" in step.instruction ? step.instruction.wanted : step.instruction;
+    if (this.stages !== this.#base && "label" in named) this.#base.step = named.label;
+    return step;
   }
 
   /** Completes the last segment. The base compares the result. */

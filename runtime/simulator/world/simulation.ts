@@ -51,8 +51,6 @@ import { withStreamsCut } from "./streams.ts";
 import { hasStream, hasUndoSteps } from "../../monitor/local-types.ts";
 
 export interface SimulationOptions {
-  /** A role cancels after so many iterations of a loop that has no exit. Defaults to 20. */
-  readonly streamIterations?: number;
   /** Decides what happens first: `in-order` where not given. */
   readonly strategy?: Strategy;
   readonly network?: NetworkOptions;
@@ -85,7 +83,11 @@ export interface SimulationOptions {
   readonly scriptOf?: (script: Script, device: SimulatedDevice, session: Session) => Script;
 }
 
-type Part = Begun & { readonly script: Script; readonly scripts: ScriptsByRole };
+type Part = Begun & {
+  readonly script: Script;
+  readonly scripts: ScriptsByRole;
+  readonly streamIterations: number | undefined;
+};
 
 interface Link {
   ends: readonly [SimulatedDevice, SimulatedDevice];
@@ -232,8 +234,9 @@ export class Simulation {
       announce({ session: begun.session, device: keys, ledger, time });
     }
     const group = new SimulatedGroup(setting.threshold);
+    const { scripts, streamIterations } = trial;
     return parts.map(({ device, script }) =>
-      this.#play(device, { script, scripts: trial.scripts, ...begun }, group),
+      this.#play(device, { script, scripts, streamIterations, ...begun }, group),
     );
   }
 
@@ -404,7 +407,8 @@ export class Simulation {
 
   #play(device: SimulatedDevice, given: Part, group: SimulatedGroup): SimulatedRole {
     const { keys, time } = device;
-    const { scriptOf, slowFunctions, streamIterations = 20 } = this.#options;
+    const { scriptOf, slowFunctions } = this.#options;
+    const { streamIterations } = given;
     const script = scriptOf?.(given.script, device, given.session) ?? given.script;
     const part = { ...given, script };
     const optionsOf = (inputs?: unknown): RoleOptions => this.#optionsOf(device, part, inputs);

@@ -1,12 +1,16 @@
-/** Ends a simulated stream, which nothing else would. */
-import { changedBody } from "../../../dsl/projection/script.ts";
+/** Ends a simulated stream, which nothing else might. */
+import { allNodes, changedBody } from "../../../dsl/projection/script.ts";
 import type { Script, ScriptNode } from "../../../dsl/projection/script.ts";
+import { UNTIL_CANCELLED } from "../../../dsl/stream.ts";
 import type { RoleOptions } from "../../session/run/options.ts";
 import { endlessLoops } from "../../verify/endless.ts";
 
 type Role = RoleOptions & { readonly signal: AbortSignal };
 
-export function withStreamsCut(role: Role, iterations: number): Role {
+/** Default iterations of a stream without an exit, and of one that has the chance to end by itself. */
+const [ENDLESS, WITH_EXIT] = [20, 1000];
+
+export function withStreamsCut(role: Role, iterations: number | undefined): Role {
   const end = new AbortController();
   const { time } = role;
   // An epoch later, so that receivers can finish those iterations.
@@ -18,24 +22,35 @@ export function withStreamsCut(role: Role, iterations: number): Role {
   return { ...role, script, signal: AbortSignal.any([role.signal, end.signal]) };
 }
 
-/** The script with a step that calls `cancel` once a loop without an exit has run `iterations` times. */
+/** The script with a step that calls `cancel` once a stream has run `iterations` times. */
 function cutAfter(
   script: Script,
-  iterations: number,
+  iterations: number | undefined,
   cancel: (reason: string) => Promise<void>,
 ): Script {
   const endless = endlessLoops(script);
-  let count = 0;
-  const action = (context: { readonly signal: AbortSignal }): Promise<void> | undefined => {
-    // Simulated time passes only for an action that has read its signal.
-    if ((count += 1) < iterations || context.signal.aborted) return undefined;
-    return cancel(`the simulator ends a stream after ${iterations} iterations`);
+  const streams = new Set(
+    allNodes(script.steps).flatMap((node) =>
+      node.instruction === "Loop" && node.atMost === UNTIL_CANCELLED ? node.label : [],
+    ),
+  );
+  const counts = new Map<string, number>();
+  const cutter = (label: string): ScriptNode => {
+    const limit = iterations ?? (endless.has(label) ? ENDLESS : WITH_EXIT);
+    const action = (context: { readonly signal: AbortSignal }): Promise<void> | undefined => {
+      const count = (counts.get(label) ?? 0) + 1;
+      counts.set(label, count);
+      // Simulated time passes only for an action that has read its signal.
+      if (count < limit || context.signal.aborted) return undefined;
+      return cancel(`the simulator ends a stream after ${limit} iterations (streamIterations)`);
+    };
+    return { instruction: "Compute", label, action };
   };
   const cut = (node: ScriptNode): readonly ScriptNode[] => {
     if (node.instruction === "RunSubProtocol")
       return [{ ...node, script: cutAfter(node.script, iterations, cancel) }];
-    const repeats = node.instruction === "Again" && endless.has(node.label);
-    return repeats ? [{ instruction: "Compute", label: node.label, action }, node] : [node];
+    const repeats = node.instruction === "Again" && streams.has(node.label);
+    return repeats ? [cutter(node.label), node] : [node];
   };
   return { ...script, steps: changedBody(script.steps, (body) => body.flatMap(cut)) };
 }

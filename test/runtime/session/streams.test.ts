@@ -7,6 +7,7 @@ import { fleet } from "../../../runtime/simulator/testing.ts";
 import { verify } from "../../../runtime/verify/verify.ts";
 import { feed } from "../../fixtures/protocols/feed/generated/feed.protocol.ts";
 import { ticks } from "../../fixtures/protocols/feed/generated/ticks.protocol.ts";
+import { total } from "../../fixtures/protocols/feed/generated/total.protocol.ts";
 import { seedOfRun, sized } from "../../seed.ts";
 
 const participants = { sensor: "ann", log: "ben" };
@@ -36,6 +37,29 @@ it("ends in a test after the given number of iterations", async () => {
   });
   await expect(played).rejects.toThrow("the simulator ends a stream after 3 iterations");
   expect(values).toEqual([0, 1, 2]);
+});
+
+it("ends in a test also if its exit is never taken", async () => {
+  const played = fleet("ann", "ben", "cy").play(total, {
+    participants: { source: "ann", sink: "ben", auditor: "cy" },
+    inputs: () => ({ count: Infinity, charge: (value) => value }),
+  });
+  await expect(played).rejects.toThrow("the simulator ends a stream after 1000 iterations");
+});
+
+it("runs as many iterations as its trial asks for", async () => {
+  const trial = trialOf({ scripts: ticks.scripts, streamIterations: 70 });
+  const { trace } = await runScenario(trial, swarm(1, { devices: 2, faults: [] }));
+  expect(trace.filter(({ text }) => text.startsWith("receives Tick"))).toHaveLength(70);
+});
+
+it("names the current step if it is cancelled in a later segment", async () => {
+  const [ann, ben] = localAgents("ann", "ben");
+  const run = ann.start(feed, { participants, inputs: { store: () => 0 } });
+  const store = (value: number) => (value === 70 && joined.cancel(), value);
+  const joined = ben.join(await ben.invitations(feed).next(), { inputs: { store } });
+  await expect(joined.result).rejects.toMatchObject({ where: { step: "Store" } });
+  await expect(run.result).rejects.toMatchObject({ reason: "Cancelled" });
 });
 
 it("lets a receiver finish those iterations, although its sender never waits", async () => {
