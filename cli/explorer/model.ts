@@ -149,8 +149,8 @@ export interface ShownWait {
   readonly missing: readonly string[];
   readonly have: number;
   readonly need: number;
-  /** Its deadline. Missing where the wait was not observed, but inferred from what was written. */
-  readonly until?: number;
+  /** Its deadline. Missing if it has none, or if the wait was not observed, but inferred from what was written. */
+  readonly until?: number | undefined;
 }
 
 /** Each step, and after it those inside it. */

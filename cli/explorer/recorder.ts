@@ -1,4 +1,5 @@
 /** Writes down a run while it goes on. It runs on a device's command line, and in the page itself. */
+import { UNTIL_CANCELLED } from "../../dsl/stream.ts";
 import type { SignedEvent } from "../../runtime/event/envelope.ts";
 import type { Notice } from "../../runtime/session/observe/notices.ts";
 import { eventInWords } from "../../runtime/receipt/words.ts";
@@ -101,7 +102,9 @@ export class Recorder implements Onlooker {
   }
 
   #wait(part: PlayedRole, notice: Extract<Notice, { kind: "waiting" }>): void {
-    const { device, from: missing, have, need, deadline: until } = notice;
+    const { device, from: missing, have, need, deadline } = notice;
+    // A wait for the end of a stream has a deadline only in name.
+    const until = deadline < UNTIL_CANCELLED ? deadline : undefined;
     const lane = this.#laneOf(device, part.role);
     const step = this.#cast.isSaid(notice.step) ? notice.step : "";
     const before = this.#open.get(lane);

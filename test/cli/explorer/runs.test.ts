@@ -8,6 +8,7 @@ import { runOfReceipt } from "../../../cli/explorer/signed-run.ts";
 import { runOfTold, toldOfWord, wordOfTold } from "../../../cli/explorer/told-run.ts";
 import type { TraceStep } from "../../../runtime/verify/trace.ts";
 import type { ShownRun, ShownStep } from "../../../cli/explorer/model.ts";
+import { total } from "../../fixtures/protocols/feed/generated/total.protocol.ts";
 import { trial } from "../../fixtures/protocols/two-buyer/trial.ts";
 import { trial as dkd } from "../../../protocols/dkd/trial.ts";
 import { makeReceipt } from "../../../runtime/index.ts";
@@ -27,6 +28,13 @@ it("has who said and heard what, from whom, and who waits for whom until when", 
   );
   expect(texts).toContain("laptop sends Accept");
   expect(run.broken).toEqual([]);
+});
+
+it("shows no deadline for a wait that lasts as long as a stream", async () => {
+  const begin = () => ({ inputs: () => ({ count: 2, charge: (value: number) => value }) });
+  const { waits, lanes } = await play({ scripts: total.scripts, begin }, calmWorld(3));
+  const wait = waits.find(({ lane }) => lanes[lane]?.role === "auditor");
+  expect(wait).toMatchObject({ step: "Total", until: undefined });
 });
 
 it("takes another branch, and shows what befalls a device", async () => {
