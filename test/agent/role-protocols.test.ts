@@ -27,12 +27,15 @@ describe("outlines", () => {
   const shapeOf = async (module: string): Promise<unknown> => {
     const exported: Record<string, AnyProtocol> = await import(join(fixtures, module));
     const protocol = Object.values(exported).find((each) => "scripts" in each);
-    const text = JSON.stringify(protocol, function (key, value: unknown) {
-      if (key === "outline") return undefined;
-      // Zod hides the function of a random default behind a getter.
-      if (key === "defaultValue" && !isDeepStrictEqual(value, this[key])) return "code";
-      return typeof value === "function" ? "code" : value;
-    });
+    const text = JSON.stringify(
+      protocol,
+      function (this: Record<string, unknown>, key, value: unknown) {
+        if (key === "outline") return undefined;
+        // Zod hides the function of a random default behind a getter.
+        if (key === "defaultValue" && !isDeepStrictEqual(value, this[key])) return "code";
+        return typeof value === "function" ? "code" : value;
+      },
+    );
     return JSON.parse(text);
   };
 
