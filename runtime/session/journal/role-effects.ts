@@ -185,9 +185,9 @@ export class RoleEffects implements TrackedRole {
     this.#report(call, end, true, "unused");
   }
 
-  /** The actions that the role still follows. */
-  get all(): Iterable<Effect> {
-    return this.#effects.values();
+  /** The actions that the role still follows, by their journal keys. */
+  get all(): ReadonlyMap<string, Effect> {
+    return this.#effects;
   }
 
   /** The action is never reported. This is durable after the journal's next flush. */

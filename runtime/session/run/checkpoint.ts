@@ -82,7 +82,7 @@ export function* forgetBefore(
     if (id !== session.id && !known.has(id)) known.set(id, segmentAround(env, stream, id));
     return known.get(id);
   };
-  for (const effect of effects.all) {
+  for (const effect of effects.all.values()) {
     const { key, step, undo } = effect.call;
     if (effect.end?.status !== "answered" || (effect.isDiscarded ?? effect.wasDiscarded) === true)
       continue;

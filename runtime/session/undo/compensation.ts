@@ -46,6 +46,8 @@ export class Compensation implements Undoer {
   readonly #options: CompensationOptions;
   readonly #sites: Sites;
   readonly #queue = new Map<string, Undoable>();
+  /** The queue's steps, oldest first. It is sorted again after the queue has grown. */
+  #sorted: Undoable[] | undefined;
   readonly #changes = new Notifier();
   readonly #conditions: Conditions;
   readonly #verdicts: Verdicts;
@@ -97,6 +99,7 @@ export class Compensation implements Undoer {
     const isShared = this.#role.env.effects.hasStopped && this.#conditions.has(key);
     const isUnused = undoable.isUnused && (!isShared || this.#conditions.isUnsent(key));
     this.#queue.set(key, { ...undoable, isUnused });
+    this.#sorted = undefined;
     this.#setBusy(true);
     return true;
   }
@@ -168,7 +171,7 @@ export class Compensation implements Undoer {
   /** Handles the latest step that is decided. Returns false if the rest must wait for the next start. */
   *#next(): Task<boolean> {
     const { effects, secret, session } = this.#role.env;
-    const undoable = this.#queue.get(this.#sites.latest(this.#decided()) ?? "");
+    const undoable = this.#latestDecided();
     if (undoable === undefined) {
       for (const key of this.#queue.keys()) this.#conditions.endCalls(key);
       return yield* this.#isHosted ? this.#awaitOnWeb() : this.#await();
@@ -188,16 +191,25 @@ export class Compensation implements Undoer {
     else if (isNews) this.#tellKept(key, orphan);
     if (this.#queue.has(key)) yield* effects.forget(key);
     this.#queue.delete(key);
+    if (!effects.all.has(key)) this.#conditions.forget(key);
     return true;
   }
 
-  #decided(): ReadonlyMap<string, Undoable> {
-    return new Map([...this.#queue].filter(([, each]) => this.#verdicts.on(each).decision));
+  #latestDecided(): Undoable | undefined {
+    const rankOf = ({ call }: Undoable): number => this.#sites.rankOf(call.key);
+    const isQueued = ({ call }: Undoable): boolean => this.#queue.has(call.key);
+    const steps = (this.#sorted ??= [...this.#queue.values()].toSorted(
+      (one, other) => rankOf(one) - rankOf(other),
+    ));
+    steps.length = steps.findLastIndex(isQueued) + 1;
+    return steps.findLast(
+      (step) => isQueued(step) && this.#verdicts.on(step).decision !== undefined,
+    );
   }
 
   /** A host does not keep a session for long after its end, so steps that are still undecided then are reported. */
   *#awaitOnWeb(): Task<boolean> {
-    const isOver = (): boolean => !this.isPending || this.#decided().size > 0;
+    const isOver = (): boolean => !this.isPending || this.#latestDecided() !== undefined;
     if (yield* this.#wait(isOver, this.#after(SERVER_WITHIN))) return true;
     if (this.#verdicts.decideWithoutServer()) return true;
     for (const [key, { orphan }] of this.#queue) {
@@ -216,7 +228,7 @@ export class Compensation implements Undoer {
   *#await(): Task<boolean> {
     const { env } = this.#role;
     const { maxDoubt = Infinity } = this.#options;
-    const isOver = (): boolean => this.#decided().size > 0;
+    const isOver = (): boolean => this.#latestDecided() !== undefined;
     this.#setBusy(false);
     yield* env.secret.journal.flush();
     if (yield* this.#wait(isOver, this.#after(ANSWER_WITHIN))) return true;

@@ -40,6 +40,7 @@ export class Conditions {
   /** By the action's journal key. */
   readonly #conditions = new Map<string, Condition>();
   readonly #settled = new Map<string, Decision>();
+  readonly #open = new Set<string>();
   /** Each is valid until its session's next event. */
   readonly #verdicts = new Map<Scope, Verdict>();
   readonly #stops = new Map<Scope, () => void>();
@@ -55,7 +56,13 @@ export class Conditions {
       const [key, entry] = [name.slice(UNSETTLED.length), journal.recovered(name)];
       if (sites.has(key)) this.#watch(key, sites.at(key));
       if (entry !== ENTRIES.open) this.#settled.set(key, entry === ENTRIES.undo ? "undo" : "keep");
+      if (this.isUnsettled(key)) this.#open.add(key);
     }
+  }
+
+  /** The unsettled steps that are not undone yet, oldest first. */
+  get open(): ReadonlySet<string> {
+    return this.#open;
   }
 
   has(key: string): boolean {
@@ -71,6 +78,7 @@ export class Conditions {
   add(key: string, site: Site): void {
     this.#scopes.add(site.session);
     if (!this.has(key) && this.#watch(key, site)) this.#record(key, ENTRIES.open);
+    if (this.isUnsettled(key)) this.#open.add(key);
   }
 
   /** Call before the step's message is sent. */
@@ -101,6 +109,12 @@ export class Conditions {
     if (!this.has(key) || this.#settled.has(key)) return;
     this.#settled.set(key, decision);
     this.#record(key, ENTRIES[decision]);
+    if (decision === "keep") this.#open.delete(key);
+  }
+
+  /** The step needs no further decision, unless a replay runs its action again. */
+  forget(key: string): void {
+    this.#open.delete(key);
   }
 
   /** Whether the step's message was never written, and never will be. */

@@ -34,30 +34,33 @@ interface KnownSite extends Site {
 
 export class Sites {
   readonly #env: RoleEnv;
-  /** By the action's journal key, oldest first. */
-  readonly #sites = new Map<string, KnownSite | undefined>();
+  /** By the action's journal key. */
+  readonly #ranks = new Map<string, number>();
+  /** Those of this run. The others are read from the journal. */
+  readonly #sites = new Map<string, KnownSite>();
   /** Each value is journalled once, however many steps know it. */
   readonly #keys = new Map<unknown, string>();
 
   constructor(env: RoleEnv) {
     this.#env = env;
     for (const name of env.secret.journal.keys)
-      if (name.startsWith(SITE)) this.#sites.set(name.slice(SITE.length), undefined);
+      if (name.startsWith(SITE)) this.#ranks.set(name.slice(SITE.length), this.#ranks.size);
   }
 
   has(key: string): boolean {
-    return this.#sites.has(key);
+    return this.#ranks.has(key);
   }
 
-  /** The one of these actions that began last. */
-  latest(keys: ReadonlyMap<string, unknown>): string | undefined {
-    return [...this.#sites.keys()].findLast((key) => keys.has(key));
+  /** The position of the action among those that have begun. */
+  rankOf(key: string): number {
+    return this.#ranks.get(key) ?? 0;
   }
 
   /** It is durable after the journal's next flush. */
   add(key: string, site: Site): void {
     const { ledger, device, session: outermost, secret } = this.#env;
     const nonce = ledger.nextNonce(device.id, site.session.id);
+    if (!this.has(key)) this.#ranks.set(key, this.#ranks.size);
     this.#sites.set(key, { ...site, nonce, lost: [] });
     if (secret.journal.recovered(SITE + key) !== undefined) return;
     const { session, role, call, to, facts, turns } = site;

@@ -56,7 +56,7 @@ export class Verdicts {
   /** The conditional steps of a running role that are decided. */
   early(): readonly Decided[] {
     const [{ env, abort, records, confirmation }, conditions] = [this.#role, this.#conditions];
-    const steps = env.effects.undoable.filter(({ call }) => conditions.isUnsettled(call.key));
+    const steps = [...conditions.open].flatMap((key) => env.effects.all.get(key) ?? []);
     // The steps of a session that is ending are undone together, in their order.
     if (steps.length === 0 || abort.failure || records.finalAborts(confirmation).decided) return [];
     const busy = new Set(

@@ -1,6 +1,8 @@
 /** A role that fails with more effects than the stack has frames. */
-import { expect, it } from "vitest";
+import { expect, it, onTestFinished, vi } from "vitest";
 import { localAgents } from "../../../runtime/index.ts";
+import { Conditions } from "../../../runtime/session/undo/conditions.ts";
+import { Verdicts } from "../../../runtime/session/undo/verdicts.ts";
 import { again, compute, loop, protocolOf, scriptOf } from "../scripts.ts";
 
 const COUNT = 4000;
@@ -36,4 +38,17 @@ it("undoes every step, the latest first", async () => {
   await fail({ undo }, (orphan) => orphans.push(orphan));
   await expect.poll(() => undone.length, { timeout: 60_000 }).toBe(COUNT);
   expect([undone, orphans]).toEqual([all.toReversed(), []]);
+});
+
+it("examines each step a constant number of times, while it runs and while it undoes", async () => {
+  const [count, undone] = [300, Array<number>()];
+  const spies = [vi.spyOn(Conditions.prototype, "isUnsettled"), vi.spyOn(Verdicts.prototype, "on")];
+  onTestFinished(() => void vi.restoreAllMocks());
+  const action = async ({ turn }: { turn: number }) => book({ turn: turn < count ? turn : COUNT });
+  await fail({ action, undo: ({ Book }: { Book: number }) => undone.push(Book) }, () => undefined);
+  await expect.poll(() => undone.length, { timeout: 60_000 }).toBe(count);
+  for (const { mock } of spies) {
+    expect(mock.calls.length).toBeGreaterThanOrEqual(count);
+    expect(mock.calls.length).toBeLessThan(10 * count);
+  }
 });
