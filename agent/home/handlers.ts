@@ -8,6 +8,7 @@ import type { Participants } from "../../dsl/role.ts";
 import type { Asking } from "../../protocols/index.ts";
 import type { DeviceAgent, Invitation, Joining, Orphan, Session } from "../../runtime/index.ts";
 import { peerText } from "../../runtime/event/peer-text.ts";
+import { mayUndo } from "../../runtime/session/finish/late-abort.ts";
 import { answerInvitations } from "../../runtime/session/open/answer-invitations.ts";
 import { requireProtocol } from "../../runtime/session/open/arguments.ts";
 import { fieldOf } from "../../runtime/session/open/passed-actions.ts";
@@ -157,6 +158,9 @@ export class Handlers {
       const { onOrphan = this.#open.options.onOrphan } = answer;
       const joining = { ...answer, onOrphan, isUnattended: answer.onRun === undefined };
       run = agent.join(invitation, withContact<Inputs, Result, Actions>(joining, invitation));
+      // A peer with steps to undo waits for this role's end without a deadline.
+      const { scripts } = invitation.protocol;
+      if (Object.values(scripts).some(mayUndo)) this.#starts.follow({ agent, scripts, run });
       onJoined?.();
       await (answer.onRun === undefined ? run.result : answer.onRun(run));
     } catch (error) {

@@ -3,14 +3,11 @@
  * After that point the session is aborted, as soon as the disk allows it, and the error says that it has started.
  */
 import { ProtocolError } from "../../dsl/errors.ts";
-import { abortedStep, openedStep } from "../../runtime/event/record.ts";
+import { openedStep } from "../../runtime/event/record.ts";
 import { rolesPlayedBy } from "../../runtime/event/session.ts";
 import type { DeviceAgent, PromptingRun } from "../../runtime/index.ts";
 import type { ScriptsByRole } from "../../runtime/monitor/local-types.ts";
-import { hasPassedSteps, hasUndoSteps } from "../../runtime/monitor/local-types.ts";
-import { abortRecord } from "../../runtime/session/finish/abort-record.ts";
-import { hasEnded } from "../../runtime/session/journal/secret.ts";
-import { writeRecordAlone } from "../../runtime/session/send/write.ts";
+import { writeLateAbort } from "../../runtime/session/finish/late-abort.ts";
 import { mayHaveStarted, requireSpace } from "../disk/storage.ts";
 import { inSeconds } from "../parties/seconds.ts";
 import type { OpenDevice } from "./lifecycle.ts";
@@ -116,10 +113,6 @@ function abortRoles({ agent, scripts, run }: Started<unknown>, error: ProtocolEr
   const [{ device, ledger, time }, { session }] = [agent, run];
   for (const role of rolesPlayedBy(session.participants, device.id)) {
     const script = scripts[role];
-    if (script === undefined || hasEnded({ ledger, device: device.id }, session.id, role)) continue;
-    const place = { protocol: session.protocol, role, device: device.id };
-    const payload = abortRecord(error, [], hasUndoSteps(script) || hasPassedSteps([script]));
-    const record = { step: abortedStep(role), event: script.abort, payload, place };
-    writeRecordAlone({ session, device, ledger, time }, record);
+    if (script !== undefined) writeLateAbort({ session, device, ledger, time }, script, error);
   }
 }

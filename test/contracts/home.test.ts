@@ -68,3 +68,23 @@ it("declines a role that the handler has no actions for, even one that needs non
     detail: "it has no actions for the role clerk",
   });
 });
+
+it("aborts and undoes once there is room, when a joined role fails on a full disk", async () => {
+  const world = new World();
+  await world.account(["laptop", "phone"]);
+  const refunds: unknown[] = [];
+  const Charge = { run: () => ({ id: 7 }), undo: (charge: unknown) => refunds.push(charge) };
+  const Paid = () => {
+    world.device("laptop").failsWrite = () => true;
+    throw new Error("no paper");
+  };
+  world
+    .home("laptop")
+    .handle(payment, () => ({ actions: { bank: { Charge, Paid } }, onRun: () => undefined }));
+  const run = world.home("phone").start(payment, paying);
+  await world.pass(2);
+  world.device("laptop").failsWrite = () => false;
+  await expect(world.run(run.result)).rejects.toMatchObject({ reason: "ActionFailed" });
+  await world.pass(60);
+  expect(refunds).toEqual([{ id: 7 }]);
+});

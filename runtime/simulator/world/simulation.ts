@@ -413,9 +413,9 @@ export class Simulation {
     const part = { ...given, script };
     const optionsOf = (inputs?: unknown): RoleOptions => this.#optionsOf(device, part, inputs);
     const acknowledge = (options: RoleOptions): void => this.#acknowledge(device, options);
-    const attempt = function* (signal: AbortSignal): Task<Outcome> {
+    const attempt = function* (signal: AbortSignal, own?: Partial<RoleOptions>): Task<Outcome> {
       const options = optionsOf(part.inputs(keys, time, device.keeper));
-      const role = { ...options, signal, group, drafts: group.draftsOf(device.id) };
+      const role = { ...options, ...own, signal, group, drafts: group.draftsOf(device.id) };
       try {
         return yield* scriptTask(hasStream(script) ? withStreamsCut(role, streamIterations) : role);
       } finally {
@@ -424,7 +424,7 @@ export class Simulation {
     };
     const play = (signal: AbortSignal): Task<Outcome> =>
       device.disk !== undefined && Object.values(part.scripts).some(hasUndoSteps)
-        ? outlastingFullDisk(device.disk, optionsOf(), () => attempt(signal))
+        ? outlastingFullDisk(device.disk, optionsOf(), (observe) => attempt(signal, { observe }))
         : attempt(signal);
     const { scheduler } = this;
     const played = new SimulatedRole({ device: device.id, role: script.role }, play, {

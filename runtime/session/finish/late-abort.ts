@@ -1,0 +1,31 @@
+/** Records the abort of a role that has already stopped, because its disk refused the record then. */
+import type { ProtocolError } from "../../../dsl/errors.ts";
+import type { Script } from "../../../dsl/projection/script.ts";
+import { abortedStep } from "../../event/record.ts";
+import { hasPassedSteps, hasUndoSteps } from "../../monitor/local-types.ts";
+import { concealed } from "../actions/own-error.ts";
+import { hasEnded } from "../journal/secret.ts";
+import { isBetweenParties, isSealed } from "../sealing/offers.ts";
+import { writeRecordAlone } from "../send/write.ts";
+import { abortRecord } from "./abort-record.ts";
+
+type Participant = Parameters<typeof writeRecordAlone>[0];
+
+/** Whether the script has an `undo`, or is a contract's, to which its role may pass one. */
+export function mayUndo(script: Script): boolean {
+  return hasUndoSteps(script) || hasPassedSteps([script]);
+}
+
+/** Does nothing if the role's end is recorded. @throws ProtocolError `Storage` if the disk still refuses */
+export function writeLateAbort(
+  participant: Participant,
+  script: Script,
+  error: ProtocolError,
+): void {
+  const [{ session, device, ledger }, { role }] = [participant, script];
+  if (hasEnded({ ledger, device: device.id }, session.id, role)) return;
+  const place = { protocol: session.protocol, role, device: device.id };
+  const shown = isBetweenParties(ledger) || isSealed([script]) ? concealed(error) : error;
+  const payload = abortRecord(shown, [], mayUndo(script));
+  writeRecordAlone(participant, { step: abortedStep(role), event: script.abort, payload, place });
+}
