@@ -1,5 +1,6 @@
 /** The waits that a script asks for, with their deadlines: for events, for a branch, for an abort and for time. */
 import { ProtocolError } from "../../../dsl/errors.ts";
+import { UNTIL_CANCELLED } from "../../../dsl/stream.ts";
 import type { Instruction, OpenStep } from "../../interpreter/instruction.ts";
 import { authorsOf, dependsOnTiming, quorumOf } from "../../interpreter/wait-rule.ts";
 import type { EventsWait } from "../../interpreter/wait-rule.ts";
@@ -28,6 +29,9 @@ interface StepWaitsHooks {
   readonly onAgreed: (events: Contributions, deadline: number) => void;
 }
 
+/** Epochs in which peers can object to an event whose wait lasted as long as a stream. */
+const AFTER_STREAM = 60;
+
 type Of<Kind extends Instruction["kind"]> = Extract<Instruction, { readonly kind: Kind }>;
 
 export class StepWaits {
@@ -51,7 +55,7 @@ export class StepWaits {
     notices.tell(wanted.label, { kind: "received", from: events.map(({ author }) => author) });
     if (!dependsOnTiming(wait) && wanted.addressed === undefined) {
       collectors.agree(wanted);
-      onAgreed(events, this.#env.time.epoch() + within);
+      onAgreed(events, this.#env.time.epoch() + (within < UNTIL_CANCELLED ? within : AFTER_STREAM));
     }
     return events;
   }
