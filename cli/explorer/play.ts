@@ -21,7 +21,13 @@ export async function play(trial: Trial, world: PlayedWorld): Promise<ShownRun> 
     return canRun ? run : play(trial, { ...world, isMadeUp: true });
   }
   if (!isMadeUp) requirePassed(trial.scripts, Object.keys(trial.scripts));
-  const played = isMadeUp ? { scripts: changed(trial, madeUp) } : trial;
+  const { streamIterations } = trial;
+  const played = isMadeUp
+    ? {
+        scripts: changed(trial, madeUp),
+        ...(streamIterations !== undefined && { streamIterations }),
+      }
+    : trial;
   const scripts = changed(played, (script) => deciding(script, branches));
   const recorder = new Recorder(new Cast(scripts));
   const { broken } = await runScenario({ ...played, scripts }, scenario, recorder);

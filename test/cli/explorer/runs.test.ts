@@ -8,6 +8,7 @@ import { runOfReceipt } from "../../../cli/explorer/signed-run.ts";
 import { runOfTold, toldOfWord, wordOfTold } from "../../../cli/explorer/told-run.ts";
 import type { TraceStep } from "../../../runtime/verify/trace.ts";
 import type { ShownRun, ShownStep } from "../../../cli/explorer/model.ts";
+import { ticks } from "../../fixtures/protocols/feed/generated/ticks.protocol.ts";
 import { total } from "../../fixtures/protocols/feed/generated/total.protocol.ts";
 import { trial } from "../../fixtures/protocols/two-buyer/trial.ts";
 import { trial as dkd } from "../../../protocols/dkd/trial.ts";
@@ -35,6 +36,12 @@ it("shows no deadline for a wait that lasts as long as a stream", async () => {
   const { waits, lanes } = await play({ scripts: total.scripts, begin }, calmWorld(3));
   const wait = waits.find(({ lane }) => lanes[lane]?.role === "auditor");
   expect(wait).toMatchObject({ step: "Total", until: undefined });
+});
+
+it("keeps a trial's number of iterations in a run with placeholder payloads", async () => {
+  const world = { ...calmWorld(2), isMadeUp: true };
+  const run = await play({ scripts: ticks.scripts, streamIterations: 3 }, world);
+  expect(said(run).filter((text) => text.endsWith("sends Tick"))).toHaveLength(3);
 });
 
 it("takes another branch, and shows what befalls a device", async () => {
