@@ -1,6 +1,7 @@
 /** How a session of a protocol begins in a world of any size: what `aura simulate` runs a protocol by. */
 import type { Awaitable, RandomBytes } from "../../dsl/action.ts";
-import type { Blame, ProtocolError } from "../../dsl/errors.ts";
+import { ProtocolError } from "../../dsl/errors.ts";
+import type { Blame } from "../../dsl/errors.ts";
 import { allNodes } from "../../dsl/projection/script.ts";
 import type { ScriptNode } from "../../dsl/projection/script.ts";
 import type { Participants } from "../../dsl/role.ts";
@@ -82,7 +83,13 @@ export function trialOf<const Scripts extends ScriptsByRole>(
 ): Trial;
 // The boundary between types and data: the ends that a trial is given are those of its own scripts.
 export function trialOf({ actions, ...trial }: Trial & { readonly actions?: unknown }): Trial {
-  const { scripts } = trial;
+  const { scripts, streamIterations = 1 } = trial;
+  if (!(streamIterations >= 1))
+    throw new ProtocolError({
+      code: "InvalidInput",
+      what: `streamIterations is ${streamIterations}`,
+      todo: "Pass a number of at least 1, or leave it out",
+    });
   const contract = actions === undefined ? {} : { contract: { scripts, actions } };
   return Object.freeze({ ...trial, ...contract, scripts: withActions(scripts, actions) });
 }

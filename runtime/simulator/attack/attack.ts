@@ -7,6 +7,7 @@ import { allNodes, isEventWrite } from "../../../dsl/projection/script.ts";
 import type { Script } from "../../../dsl/projection/script.ts";
 import type { End, Trial } from "../trial.ts";
 import { bold, bounded, replaced, saying } from "../edit.ts";
+import { isStreamCut } from "../world/streams.ts";
 import { Liar, secondHalf } from "./liar.ts";
 import { judge } from "./judge.ts";
 import type { Course, Judgement } from "./judge.ts";
@@ -88,7 +89,7 @@ async function rehearse(trial: Trial, options: WorldOptions): Promise<Rehearsal>
     return listening(script, payloads);
   });
   const { ends } = await playOut(world, trial, options);
-  const [cause] = ends.flatMap(({ error }) => error ?? []);
+  const cause = ends.flatMap(({ error }) => error ?? []).find((error) => !isStreamCut(error));
   if (cause === undefined) return { ends, rolesOf, payloads };
   throw new ProtocolError({
     code: "InvalidInput",

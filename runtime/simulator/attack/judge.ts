@@ -5,6 +5,7 @@ import type { SignedEvent } from "../../event/envelope.ts";
 import { show } from "../../event/show.ts";
 import { differing } from "../runs/properties.ts";
 import type { End, Trial } from "../trial.ts";
+import { isStreamCut } from "../world/streams.ts";
 
 /** How a session went. */
 export interface Course {
@@ -87,11 +88,20 @@ function harmIn({ trial, course, liar }: Case, blamed: readonly string[]): Wrong
 function doubtIn({ trial, course, honest, lies }: Case, isBlamed: boolean): Wrong | undefined {
   const { ends } = course;
   const returned = ends.filter(({ error }) => error === undefined).length;
-  if (returned === 0) return undefined;
-  if (returned < ends.length) return ["unclear", "the others aborted"];
+  const isUndisturbed = ends.length > 0 && ends.every(isCut);
+  if (returned === 0 && !isUndisturbed) return undefined;
   const nodes = Object.values(trial.scripts).flatMap(({ steps }) => allNodes(steps));
   const isChecked = (label: string | undefined): boolean =>
     nodes.some((node) => node.label === label && "accept" in node);
+  if (isUndisturbed) {
+    // A stream that the simulator has ended has no result to compare.
+    if (isBlamed || lies === undefined) return undefined;
+    return [
+      "unclear",
+      isChecked(lies) ? `the accept check of ${lies} passed it` : `nothing checks ${lies}`,
+    ];
+  }
+  if (returned < ends.length) return ["unclear", "the others aborted"];
   const result = nodes.find(({ instruction }) => instruction === "Return")?.label;
   // Where the result itself is checked, each that passes is as good.
   if (isBlamed || (lies !== result && isChecked(result))) return undefined;
@@ -109,7 +119,7 @@ function doubtIn({ trial, course, honest, lies }: Case, isBlamed: boolean): Wron
 function outcomeIn({ course: { ends }, honest }: Case): string {
   const returned = ends.filter(({ error }) => error === undefined);
   const [first] = returned;
-  if (first === undefined) return "given up";
+  if (first === undefined) return ends.some(isCut) ? "the simulator ended the stream" : "given up";
   const [before] = honest;
   const isSame = before !== undefined && resultOf(first) === resultOf(before);
   const result =
@@ -130,7 +140,7 @@ function noticedIn({ ends, refused, proved }: Course): readonly string[] {
     if (failure !== undefined) see(failure, end.device);
   }
   // Where no honest device had a reason of its own, it was the other's word that ended the session.
-  const aborted = seen.size > 0 ? [] : ends.filter(({ error }) => error !== undefined);
+  const aborted = seen.size > 0 ? [] : ends.filter((end) => end.error !== undefined && !isCut(end));
   for (const { device } of aborted) see("its abort", device);
   const all = new Set(ends.map(({ device }) => device)).size;
   const told = [...seen].map(
@@ -149,6 +159,10 @@ function noticedIn({ ends, refused, proved }: Course): readonly string[] {
 function failureOf({ error }: End): string | undefined {
   if (error === undefined || error.code === "Aborted" || error.blamed.length > 0) return undefined;
   return `${error.code} at ${error.where.step ?? "its end"}`;
+}
+
+function isCut({ error }: End): boolean {
+  return error !== undefined && isStreamCut(error);
 }
 
 function placeOf({ device, role }: End): string {

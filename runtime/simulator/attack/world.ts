@@ -1,5 +1,6 @@
 /** The worlds that attacks are tried in: all devices connected, and messages that take an epoch. */
 import type { Script } from "../../../dsl/projection/script.ts";
+import { UNTIL_CANCELLED } from "../../../dsl/stream.ts";
 import type { Session } from "../../event/session.ts";
 import type { Ledger } from "../../ledger/ledger.ts";
 import { SessionMonitor } from "../../monitor/monitor.ts";
@@ -60,7 +61,11 @@ export async function playOut(
   const isOpen = ({ end }: SimulatedRole): boolean => end === undefined;
   const { scheduler } = simulation;
   const latest = scheduler.epoch + MOST_EPOCHS;
-  const deadlines = () => honest.flatMap((role) => role.waiting().map(({ epoch }) => epoch));
+  // A wait for the end of a stream has a deadline only in name.
+  const deadlines = (): readonly number[] =>
+    honest
+      .flatMap((role) => role.waiting().map(({ epoch }) => epoch))
+      .filter((epoch) => epoch < UNTIL_CANCELLED);
   while (honest.some(isOpen) && scheduler.epoch <= Math.max(latest, ...deadlines())) {
     await simulation.advanceTime(5);
   }

@@ -1,4 +1,5 @@
 /** Runs a scenario to its end, and judges it. */
+import { UNTIL_CANCELLED } from "../../../dsl/stream.ts";
 import type { Notice } from "../../session/observe/notices.ts";
 import type { SignedEvent } from "../../event/envelope.ts";
 import { openedStep } from "../../event/record.ts";
@@ -151,7 +152,7 @@ async function finish(
     while (faults.due !== undefined) await world.advanceTime(faults.due - world.scheduler.epoch);
     if (isOver()) return [];
     const { epoch } = world.scheduler;
-    const waiting = roles.flatMap((role) => role.waiting());
+    const waiting = exceptListeners(roles.flatMap((role) => role.waiting()));
     // After a fault has made one wait time out, others may have to.
     const isExpected = ({ kind, epoch: end }: Waiter): boolean =>
       kind === "EpochReached" ||
@@ -165,6 +166,12 @@ async function finish(
     await world.run(roles, until);
     if (!isOver()) world.scheduler.advanceTo(until);
   }
+}
+
+/** A wait for the end of a stream is no hang while another role can still bring that end. */
+function exceptListeners(waiting: readonly Waiter[]): readonly Waiter[] {
+  const others = waiting.filter(({ epoch }) => epoch < UNTIL_CANCELLED || epoch === Infinity);
+  return others.length > 0 ? others : waiting;
 }
 
 function eventsIn({ devices }: Simulation): readonly SignedEvent[] {

@@ -1,33 +1,51 @@
 /** Ends a simulated stream, which nothing else might. */
+import type { ProtocolError } from "../../../dsl/errors.ts";
 import { allNodes, changedBody } from "../../../dsl/projection/script.ts";
 import type { Script, ScriptNode } from "../../../dsl/projection/script.ts";
 import { UNTIL_CANCELLED } from "../../../dsl/stream.ts";
+import { sessionOn } from "../../session/journal/erase.ts";
 import type { RoleOptions } from "../../session/run/options.ts";
 import { endlessLoops } from "../../verify/endless.ts";
 
 type Role = RoleOptions & { readonly signal: AbortSignal };
+
+interface CutOptions {
+  readonly iterations: number | undefined;
+  readonly cancel: (reason: string) => Promise<void>;
+  readonly ledger: RoleOptions["ledger"];
+}
+
+interface CutContext {
+  /** The id of the session, call or segment in which the iteration ends. */
+  readonly session: string;
+  readonly signal: AbortSignal;
+}
+
+const CUT = "the simulator ends a stream";
 
 /** Default iterations of a stream without an exit, and of one that has the chance to end by itself. */
 const [ENDLESS, WITH_EXIT] = [20, 1000];
 
 export function withStreamsCut(role: Role, iterations: number | undefined): Role {
   const end = new AbortController();
-  const { time } = role;
+  const { time, ledger } = role;
   // An epoch later, so that receivers can finish those iterations.
   const cancel = (reason: string): Promise<void> =>
     new Promise(
       (resolve) => void time.at(time.epoch() + 1, () => resolve(end.abort(reason)), "work"),
     );
-  const script = cutAfter(role.script, iterations, cancel);
+  const script = cutAfter(role.script, { iterations, cancel, ledger });
   return { ...role, script, signal: AbortSignal.any([role.signal, end.signal]) };
 }
 
-/** The script with a step that calls `cancel` once a stream has run `iterations` times. */
-function cutAfter(
-  script: Script,
-  iterations: number | undefined,
-  cancel: (reason: string) => Promise<void>,
-): Script {
+/** Whether the role ended only because the simulator ended its stream. */
+export function isStreamCut({ reason, detail }: ProtocolError): boolean {
+  return reason === "Cancelled" && detail?.startsWith(CUT) === true;
+}
+
+/** The script with a step that calls `cancel` once a stream has run `iterations` times in one session or call. */
+function cutAfter(script: Script, options: CutOptions): Script {
+  const { iterations, cancel, ledger } = options;
   const endless = endlessLoops(script);
   const streams = new Set(
     allNodes(script.steps).flatMap((node) =>
@@ -37,18 +55,22 @@ function cutAfter(
   const counts = new Map<string, number>();
   const cutter = (label: string): ScriptNode => {
     const limit = iterations ?? (endless.has(label) ? ENDLESS : WITH_EXIT);
-    const action = (context: { readonly signal: AbortSignal }): Promise<void> | undefined => {
-      const count = (counts.get(label) ?? 0) + 1;
-      counts.set(label, count);
+    const { length = 0 } = script.streams?.find(({ loop }) => loop === label) ?? {};
+    const action = (context: CutContext): Promise<void> | undefined => {
+      const { segment } = sessionOn(ledger, context.session) ?? {};
+      const key = `${segment?.of ?? context.session} ${label}`;
+      // After a restart, a role replays only its current segment.
+      const count = (counts.get(key) ?? (segment?.index ?? 0) * length) + 1;
+      counts.set(key, count);
       // Simulated time passes only for an action that has read its signal.
       if (count < limit || context.signal.aborted) return undefined;
-      return cancel(`the simulator ends a stream after ${limit} iterations (streamIterations)`);
+      return cancel(`${CUT} after ${limit} iterations (streamIterations)`);
     };
     return { instruction: "Compute", label, action };
   };
   const cut = (node: ScriptNode): readonly ScriptNode[] => {
     if (node.instruction === "RunSubProtocol")
-      return [{ ...node, script: cutAfter(node.script, iterations, cancel) }];
+      return [{ ...node, script: cutAfter(node.script, options) }];
     const repeats = node.instruction === "Again" && streams.has(node.label);
     return repeats ? [cutter(node.label), node] : [node];
   };
