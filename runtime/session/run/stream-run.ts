@@ -149,7 +149,7 @@ export class StreamRun {
       yield* complete(stages, { result: undefined, lastStep: stages.step }, {});
       // The slowest role compares now: the ledger may forget the previous segment at any moment.
       yield* this.#compare(stream);
-      yield* awaitPeers(base, stream, index, this.#previous?.env, () =>
+      yield* awaitPeers(base, stream, stages.env, this.#previous?.env, () =>
         this.#errorIn(base, stream.loop),
       );
       yield* this.#compare(stream);

@@ -83,18 +83,19 @@ export function* awaitLeader(stages: Stages, stream: Stream, wait: Wait): Task<W
  * waits here alike, so no step's deadline runs meanwhile. A device that the stream can do without is awaited only
  * briefly, and only if it kept up before.
  *
- * @param index of the segment that this role has left
+ * @param segment the one that this role has left
  * @param previous the segment before it, unless a restart lies between
  * @param failure why the session has ended, if it has
  */
 export function* awaitPeers(
   base: Stages,
   stream: Stream,
-  index: number,
+  { session: { segment }, keepDeadline }: RoleEnv,
   previous: RoleEnv | undefined,
   failure: () => ProtocolError | undefined,
 ): Task<void> {
   const { ledger, session, time, script, device: self } = base.env;
+  const index = segment?.index ?? 0;
   const [left = "", awaited = "", before] = [index, index - 1, index - 2].map((at) =>
     at > 0 ? segmentOf(session, stream, at).id : at === 0 ? session.id : undefined,
   );
@@ -122,23 +123,26 @@ export function* awaitPeers(
           .length === 0,
     );
   const scope = base.abort.waitAt(stream.loop);
-  // Only a simulated role gives up on a required device.
-  const limits = [PATIENCE * (session.pace ?? 1), base.options.maxDoubt ?? Infinity];
-  for (const [round, epochs] of limits.entries()) {
-    const missing = (): readonly string[] =>
-      behind().flatMap(({ device, isRequired }) => (isRequired || round === 0 ? device : []));
+  const missing = (areRequired: boolean): readonly string[] =>
+    behind().flatMap(({ device, isRequired }) => (isRequired === areRequired ? device : []));
+  function* wait(areRequired: boolean, deadline: number): Task<void> {
     const end = yield* waitFor({
       ...scope,
       sessions: [...new Set([left, awaited, ...scope.sessions])],
-      check: () => failure() ?? (missing().length === 0 || undefined),
-      deadline: nowOf(time) + epochs,
-      atDeadline: () => round === 0 || timeout(missing(), scope.place),
+      check: () => failure() ?? (missing(areRequired).length === 0 || undefined),
+      deadline,
+      atDeadline: () => !areRequired || timeout(missing(true), scope.place),
       kind: "NewEvents",
-      need: missing().length,
-      missing,
+      need: missing(areRequired).length,
+      missing: () => missing(areRequired),
     });
     if (end instanceof ProtocolError) throw end;
   }
+  const since = nowOf(time);
+  // Only a simulated role gives up on a required device.
+  yield* wait(true, since + (base.options.maxDoubt ?? Infinity));
+  if (missing(false).length === 0) return;
+  yield* wait(false, keepDeadline("peers", since + PATIENCE * (session.pace ?? 1)));
 }
 
 function timeout(missing: readonly string[], where: ErrorPlace): ProtocolError {
