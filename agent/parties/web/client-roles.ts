@@ -18,6 +18,7 @@ import type { Link } from "./link.ts";
 import { sessionOf } from "./opening.ts";
 import type { Roster } from "./opening.ts";
 import { hasOnceStep } from "./roles.ts";
+import { ENDLESS_SECONDS } from "./web-frames.ts";
 import type { Frame } from "./web-frames.ts";
 import { SERVER } from "./roles.ts";
 
@@ -109,7 +110,7 @@ export class ClientRoles {
     const [wait] = progress.waits;
     if (wait === undefined) return undefined;
     const { step, from, epoch } = wait;
-    const seconds = Math.min(epoch - time.epoch(), 2 ** 31);
+    const seconds = Math.min(epoch - time.epoch(), ENDLESS_SECONDS);
     return { step, from: [...from], seconds: Math.max(seconds, 0) };
   }
 

@@ -52,6 +52,7 @@ export interface OpenSession {
     readonly roles: readonly string[];
     /** The ids of the awaited parties. */
     readonly from: readonly string[];
+    /** The latest possible date while a stream waits for a client to catch up. */
     readonly deadline: Date;
   }[];
 }

@@ -8,6 +8,8 @@ import { VERSION, binary, readAs } from "../encoding.ts";
 export const MAX_FRAME_BYTES: number = 160 * 1024;
 /** How long either side keeps a session without hearing from the other. A hidden tab's timers fire once a minute. */
 export const RESUME_SECONDS = 150;
+/** The `seconds` of a wait without a deadline. */
+export const ENDLESS_SECONDS = 2 ** 31;
 /** The close code by which a client says that it has everything. */
 export const FINISHED = 4000;
 

@@ -14,7 +14,8 @@ export function sessionDuration(
     script,
     scripts,
     session,
-  }: Pick<RoleEnv, "scripts" | "session"> & Partial<Pick<RoleEnv, "script">>,
+  }: Pick<RoleEnv, "scripts"> &
+    Partial<Pick<RoleEnv, "script">> & { readonly session: ScriptSession },
   margin = MARGIN,
 ): number {
   const roles = [script ?? [], Object.values(scripts)]

@@ -10,7 +10,7 @@ import type { LinkBacklog } from "../link-backlog.ts";
 import { castOf } from "../opening.ts";
 import { SERVER } from "../roles.ts";
 import type { SessionContext } from "./context.ts";
-import { withEnding } from "../state/head.ts";
+import { NEVER, withEnding } from "../state/head.ts";
 import type { Ending, Head, Wait } from "../state/head.ts";
 import type { SessionLease } from "./lease.ts";
 import { clientOf } from "./served-session.ts";
@@ -73,11 +73,15 @@ export class RoleHost {
   }
 
   get waits(): readonly Wait[] {
-    const conditions = this.#conditions().filter(({ epoch }) => epoch !== Infinity);
-    return conditions.map(({ step, from, epoch }) => ({ step, from, deadline: epoch }));
+    const conditions = this.#conditions().filter((each) => !isLocal(each));
+    return conditions.map(({ step, from, epoch }) => ({
+      step,
+      from,
+      deadline: Math.min(epoch, NEVER),
+    }));
   }
 
-  /** When the role next needs a process: 0 while it works. */
+  /** When the role next needs a process: 0 while it works, and nothing if only a message can wake it. */
   get wake(): number | undefined {
     const { log, context } = this.#options;
     const { wake, ending } = log.draft;
@@ -88,9 +92,10 @@ export class RoleHost {
     if (ending !== undefined) return 0;
     const pauses = [...this.#pauses.values()];
     if (pauses.length === 0 || pauses.some((pause) => !pause.wake || pause.isAsking)) return 0;
-    // A wait without a deadline is one for the backlog or the store.
-    const ends = this.#conditions().map(({ epoch }) => (epoch === Infinity ? 0 : epoch + 1));
-    const first = Math.min(...ends);
+    const first = Math.min(
+      ...this.#conditions().map((each) => (isLocal(each) ? 0 : each.epoch + 1)),
+    );
+    if (first >= NEVER) return undefined;
     return first > nowOf(context.time) ? first : 0;
   }
 
@@ -248,4 +253,9 @@ export class RoleHost {
         });
     } while (!lease.isValid);
   }
+}
+
+/** Whether the wait is for something in this process, such as the backlog or the store. */
+function isLocal({ epoch, from }: WakeCondition): boolean {
+  return epoch === Infinity && from.length === 0;
 }

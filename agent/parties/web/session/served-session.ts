@@ -9,7 +9,7 @@ import { vacancies } from "../state/gathering.ts";
 import { SERVER } from "../roles.ts";
 import type { OpenSession, ServedSession } from "../serve-options.ts";
 import type { SessionContext } from "./context.ts";
-import { hasFinished, isGathering } from "../state/head.ts";
+import { NEVER, hasFinished, isGathering } from "../state/head.ts";
 import type { Head, Seat, Wait } from "../state/head.ts";
 
 export type Client = ServedSession<unknown, unknown>;
@@ -72,5 +72,5 @@ function userOf({ id, user }: Seat, known: Users): unknown {
 }
 
 function dateOf(seconds: number): Date {
-  return new Date(Math.min(seconds * 1000, 8.64e15));
+  return new Date(Math.min(seconds, NEVER) * 1000);
 }

@@ -26,7 +26,7 @@ import { listed } from "./served-session.ts";
 import { SessionClients } from "./session-clients.ts";
 import { SessionLedger, needingRole } from "./session-ledger.ts";
 import { SessionReplica } from "./session-replica.ts";
-import { lapseTime, neededTime, reportTime } from "./times.ts";
+import { desertedTime, lapseTime, neededTime, reportTime } from "./times.ts";
 
 export interface ServerSessionOptions {
   readonly id: string;
@@ -40,6 +40,10 @@ export interface ServerSessionOptions {
 }
 
 const SILENT: Ending = { reason: "Disconnected", why: "the client was silent for too long" };
+const DESERTED: Ending = {
+  reason: "Disconnected",
+  why: "a client of its stream was away for too long",
+};
 
 export class ServerSession {
   readonly id: string;
@@ -314,6 +318,10 @@ export class ServerSession {
     return lapseTime(head, this.context, this.#clients.heardAt);
   }
 
+  #desertedTime(head: Head): number {
+    return desertedTime(head, this.context);
+  }
+
   /** With a store, in a turn of its own: by then the role has done what it can, and its waits are real. */
   #schedule(): void {
     if (this.#isReviewDue || !this.isResident) return;
@@ -338,6 +346,7 @@ export class ServerSession {
     if (!this.isResident || log.version === 0) return;
     log.update((head) => (this.#lapseTime(head) <= now ? withEnding(SILENT)(head) : head));
     this.#clients.update();
+    log.update((head) => (this.#desertedTime(head) <= now ? withEnding(DESERTED)(head) : head));
     if (isGathering(log.draft)) log.update((head) => this.#gathered(head));
     const isWorking = this.#state === "resident" && this.#work(now);
     const { backlog } = this.#clients;
@@ -350,7 +359,8 @@ export class ServerSession {
     const renewal = isWorking || this.#host.isActing ? this.#lease.renewalTime : Infinity;
     if (own && renewal <= now && log.isClean) log.touch();
     const times = [due, retry ?? Infinity, renewal, this.#clients.silenceTime];
-    this.#setTimer(Math.min(this.#lapseTime(log.draft), ...times.filter((time) => time > now)));
+    const end = Math.min(this.#lapseTime(log.draft), this.#desertedTime(log.draft));
+    this.#setTimer(Math.min(end, ...times.filter((time) => time > now)));
   }
 
   /** Takes the lease if the session needs it, and lets the role go on. Returns whether there is work to do. */

@@ -7,12 +7,12 @@ import { LinkBacklog } from "../link-backlog.ts";
 import { SEAT_LOST, ended, refuse } from "../refusals.ts";
 import type { Refusal } from "../refusals.ts";
 import { partiesOf } from "../state/gathering.ts";
-import { RESUME_SECONDS } from "../web-frames.ts";
+import { ENDLESS_SECONDS, RESUME_SECONDS } from "../web-frames.ts";
 import type { Frame } from "../web-frames.ts";
 import { ClientLink } from "./client-link.ts";
 import type { Progress } from "./client-link.ts";
 import type { SessionContext } from "./context.ts";
-import { hasFinished, isGathering, withEnding, withSeat } from "../state/head.ts";
+import { NEVER, hasFinished, isGathering, withEnding, withSeat } from "../state/head.ts";
 import type { Ending, Head, Seat } from "../state/head.ts";
 import type { SessionReplica } from "./session-replica.ts";
 
@@ -143,9 +143,11 @@ export class SessionClients {
   #markPresent(id: string, now: number, isRenewalDue: boolean): void {
     const { log } = this.#options;
     const seat = log.draft.seats.find((each) => each.id === id);
-    if (seat?.awayAt === undefined || log.draft.reportedAt !== undefined) return;
-    if (!isGathering(log.draft)) log.update(withSeat(id, { awayAt: undefined }));
-    else if (isRenewalDue) log.update(withSeat(id, { awayAt: now + RESUME_SECONDS }));
+    if (seat === undefined || log.draft.reportedAt !== undefined) return;
+    if (isGathering(log.draft) || log.draft.stream !== undefined) {
+      if (isRenewalDue || seat.awayAt === undefined)
+        log.update(withSeat(id, { awayAt: now + RESUME_SECONDS }));
+    } else if (seat.awayAt !== undefined) log.update(withSeat(id, { awayAt: undefined }));
   }
 
   /** Only its clients know what a room waits for, unless the server's role is running. */
@@ -157,7 +159,7 @@ export class SessionClients {
     const wait = waiting && {
       step: peerText(waiting.step.slice(0, MAX_STEP_LENGTH)),
       from: seats.map((seat) => seat.id).filter((party) => waiting.from.includes(party)),
-      deadline: context.time.epoch() + waiting.seconds,
+      deadline: waiting.seconds < ENDLESS_SECONDS ? context.time.epoch() + waiting.seconds : NEVER,
     };
     const drift = Math.abs((wait?.deadline ?? 0) - (known?.deadline ?? 0));
     const isSame = wait?.step === known?.step && wait?.from.join() === known?.from.join();

@@ -6,6 +6,7 @@ import { hasEnded } from "../../../../runtime/session/journal/secret.ts";
 import { PartyLedger, countsOf, readEvents } from "../../ledger.ts";
 import { SERVER } from "../roles.ts";
 import { partiesOf } from "../state/gathering.ts";
+import { streamTerms } from "../state/stream-terms.ts";
 import type { Frame } from "../web-frames.ts";
 import type { SessionContext } from "./context.ts";
 import { HOLDER_SECONDS, isGathering, withSeat } from "../state/head.ts";
@@ -190,7 +191,7 @@ export class SessionLedger {
     const { session, ledger } = party;
     if (session === undefined) return isValid;
     if (party.events.length > known)
-      log.update(this.#active(session.id, hasAborted(ledger, session.id)));
+      log.update(this.#active(session, hasAborted(ledger, session.id)));
     const ended = seat.roles.filter((role) => hasEnded({ device: id, ledger }, session.id, role));
     if (isValid && frame.isDone && ended.length === 0)
       onEnd(id, { reason: "Failed", why: "the client's role failed" });
@@ -200,10 +201,13 @@ export class SessionLedger {
   }
 
   /** After new events, the role needs a process. */
-  #active(session: string, isAborted: boolean): Change {
-    const now = this.#options.context.time.epoch();
+  #active(session: NonNullable<PartyLedger["session"]>, isAborted: boolean): Change {
+    const { protocol, time } = this.#options.context;
+    const now = time.epoch();
     return (head) => {
-      const next = { ...head, session, isOpened: true, activeAt: now };
+      const stream =
+        head.isOpened === true ? head.stream : protocol && streamTerms(protocol, session);
+      const next = { ...head, session: session.id, isOpened: true, activeAt: now, stream };
       return needingRole({ ...next, isAborted: isAborted || head.isAborted }, now);
     };
   }

@@ -1,15 +1,30 @@
 /** When a session's head next asks for something, in seconds. `Infinity` stands for never. */
 import { RESUME_SECONDS } from "../web-frames.ts";
 import type { SessionContext } from "./context.ts";
-import { hasFinished, isGathering } from "../state/head.ts";
-import type { Head } from "../state/head.ts";
+import { hasFinished, isGathering, isOpen } from "../state/head.ts";
+import type { Head, Seat } from "../state/head.ts";
 
 /** How long a client may take to open its session, and to finish after the server has. */
 const [OPEN_SECONDS, FINISH_SECONDS] = [30, 3600];
 
 /** From when the session needs the lease's holder. */
 export function neededTime(head: Head, context: SessionContext): number {
-  return Math.min(head.wake ?? Infinity, reportTime(head, context));
+  return Math.min(head.wake ?? Infinity, reportTime(head, context), desertedTime(head, context));
+}
+
+/** When a session with a stream ends because a client that it requires is gone, or all its clients are. */
+export function desertedTime(head: Head, { seconds }: SessionContext): number {
+  const { stream, seats, activeAt } = head;
+  if (stream === undefined || !isOpen(head) || head.saved !== undefined) return Infinity;
+  const patience = Math.max(stream.patience, RESUME_SECONDS);
+  const goneAt = ({ ending, isDurable, awayAt = activeAt }: Seat): number => {
+    if (ending !== undefined) return Math.min(awayAt, activeAt) + RESUME_SECONDS;
+    return awayAt + (isDurable ? Math.max(patience, seconds.retention) : patience);
+  };
+  const awaited = seats.filter(({ isDone }) => isDone !== true);
+  if (awaited.length === 0) return Infinity;
+  const required = awaited.filter(({ id }) => stream.required.includes(id));
+  return Math.min(Math.max(...awaited.map(goneAt)), ...required.map(goneAt));
 }
 
 /**

@@ -47,6 +47,15 @@ export interface Head {
   readonly isBusy?: boolean | undefined;
   readonly hasActed?: boolean | undefined;
   readonly waits?: readonly Wait[] | undefined;
+  /** Set at the opening, if the protocol has a stream. */
+  readonly stream?: StreamTerms | undefined;
+}
+
+export interface StreamTerms {
+  /** Ids of the parties without which a stream cannot continue. */
+  readonly required: readonly string[];
+  /** The protocol's longest bounded wait, for which a client may be away. */
+  readonly patience: number;
 }
 
 export interface Seat {
@@ -64,7 +73,7 @@ export interface Seat {
   readonly isDurable: boolean;
   /** The client passed the room's params. */
   readonly hasParams?: boolean | undefined;
-  /** From when it counts as offline. While a room fills, a connection keeps this ahead, in case its process dies. */
+  /** From when it counts as offline. While a room fills or a stream runs, a connection keeps this ahead, in case its process dies. */
   readonly awayAt?: number | undefined;
   readonly isDone?: boolean | undefined;
   /** The client has left its room, or was expelled. */
@@ -101,8 +110,12 @@ export interface Wait {
   readonly step: string;
   /** Ids of parties. */
   readonly from: readonly string[];
+  /** `NEVER` if it has none. */
   readonly deadline: number;
 }
+
+/** The latest time that a `Date` can hold. Unlike `Infinity`, it survives JSON. */
+export const NEVER = 8.64e12;
 
 export type Change = (head: Head) => Head;
 

@@ -71,6 +71,7 @@ const head = v.object({
   isBusy: flag,
   hasActed: flag,
   waits: v.optional(v.array(wait)),
+  stream: v.optional(v.object({ required: names, patience: v.number() })),
 });
 
 export function encodeHead(value: Head): Uint8Array {

@@ -1,0 +1,150 @@
+/** A served stream whose clients fall behind or disappear. */
+import { describe, expect, test } from "vitest";
+import { connect } from "../../../agent/parties/web/client.ts";
+import { changedBody } from "../../../dsl/projection/script.ts";
+import { ticks } from "../../fixtures/protocols/feed/generated/ticks.protocol.ts";
+import { total } from "../../fixtures/protocols/feed/generated/total.protocol.ts";
+import { withSegmentsOf } from "../../fixtures/protocols/feed/short.ts";
+import { sleep } from "../../runtime/scripts.ts";
+import { watched } from "../parties/shop.ts";
+import { Cluster, STORES, usePostgres } from "../parties/web/cluster.ts";
+import type { AnyProtocol, Options, StoreName } from "../parties/web/cluster.ts";
+import { Machine } from "../parties/web/machine.ts";
+import { temporaryFolder } from "../relay/harness.ts";
+
+usePostgres();
+
+const NEVER = new Date(8.64e15);
+const { clock } = ticks.scripts;
+const steps = changedBody(clock.steps, (body) =>
+  body.flatMap((node) => (node.label === "Tick" ? [sleep("Pause", 5), node] : [node])),
+);
+/** A tick every five seconds, and a deadline of 30. */
+const ticking = withSegmentsOf(4, {
+  ...ticks,
+  scripts: { ...ticks.scripts, clock: { ...clock, steps } },
+}) as AnyProtocol;
+
+async function open(store: StoreName, protocol: AnyProtocol, options: Options) {
+  const seen = { starts: 0, ticks: 0 };
+  const charge = (value: number) =>
+    new Promise((resolve) => cluster.time.at(cluster.time.epoch() + 1, () => resolve(value)));
+  const cluster = await Cluster.of(store, protocol, {
+    inputs: () => ((seen.starts += 1), { charge }),
+    observe: (notice) => (seen.ticks += Number(notice.kind === "wrote" && notice.step === "Tick")),
+    ...options,
+  });
+  const join = async (role: string | string[], more: object = {}) => {
+    const page = new Machine(cluster.time);
+    const run = connect(protocol, { url: cluster.network.url, role, time: page.time, ...more });
+    const client = Object.assign(watched(run.result), { run, page });
+    await cluster.pass();
+    const stream = cluster.processes.at(-1)?.machine.streams.at(-1);
+    /** As when its computer goes to sleep. */
+    const vanish = () => (page.pause(), stream?.destroy());
+    return Object.assign(client, { vanish });
+  };
+  const waiting = async () =>
+    (await cluster.processes[0]?.service.list())?.map((session) => session.waiting);
+  return { cluster, seen, join, waiting };
+}
+
+describe.each(STORES)("%s", (store, it) => {
+  it("lists the client that it waits for, leaves memory, and ends without it", async () => {
+    const { cluster, seen, join, waiting } = await open(store, ticking, { role: "clock" });
+    const client = await join("listener");
+    await cluster.pass(400);
+    client.vanish();
+    await cluster.pass(70);
+    const wait = { step: "Next", roles: ["listener"], from: [expect.any(String)], deadline: NEVER };
+    expect(await waiting()).toEqual([[wait]]);
+    const [{ writes }, { starts }] = [cluster.first.machine, seen];
+    const before = writes.length;
+    await cluster.pass(70);
+    expect([writes.length, seen.starts]).toEqual([before, starts]);
+    await cluster.pass(20);
+    expect([await waiting(), cluster.outcomes]).toEqual([[], ["aborted"]]);
+  }, 120_000);
+
+  it("ends although its process died with the connection", async () => {
+    const { cluster, join, waiting } = await open(store, ticking, { role: "clock" });
+    const client = await join("listener");
+    await cluster.pass(30);
+    client.page.pause();
+    cluster.first.kill();
+    await cluster.first.machine.closeTables();
+    await cluster.start();
+    await cluster.pass(140);
+    expect(await waiting()).toHaveLength(1);
+    await cluster.pass(200);
+    expect(await waiting()).toEqual([]);
+  }, 120_000);
+
+  it("keeps a client with a folder until the retention has passed", async () => {
+    const options = { role: "clock", retention: "2h" } as const;
+    const { cluster, seen, join, waiting } = await open(store, ticking, options);
+    const folder = temporaryFolder();
+    await (await join("listener", { folder })).run.close();
+    await cluster.pass(7000);
+    const before = seen.ticks;
+    const client = await join("listener", { folder });
+    await cluster.pass(100);
+    expect([client.isOver, seen.ticks >= before + 18]).toEqual([false, true]);
+    await client.run.close();
+    await cluster.pass(7100);
+    expect(await waiting()).toHaveLength(1);
+    await cluster.pass(200);
+    expect(await waiting()).toEqual([]);
+  }, 120_000);
+
+  it("lets a client be away for as long as a step may take", async () => {
+    const protocol = withSegmentsOf(4, total) as AnyProtocol;
+    const { cluster, join } = await open(store, protocol, { role: "sink" });
+    const client = await join(["source", "auditor"], { inputs: { count: 30 } });
+    await cluster.pass(10);
+    client.vanish();
+    await cluster.pass(590);
+    expect(client.isOver).toBe(false);
+    client.page.resume();
+    for (let seconds = 0; !client.isOver && seconds < 60; seconds += 1) await cluster.pass(1);
+    expect([client.error, client.value]).toEqual([undefined, { value: 435 }]);
+  }, 120_000);
+});
+
+describe.each([["memory", test], ...STORES] as const)("a room in %s", (store, it) => {
+  it("ends when a required client is gone, and tells the other", async () => {
+    const { cluster, join, waiting } = await open(store, ticking, { role: [] });
+    const [sender, listener] = [
+      await join("clock", { room: "a" }),
+      await join("listener", { room: "a" }),
+    ];
+    await cluster.pass(400);
+    listener.vanish();
+    await cluster.pass(140);
+    expect(await waiting()).toEqual([
+      expect.arrayContaining([expect.objectContaining({ roles: ["listener"], deadline: NEVER })]),
+    ]);
+    await cluster.pass(20);
+    expect(await waiting()).toEqual([]);
+    expect(sender.error).toMatchObject({ code: "Aborted", reason: "Disconnected" });
+    expect(String(sender.error)).toContain("a client of its stream was away for too long");
+  }, 120_000);
+
+  it("continues for a family until its last member is gone", async () => {
+    const protocol = { ...ticking, roles: { clock: "one", listener: "many" } } as const;
+    const options = { role: "clock", families: { listener: 2 } };
+    const { cluster, seen, join, waiting } = await open(store, protocol, options);
+    const first = await join("listener", { room: "a", credential: "ann" });
+    const second = await join("listener", { room: "a", credential: "bob" });
+    await cluster.pass(50);
+    first.vanish();
+    await cluster.pass(400);
+    expect([second.isOver, seen.ticks > 80]).toEqual([false, true]);
+    second.vanish();
+    const before = seen.ticks;
+    await cluster.pass(140);
+    expect(seen.ticks).toBeGreaterThan(before + 15);
+    await cluster.pass(20);
+    expect(await waiting()).toEqual([]);
+  }, 120_000);
+});
