@@ -1,7 +1,7 @@
 /** Ends a simulated stream, which nothing else might. */
 import type { ProtocolError } from "../../../dsl/errors.ts";
 import { allNodes, changedBody } from "../../../dsl/projection/script.ts";
-import type { Script, ScriptNode } from "../../../dsl/projection/script.ts";
+import type { Script, ScriptBody, ScriptNode } from "../../../dsl/projection/script.ts";
 import { UNTIL_CANCELLED } from "../../../dsl/stream.ts";
 import { sessionOn } from "../../session/journal/erase.ts";
 import type { RoleOptions } from "../../session/run/options.ts";
@@ -43,22 +43,28 @@ export function isStreamCut({ reason, detail }: ProtocolError): boolean {
   return reason === "Cancelled" && detail?.startsWith(CUT) === true;
 }
 
-/** The script with a step that calls `cancel` once a stream has run `iterations` times in one session or call. */
+/** The script with a step that calls `cancel` once a stream has run `iterations` times in a row. */
 function cutAfter(script: Script, options: CutOptions): Script {
   const { iterations, cancel, ledger } = options;
   const endless = endlessLoops(script);
-  const streams = new Set(
-    allNodes(script.steps).flatMap((node) =>
-      node.instruction === "Loop" && node.atMost === UNTIL_CANCELLED ? node.label : [],
-    ),
-  );
+  const loops = allNodes(script.steps).filter((node) => node.instruction === "Loop");
+  const streams = streamsIn(script.steps);
   const counts = new Map<string, number>();
+  /** A stream inside this loop begins again. */
+  const resetter = (label: string, inner: readonly string[]): ScriptNode => {
+    const action = ({ session }: CutContext): void => {
+      for (const stream of inner) counts.delete(keyOf(session, stream));
+    };
+    return { instruction: "Compute", label, action };
+  };
+  const keyOf = (session: string, label: string): string =>
+    `${sessionOn(ledger, session)?.segment?.of ?? session} ${label}`;
   const cutter = (label: string): ScriptNode => {
     const limit = iterations ?? (endless.has(label) ? ENDLESS : WITH_EXIT);
     const { length = 0 } = script.streams?.find(({ loop }) => loop === label) ?? {};
     const action = (context: CutContext): Promise<void> | undefined => {
       const { segment } = sessionOn(ledger, context.session) ?? {};
-      const key = `${segment?.of ?? context.session} ${label}`;
+      const key = keyOf(context.session, label);
       // After a restart, a role replays only its current segment.
       const count = (counts.get(key) ?? (segment?.index ?? 0) * length) + 1;
       counts.set(key, count);
@@ -71,8 +77,20 @@ function cutAfter(script: Script, options: CutOptions): Script {
   const cut = (node: ScriptNode): readonly ScriptNode[] => {
     if (node.instruction === "RunSubProtocol")
       return [{ ...node, script: cutAfter(node.script, options) }];
-    const repeats = node.instruction === "Again" && streams.has(node.label);
-    return repeats ? [cutter(node.label), node] : [node];
+    if (node.instruction !== "Again") return [node];
+    const { label } = node;
+    const inner = loops.flatMap((loop) => (loop.label === label ? streamsIn(loop.steps) : []));
+    return [
+      ...(inner.length > 0 ? [resetter(label, inner)] : []),
+      ...(streams.includes(label) ? [cutter(label)] : []),
+      node,
+    ];
   };
   return { ...script, steps: changedBody(script.steps, (body) => body.flatMap(cut)) };
+}
+
+function streamsIn(body: ScriptBody): readonly string[] {
+  return allNodes(body).flatMap((node) =>
+    node.instruction === "Loop" && node.atMost === UNTIL_CANCELLED ? node.label : [],
+  );
 }

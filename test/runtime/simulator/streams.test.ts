@@ -1,11 +1,13 @@
 /** Streams under simulation and attack. */
 import { expect, it } from "vitest";
 import { changedBody } from "../../../dsl/projection/script.ts";
+import type { ScriptNode } from "../../../dsl/projection/script.ts";
+import { UNTIL_CANCELLED } from "../../../dsl/stream.ts";
 import { attack, runScenario, swarm, trialOf } from "../../../runtime/simulator/index.ts";
 import { feed } from "../../fixtures/protocols/feed/generated/feed.protocol.ts";
 import { ticks } from "../../fixtures/protocols/feed/generated/ticks.protocol.ts";
 import { total } from "../../fixtures/protocols/feed/generated/total.protocol.ts";
-import { sleep } from "../scripts.ts";
+import { again, compute, loop, say, scriptOf, select, sleep } from "../scripts.ts";
 
 function summing(count: number, scripts = total.scripts) {
   const inputs = () => ({ count, charge: (value: number) => value });
@@ -56,4 +58,36 @@ it("counts the iterations from before a crash", async () => {
   });
   expect(trace.filter(({ text }) => /crash|power/.test(text))).not.toEqual([]);
   expect(stored.size).toBe(100);
+});
+
+/** Runs one role with at most five iterations of a stream, and returns how many `work` has had in all. */
+async function worked(nodesOf: (work: ScriptNode) => readonly ScriptNode[]) {
+  let count = 0;
+  const solo = scriptOf("solo", ...nodesOf(compute("Work", () => (count += 1))));
+  const trial = trialOf({ scripts: { solo }, streamIterations: 5 });
+  await runScenario(trial, swarm(1, { devices: 1, faults: [] }));
+  return count;
+}
+
+const fourTimes = (work: ScriptNode, ...exit: ScriptNode[]) => {
+  const branches = { More: [say("More", ""), again("Next")], Stop: [say("Stop", ""), ...exit] };
+  const decide = ({ turn }: { turn: number }) => (turn < 3 ? "More" : "Stop");
+  return loop("Next", UNTIL_CANCELLED, work, select(branches, decide));
+};
+
+it("counts anew in each iteration of an enclosing loop", async () => {
+  const count = await worked((work) => [
+    loop("Outer", UNTIL_CANCELLED, fourTimes(work, again("Outer"))),
+  ]);
+  expect(count).toBe(5 * 4);
+});
+
+it("counts anew in each call", async () => {
+  const count = await worked((work) => {
+    const script = scriptOf("solo", fourTimes(work), say("End", ""));
+    const call = { script, roles: { solo: "solo" }, params: () => ({}) };
+    const calls = { instruction: "RunSubProtocol", label: "Call", ...call } as const;
+    return [loop("Outer", 3, calls, again("Outer"))];
+  });
+  expect(count).toBe(3 * 4);
 });
