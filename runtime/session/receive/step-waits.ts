@@ -55,7 +55,9 @@ export class StepWaits {
     notices.tell(wanted.label, { kind: "received", from: events.map(({ author }) => author) });
     if (!dependsOnTiming(wait) && wanted.addressed === undefined) {
       collectors.agree(wanted);
-      onAgreed(events, this.#env.time.epoch() + (within < UNTIL_CANCELLED ? within : AFTER_STREAM));
+      const { time, session } = this.#env;
+      const epochs = within < UNTIL_CANCELLED ? within : AFTER_STREAM * (session.pace ?? 1);
+      onAgreed(events, time.epoch() + epochs);
     }
     return events;
   }

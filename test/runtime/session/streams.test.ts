@@ -80,3 +80,18 @@ it.each([feed, ticks])("$name holds in the model checker and under faults", asyn
   const run = (scenario: Scenario) => runScenario(trial, scenario);
   expect((await runSeries(trial, scenarios, run)).broken.map(({ what }) => what)).toEqual([]);
 });
+
+it.each([1, 100])("gives peers 60 epochs at pace %i to confirm its result", async (pace) => {
+  const [[ann, ben, cy], inputs] = [localAgents("ann", "ben", "cy"), { count: 1, charge: () => 0 }];
+  const roles = { source: "ann", sink: "ben", auditor: "cy" };
+  const source = ann.start(total, { participants: roles, inputs, pace });
+  const auditor = cy.join(await cy.invitations(total).next(), { inputs });
+  const sink = ben.join(await ben.invitations(total).next(), { inputs });
+  await Promise.all([source.result, sink.result, auditor.result]);
+  const notices = [];
+  for await (const notice of auditor.events()) notices.push(notice);
+  const after = notices.slice(notices.findIndex(({ kind }) => kind === "received"));
+  const wait = after.find((notice) => notice.kind === "waiting");
+  // The clock is real, so an epoch may end in between.
+  expect([60 * pace - 1, 60 * pace]).toContain(wait && wait.deadline - wait.epoch);
+});
