@@ -84,11 +84,11 @@ export function trialOf<const Scripts extends ScriptsByRole>(
 // The boundary between types and data: the ends that a trial is given are those of its own scripts.
 export function trialOf({ actions, ...trial }: Trial & { readonly actions?: unknown }): Trial {
   const { scripts, streamIterations = 1 } = trial;
-  if (!(streamIterations >= 1))
+  if (!Number.isInteger(streamIterations) || streamIterations < 1)
     throw new ProtocolError({
       code: "InvalidInput",
       what: `streamIterations is ${streamIterations}`,
-      todo: "Pass a number of at least 1, or leave it out",
+      todo: "Pass an integer of at least 1, or leave it out",
     });
   const contract = actions === undefined ? {} : { contract: { scripts, actions } };
   return Object.freeze({ ...trial, ...contract, scripts: withActions(scripts, actions) });

@@ -35,7 +35,7 @@ it("does not take the listener of a long stream for stuck", async () => {
   expect(run.ends.map(({ result }) => result)).toEqual([1, 2, 3].map(() => ({ value: 1225 })));
 });
 
-it.each([0, -1, NaN])("refuses %s iterations", (streamIterations) => {
+it.each([0, -1, 1.5, NaN, Infinity])("refuses %s iterations", (streamIterations) => {
   expect(() => trialOf({ scripts: ticks.scripts, streamIterations })).toThrow(
     `streamIterations is ${streamIterations}`,
   );
