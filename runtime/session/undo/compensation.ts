@@ -201,6 +201,7 @@ export class Compensation implements Undoer {
     const steps = (this.#sorted ??= [...this.#queue.values()].toSorted(
       (one, other) => rankOf(one) - rankOf(other),
     ));
+    // Steps that have been undone leave the cached list, so that no call scans them again.
     steps.length = steps.findLastIndex(isQueued) + 1;
     return steps.findLast(
       (step) => isQueued(step) && this.#verdicts.on(step).decision !== undefined,

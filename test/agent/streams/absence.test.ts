@@ -127,7 +127,7 @@ describe.each([["memory", test], ...STORES] as const)("a room in %s", (store, it
     await cluster.pass(20);
     expect(await waiting()).toEqual([]);
     expect(sender.error).toMatchObject({ code: "Aborted", reason: "Disconnected" });
-    expect(String(sender.error)).toContain("a client of its stream was away for too long");
+    expect(String(sender.error)).toContain("a client of its stream was offline for too long");
   }, 120_000);
 
   it("continues for a family until its last member is gone", async () => {

@@ -42,7 +42,7 @@ export interface ServerSessionOptions {
 const SILENT: Ending = { reason: "Disconnected", why: "the client was silent for too long" };
 const DESERTED: Ending = {
   reason: "Disconnected",
-  why: "a client of its stream was away for too long",
+  why: "a client of its stream was offline for too long",
 };
 
 export class ServerSession {
