@@ -1,11 +1,13 @@
 /** A served stream whose clients fall behind or disappear. */
 import { describe, expect, test } from "vitest";
 import { connect } from "../../../agent/parties/web/client.ts";
+import { streamTerms } from "../../../agent/parties/web/state/stream-terms.ts";
 import { changedBody } from "../../../dsl/projection/script.ts";
+import { UNTIL_CANCELLED } from "../../../dsl/stream.ts";
 import { ticks } from "../../fixtures/protocols/feed/generated/ticks.protocol.ts";
 import { total } from "../../fixtures/protocols/feed/generated/total.protocol.ts";
 import { withSegmentsOf } from "../../fixtures/protocols/feed/short.ts";
-import { sleep } from "../../runtime/scripts.ts";
+import { loop, protocolOf, scriptOf, sleep } from "../../runtime/scripts.ts";
 import { watched } from "../parties/shop.ts";
 import { Cluster, STORES, usePostgres } from "../parties/web/cluster.ts";
 import type { AnyProtocol, Options, StoreName } from "../parties/web/cluster.ts";
@@ -130,6 +132,24 @@ describe.each([["memory", test], ...STORES] as const)("a room in %s", (store, it
     expect(String(sender.error)).toContain("a client of its stream was offline for too long");
   }, 120_000);
 
+  it("ends without a server role when all clients are gone", async () => {
+    const { cluster, join, waiting } = await open(store, ticking, { role: [] });
+    const clients = [await join("clock", { room: "a" }), await join("listener", { room: "a" })];
+    await cluster.pass(50);
+    for (const client of clients) client.vanish();
+    await cluster.pass(160);
+    expect(await waiting()).toEqual([]);
+  }, 120_000);
+
+  it("keeps a connected client that only waits for the result", async () => {
+    const protocol = withSegmentsOf(4, total) as AnyProtocol;
+    const { cluster, join } = await open(store, protocol, { role: "sink" });
+    const inRoom = { room: "a", inputs: { count: 700 } };
+    const [auditor] = [await join("auditor", inRoom), await join("source", inRoom)];
+    await cluster.pass(720);
+    expect([auditor.error, auditor.value]).toEqual([undefined, { value: 244_650 }]);
+  }, 120_000);
+
   it("continues for a family until its last member is gone", async () => {
     const protocol = { ...ticking, roles: { clock: "one", listener: "many" } } as const;
     const options = { role: "clock", families: { listener: 2 } };
@@ -147,4 +167,24 @@ describe.each([["memory", test], ...STORES] as const)("a room in %s", (store, it
     await cluster.pass(20);
     expect(await waiting()).toEqual([]);
   }, 120_000);
+});
+
+test("takes its patience from params", () => {
+  const wait = sleep("Pause", "pause");
+  const protocol = protocolOf({ solo: scriptOf("solo", loop("Next", UNTIL_CANCELLED, wait)) });
+  const session = { params: { pause: 900 }, participants: { solo: "ann" } };
+  expect(streamTerms(protocol, session)?.patience).toBe(900);
+});
+
+test("finds the required roles and the deadlines of a called stream", () => {
+  const roles = { source: "a", sink: "b", auditor: "c" };
+  const call = { instruction: "RunSubProtocol", label: "Call", roles, params: () => ({}) } as const;
+  const protocol = protocolOf({ a: scriptOf("a", { ...call, script: total.scripts.source }) });
+  const terms = streamTerms(protocol, {
+    params: {},
+    participants: { a: "ann", b: "ben", c: "cy" },
+  });
+  expect(terms?.required).toEqual(expect.arrayContaining(["ann", "ben"]));
+  expect(terms?.patience).toBeGreaterThanOrEqual(600);
+  expect(terms?.patience).toBeLessThan(3600);
 });
