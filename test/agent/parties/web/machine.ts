@@ -1,4 +1,5 @@
 /** What one server process sees of its clock, its connections and its database. */
+import { EventEmitter, once } from "node:events";
 import type { Duplex } from "node:stream";
 import type { openSessionTables } from "../../../../agent/parties/web/store/open-tables.ts";
 import type {
@@ -9,6 +10,12 @@ import { ProtocolError } from "../../../../dsl/errors.ts";
 import type { TimeSource } from "../../../../runtime/index.ts";
 
 export const databaseCalls = { begun: 0, running: new Set<Promise<unknown>>() };
+
+/** The store and service of each open table. */
+const listening = new Map<SessionTables, string>();
+const notifications = new EventEmitter();
+/** Real time, after which a notification counts as lost. */
+const LOST_MS = 2000;
 
 const DOWN = { code: "Storage", what: "the database is down", todo: "Start it" } as const;
 
@@ -52,15 +59,20 @@ export class Machine {
   }
 
   async closeTables(): Promise<void> {
+    if (this.tables !== undefined) listening.delete(this.tables);
     await this.tables?.close();
   }
 
   async open(real: typeof openSessionTables, ...given: Parameters<typeof real>) {
     const [store, service, { onWrite, onReconnect }] = given;
     const tables = (this.tables = await real(store, service, {
-      onWrite: (id, version) => this.#run(() => onWrite(id, version)),
+      onWrite: (id, version) => {
+        this.#run(() => onWrite(id, version));
+        notifications.emit(`${id} ${version}`);
+      },
       onReconnect: () => this.#run(onReconnect),
     }));
+    listening.set(tables, `${store} ${service}`);
     const call = <Result>(work: () => Promise<Result>) => this.#call(work);
     return {
       ...tables,
@@ -73,14 +85,15 @@ export class Machine {
       counts: () => call(() => tables.counts()),
       countOf: (owner) => call(() => tables.countOf(owner)),
       expire: (now) => call(() => tables.expire(now)),
-      close: () => call(() => tables.close()),
+      close: () => call(() => (listening.delete(tables), tables.close())),
     } satisfies SessionTables;
   }
 
   async #write(tables: SessionTables, write: SessionWrite): Promise<boolean> {
     const isLast = this.writes.push(write) === this.killAt?.write;
     if (isLast) this.kill();
-    const isWritten = (!isLast || this.killAt?.isStored === true) && (await tables.write(write));
+    const isWritten =
+      (!isLast || this.killAt?.isStored === true) && (await notifying(tables, write));
     if (this.database !== "mute") return isWritten;
     this.database = "up";
     throw new ProtocolError(DOWN);
@@ -101,5 +114,25 @@ export class Machine {
     databaseCalls.running.delete(running);
     await new Promise<void>((resolve) => this.#run(resolve));
     return running;
+  }
+}
+
+/** Writes. PostgreSQL notifies other processes in real time, so that counts as a running call, for which the clock waits. */
+async function notifying(tables: SessionTables, write: SessionWrite): Promise<boolean> {
+  const place = listening.get(tables);
+  const hasListener = [...listening].some(([other, its]) => other !== tables && its === place);
+  if (!tables.isShared || !hasListener) return tables.write(write);
+  const stop = new AbortController();
+  const heard = once(notifications, `${write.id} ${write.version}`, stop).catch(() => undefined);
+  let isWritten = false;
+  try {
+    return (isWritten = await tables.write(write));
+  } finally {
+    const timer = setTimeout(() => stop.abort(), isWritten ? LOST_MS : 0);
+    if (isWritten) {
+      databaseCalls.begun += 1;
+      databaseCalls.running.add(heard);
+    }
+    void heard.then(() => (clearTimeout(timer), databaseCalls.running.delete(heard)));
   }
 }
