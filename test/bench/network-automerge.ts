@@ -24,9 +24,8 @@ export async function medianOfSync(strokes: number): Promise<number> {
     new Repo({ network: [new WebSocketClientAdapter(`ws://127.0.0.1:${port}`)] });
   const [one, other] = [connect(), connect()];
   const mine = one.create<Rally>({ stroke: 0 });
-  await one.networkSubsystem.whenReady();
-  await other.networkSubsystem.whenReady();
-  const theirs = await other.find<Rally>(mine.url);
+  const theirs = await other.find<Rally>(mine.url, { allowableStates: ["ready", "unavailable"] });
+  await theirs.whenReady();
   const took: number[] = [];
   for (let stroke = 1; stroke <= strokes; stroke += 1) {
     const [from, to] = stroke % 2 === 1 ? [mine, theirs] : [theirs, mine];

@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { join as pathOf } from "node:path";
 import { Repo } from "@automerge/automerge-repo";
 import { WebSocketClientAdapter } from "@automerge/automerge-repo-network-websocket";
-import { afterAll, beforeAll, expect, it, vi } from "vitest";
+import { afterAll, beforeAll, expect, it, onTestFinished, vi } from "vitest";
 import { documentId } from "../../../agent/network/automerge-client.ts";
 import { Home, KeyStore, createAccount, joinAccount, keptDevice } from "../../../agent/index.ts";
 import type { Policy } from "../../../agent/index.ts";
@@ -83,6 +83,7 @@ it("whoever sees the code and records all that is said does not learn the accoun
   const { url, roomKey } = placeOf(code);
   const room = new Room(roomKey, random);
   const repo = new Repo({ network: [new WebSocketClientAdapter(url, 1000)] });
+  onTestFinished(() => repo.shutdown());
   const heard: string[] = [];
   const empty = documentOf([{ bytes: utf8ToBytes("aura/meeting/v1") }]);
   repo
@@ -97,7 +98,6 @@ it("whoever sees the code and records all that is said does not learn the accoun
   await joinAccount({ folder: `${root}/phone`, relayAdapter }, "phone", code, time);
   expect(await joined).toBe("phone");
   await withdraw();
-  await repo.shutdown();
   expect(heard.length).toBeGreaterThan(3);
   expect(heard.join(" ")).not.toContain(toHex(secretIn("phone")));
 });

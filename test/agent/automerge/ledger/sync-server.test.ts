@@ -43,6 +43,15 @@ async function syncServer(): Promise<string> {
   return `ws://127.0.0.1:${String(port)}`;
 }
 
+/** A `Repo` that outlived a failed test would redial, and throw, during later test files. */
+function connected(url: string) {
+  const repo = new Repo({ network: [new WebSocketClientAdapter(url)] });
+  let stopped: Promise<void> | undefined;
+  const shutdown = () => (stopped ??= repo.shutdown());
+  onTestFinished(shutdown);
+  return { repo, shutdown };
+}
+
 const roster = accountRoster(
   ["buyer", "seller", "arbiter"].map((id) => publicSide(makeDevice(id))),
 );
@@ -56,16 +65,13 @@ function agentOn(handle: Parameters<typeof replicateWith>[1], id: string) {
 
 test("a choreography finishes between two Repos, and a ledger outlives their shutdown", async () => {
   const url = await syncServer();
-  const connected = () => new Repo({ network: [new WebSocketClientAdapter(url)] });
-  const [near, far] = [connected(), connected()];
-  const created = near.create({ title: "A clock" });
-  // The server must have the document before the other Repo asks for it.
-  await new Promise<void>((resolve) =>
-    near.synchronizer.on("sync-state", ({ syncState }) => {
-      if (syncState.sharedHeads.length > 0) resolve();
-    }),
-  );
-  const found = await far.find<{ title: string }>(created.url);
+  const [near, far] = [connected(url), connected(url)];
+  const created = near.repo.create({ title: "A clock" });
+  // The document is unavailable until this Repo is connected and the server has a copy.
+  const found = await far.repo.find<{ title: string }>(created.url, {
+    allowableStates: ["ready", "unavailable"],
+  });
+  await found.whenReady();
   const buyer = agentOn(created, "buyer");
   const others = [agentOn(found, "seller"), agentOn(found, "arbiter")];
 
