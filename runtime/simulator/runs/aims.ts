@@ -2,11 +2,12 @@
 import { allNodes, isEventWrite } from "../../../dsl/projection/script.ts";
 import type { Script } from "../../../dsl/projection/script.ts";
 import { labelOf } from "../../event/addressed.ts";
-import type { EventBody } from "../../event/envelope.ts";
+import type { SignedEvent } from "../../event/envelope.ts";
 import type { ScriptsByRole } from "../../monitor/local-types.ts";
 import type { Notice } from "../../session/observe/notices.ts";
 import type { Simulation } from "../world/simulation.ts";
 import type { Aim, DeviceFault } from "./scenario.ts";
+import type { Segments } from "./segments.ts";
 
 /** The labels of the steps that send an event, including those of called choreographies. */
 export function writtenSteps(scripts: ScriptsByRole): readonly string[] {
@@ -25,12 +26,16 @@ export function withLabel(fault: DeviceFault, steps: readonly string[]): DeviceF
   return { ...fault, aim: { ...aim, step: steps[aim.step % steps.length] ?? "" } };
 }
 
-export function isAimedAt({ step, iteration = 0 }: Aim, event: EventBody): boolean {
-  return labelOf(event.step) === step && event.iteration === iteration;
+export function isAimedAt(
+  { step, iteration = 0 }: Aim,
+  event: SignedEvent,
+  segments: Segments,
+): boolean {
+  return labelOf(event.step) === step && segments.iterationOf(event) === iteration;
 }
 
 /** Whether the fault begins with this notice. */
-export function isTriggered(fault: DeviceFault, notice: Notice, world: Simulation): boolean {
+export function isTriggered(fault: DeviceFault, notice: Notice, segments: Segments): boolean {
   const { aim, kind, devices } = fault;
   if (aim?.step !== notice.step) return false;
   const on = notice.kind === "wrote" ? "write" : notice.kind === "received" ? "receive" : undefined;
@@ -38,9 +43,9 @@ export function isTriggered(fault: DeviceFault, notice: Notice, world: Simulatio
   const isOwn = kind === "delay" ? on === "write" : devices.includes(notice.device);
   if (on === undefined || !isOwn || (kind !== "delay" && (aim.on ?? on) !== on)) return false;
   const authors = notice.kind === "received" ? notice.from : [notice.device];
-  return [...world.device(notice.device).ledgers.values()]
-    .flatMap((ledger) => ledger.events({ session: notice.session }))
-    .some((event) => authors.includes(event.author) && isAimedAt(aim, event));
+  return segments
+    .events(notice)
+    .some((event) => authors.includes(event.author) && isAimedAt(aim, event, segments));
 }
 
 /** Calls `release` in the epoch after a number of deadlines have passed, or once no role waits any longer. */

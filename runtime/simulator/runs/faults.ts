@@ -6,6 +6,7 @@ import { liesAbout } from "../lies.ts";
 import { Chance } from "../world/chance.ts";
 import { Hold, isAimedAt, isTriggered } from "./aims.ts";
 import type { DeviceFault, FaultKind, Scenario } from "./scenario.ts";
+import { Segments } from "./segments.ts";
 import { Simulation } from "../world/simulation.ts";
 import type { SimulationOptions } from "../world/simulation.ts";
 
@@ -16,7 +17,7 @@ interface Effect {
   /** What is said of a device when it begins, and when it is over. */
   readonly words: readonly [string, string];
   /** Begins it; returns how to end it. */
-  readonly begin: (world: Simulation, fault: DeviceFault) => () => void;
+  readonly begin: (world: Simulation, fault: DeviceFault, segments: Segments) => () => void;
 }
 
 const effects: Readonly<Record<FaultKind, Effect>> = {
@@ -87,8 +88,8 @@ const effects: Readonly<Record<FaultKind, Effect>> = {
   },
   delay: {
     words: ["misses the events", "can receive the events"],
-    begin: ({ network }, { devices, aim }) =>
-      network.withhold(devices, (event) => aim !== undefined && isAimedAt(aim, event)),
+    begin: ({ network }, { devices, aim }, segments) =>
+      network.withhold(devices, (event) => aim !== undefined && isAimedAt(aim, event, segments)),
   },
 };
 
@@ -103,6 +104,7 @@ function cut(
 
 /** The faults of one world, those that go on and those that are to come. */
 export class Faults {
+  readonly segments: Segments;
   readonly #world: Simulation;
   readonly #scenario: Scenario;
   readonly #say: Say;
@@ -117,6 +119,7 @@ export class Faults {
 
   constructor(world: Simulation, scenario: Scenario, say: Say) {
     [this.#world, this.#scenario, this.#say] = [world, scenario, say];
+    this.segments = new Segments(world);
   }
 
   plan(): void {
@@ -133,7 +136,7 @@ export class Faults {
   take(notice: Notice): void {
     for (const hold of this.#holds) hold.review();
     for (const fault of this.#armed) {
-      if (!isTriggered(fault, notice, this.#world)) continue;
+      if (!isTriggered(fault, notice, this.segments)) continue;
       this.#armed.delete(fault);
       if (fault.kind === "crash") this.#crashSoon(fault);
       else this.#begin(fault);
@@ -149,7 +152,9 @@ export class Faults {
   #crashSoon(fault: DeviceFault): void {
     if (!this.#canBegin(fault)) return;
     const world = this.#world;
-    const ends = [effects.pause, effects.mute].map(({ begin }) => begin(world, fault));
+    const ends = [effects.pause, effects.mute].map(({ begin }) =>
+      begin(world, fault, this.segments),
+    );
     world.scheduler.plan({ kind: "fault", actor: fault.devices[0] ?? "" }, () => {
       this.#begin(fault);
       for (const end of ends) end();
@@ -201,7 +206,7 @@ export class Faults {
     if (!this.#canBegin(fault)) return;
     const { words, begin } = effects[fault.kind];
     this.#tell(fault, words[0]);
-    this.#going.set(fault, begin(this.#world, fault));
+    this.#going.set(fault, begin(this.#world, fault, this.segments));
     if (fault.until !== undefined) this.#planAt(fault.until, fault, () => this.#end(fault));
     const deadlines = fault.aim?.deadlines;
     if (deadlines === undefined) return;
@@ -247,6 +252,7 @@ export function faultyWorld(
     ...options,
     network,
     notice: (notice) => {
+      all.segments.take(notice);
       options.notice?.(notice);
       all.take(notice);
     },

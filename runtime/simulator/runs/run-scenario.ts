@@ -1,4 +1,5 @@
 /** Runs a scenario to its end, and judges it. */
+import type { ProtocolError } from "../../../dsl/errors.ts";
 import { UNTIL_CANCELLED } from "../../../dsl/stream.ts";
 import type { Notice } from "../../session/observe/notices.ts";
 import type { SignedEvent } from "../../event/envelope.ts";
@@ -13,6 +14,7 @@ import { QuorumWitness } from "./quorums.ts";
 import type { SimulatedRole, Waiter } from "../world/role.ts";
 import { healthyIn, liarsIn } from "./scenario.ts";
 import type { Scenario } from "./scenario.ts";
+import type { Segments } from "./segments.ts";
 import type { Simulation } from "../world/simulation.ts";
 import { recorded, replayed, strategies } from "../world/strategies.ts";
 import { fingerprintOf, firstDifference, wordsOf } from "./trace.ts";
@@ -53,8 +55,10 @@ export type RunScenario = (scenario: Scenario) => Promise<Report>;
 
 /** Is told of a run while it goes on. */
 export interface Onlooker {
-  /** What a role does; `written` is the event that it wrote. */
-  notice(notice: Notice, written?: SignedEvent): void;
+  /** What a role does; `written` is the event that it wrote, and `iteration` counts the step's events from 0, through a whole stream. */
+  notice(notice: Notice, written?: SignedEvent, iteration?: number): void;
+  /** What a device would pass to `onError`: an `undo` that failed, or doubt. */
+  error?(epoch: number, device: string, error: ProtocolError): void;
   /** What befalls a device, in the words of `DeviceFault`: "loses power". */
   fault(epoch: number, device: string, what: string): void;
 }
@@ -91,14 +95,17 @@ export async function runScenario(
     {
       strategy: recorded(decide, decisions),
       notice: (notice) => witness.take(notice),
+      onError: (error, device) => onlooker?.error?.(world.scheduler.epoch, device, error),
       drawn: (device, bytes) => void witness.secrets.push({ device, bytes }),
     },
   );
-  witness.world = world;
+  [witness.world, witness.segments] = [world, faults.segments];
   const roles = await world.start(witness.watch(trial), threshold);
   const well = healthyIn(scenario);
   const core = roles.filter(({ place }) => well.includes(place.device));
   await world.run(core, scenario.healed);
+  if (scenario.awaitsFaults === true)
+    await world.run(roles, Math.max(0, ...scenario.faults.map(({ at }) => at)));
   heal();
   const stuck = await finish(world, core, faults);
   const { trace, blames, secrets, honest, replays } = witness;
@@ -191,6 +198,7 @@ class Witness {
   readonly coverage: Coverage;
   readonly honest: ReadonlySet<string>;
   world: Simulation | undefined;
+  segments: Segments | undefined;
   readonly #onlooker: Onlooker | undefined;
 
   constructor({ scripts }: Trial, scenario: Scenario, onlooker?: Onlooker) {
@@ -215,7 +223,7 @@ class Witness {
   }
 
   take(notice: Notice): void {
-    const { kind, device, session, step } = notice;
+    const { kind, device, step } = notice;
     // Without power, it does nothing that anybody will know of.
     if (this.world?.device(device).disk?.hasPower === false) return;
     this.coverage.take(notice);
@@ -229,11 +237,9 @@ class Witness {
     }
     const written =
       kind === "wrote"
-        ? [...(this.world?.device(device).ledgers.values() ?? [])]
-            .flatMap((ledger) => ledger.events({ session, step, authors: [device] }))
-            .at(-1)
+        ? this.segments?.events(notice, { step, authors: [device] }).at(-1)
         : undefined;
-    this.#onlooker?.notice(notice, written);
+    this.#onlooker?.notice(notice, written, written && this.segments?.iterationOf(written));
     const words = wordsOf(notice);
     if (words !== undefined) this.say(device, words, written?.hash);
   }

@@ -67,6 +67,8 @@ export interface Scenario {
   readonly healed: number;
   /** What was decided at each choice of the schedule; then the strategy is not asked. */
   readonly schedule?: readonly number[];
+  /** @internal The run lasts until its last fault has begun, even if the healthy devices end earlier. */
+  readonly awaitsFaults?: boolean;
 }
 
 /** Devices that somebody may blame. */

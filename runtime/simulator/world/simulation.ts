@@ -72,6 +72,8 @@ export interface SimulationOptions {
   readonly notice?: Observer;
   /** Receives each action whose answer is in no result. By default they are ignored. */
   readonly onOrphan?: (orphan: Orphan, device: string) => void;
+  /** @internal Receives what a device reports outside the result of a role. */
+  readonly onError?: (error: ProtocolError, device: string) => void;
   /**
    * Time passes while any function of the user runs, not only one that has read its signal. The functions must then
    * wait on their device's clock alone.
@@ -376,12 +378,10 @@ export class Simulation {
   /** The options of a role in the device's present process. */
   #optionsOf(device: SimulatedDevice, part: Part, inputs: unknown): RoleOptions {
     const { keys, time, ledgers, ledger: account } = device;
-    const { notice: observe, onOrphan, roleOptions } = this.#options;
+    const { notice: observe, onOrphan, onError, roleOptions } = this.#options;
     // A restart replaces the ledger: what happens in a process that has crashed reaches nobody.
-    const report = (orphan: Orphan): void => {
-      const isAlive = device.state !== "off" && device.disk?.hasPower !== false;
-      if (isAlive && device.ledger === account) onOrphan?.(orphan, device.id);
-    };
+    const isAlive = (): boolean =>
+      device.state !== "off" && device.disk?.hasPower !== false && device.ledger === account;
     const options = {
       ...part,
       device: part.between === undefined ? keys : withSealingSecret(keys, sealingSecretOf(keys.id)),
@@ -390,7 +390,10 @@ export class Simulation {
       time,
       maxVetoStay: 600,
       maxDoubt: 300,
-      effects: new Effects({ onOrphan: report, onError: () => undefined }),
+      effects: new Effects({
+        onOrphan: (orphan) => void (isAlive() && onOrphan?.(orphan, device.id)),
+        onError: (error) => void (isAlive() && onError?.(error, device.id)),
+      }),
       ...present({ observe }),
     };
     return { ...options, ...roleOptions?.(options) };
