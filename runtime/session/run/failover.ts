@@ -86,15 +86,23 @@ class Ballot {
 
   /** Waits until there is something else to do than to wait for `until`. */
   #change(until: number): Task<Next> {
+    const leader = quorumWatch(this.#leader);
+    // Observers see the wait for the leader, and then that for the votes.
+    const isVote = (): boolean => leader.check() !== undefined || isDue(leader);
+    const majority = majorityOf(this.#family);
     return waitFor({
-      ...quorumWatch(this.#leader),
+      ...leader,
       check: () => {
         const next = this.#next();
         return "until" in next && next.until === until ? undefined : next;
       },
       deadline: until,
       atDeadline: () => this.#next(),
-      missing: () => this.#missing(),
+      missing: () => (isVote() ? this.#missing() : leader.missing()),
+      have: () => (isVote() ? this.#family.length - this.#missing().length : 0),
+      get need() {
+        return isVote() ? majority : leader.need;
+      },
     });
   }
 
