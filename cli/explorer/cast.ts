@@ -1,6 +1,8 @@
 /** Who plays what in a run, also inside the choreographies that run inside. */
+import type { ProtocolError } from "../../dsl/errors.ts";
 import { allNodes } from "../../dsl/projection/script.ts";
 import type { Script } from "../../dsl/projection/script.ts";
+import { doubtOf } from "../../runtime/session/journal/doubt.ts";
 import type { Notice } from "../../runtime/session/observe/notices.ts";
 import type { ScriptsByRole } from "../../runtime/monitor/local-types.ts";
 import type { Moment } from "./model.ts";
@@ -19,6 +21,8 @@ export class Cast {
   /** Labels of what is written, and of choices, which are told by what is written. */
   readonly #said = new Set<string>();
   readonly #computed = new Set<string>();
+  /** Labels of the steps with `failover`. */
+  readonly #voted = new Set<string>();
 
   constructor(scripts: ScriptsByRole) {
     for (const [role, script] of Object.entries(scripts)) this.#add(script, { role });
@@ -28,13 +32,35 @@ export class Cast {
     return this.#parts.get(`${protocol} ${role}`);
   }
 
-  isSaid(step: string): boolean {
-    return this.#said.has(step);
+  /** What a role waits for; empty if it is for its peers to confirm. */
+  awaitedIn({ step, have, need }: Extract<Notice, { kind: "waiting" }>): string {
+    // Of a step with `failover`, a role needs one event: any more are votes.
+    if (this.#voted.has(step) && need > 1)
+      return `${need - have > 1 ? "votes" : "vote"} on ${step}`;
+    return this.#said.has(step) ? step : "";
+  }
+
+  /** What a device reports about its compensation; nothing for any other error. */
+  reportOf(error: ProtocolError): Said | undefined {
+    const { reason, where, cause } = error;
+    const steps = new Set(doubtOf(error)?.steps.map(({ step }) => step));
+    if (steps.size > 0)
+      return {
+        kind: "fault",
+        text: `is in doubt about ${[...steps].join(", ")}`,
+        more: error.what,
+      };
+    if (reason === "CompletedElsewhere")
+      return { kind: "fault", text: `keeps ${where.step}`, more: error.what };
+    if (reason !== "Orphaned") return undefined;
+    const more = cause instanceof Error ? cause.message : String(cause);
+    return { kind: "fault", text: `fails to undo ${where.step}`, more };
   }
 
   /** What a device does, as one goes on after its name; nothing for what is part of something else. */
   wordsOf(notice: Exclude<Notice, { kind: "waiting" }>): Said | undefined {
-    const { step } = notice;
+    const { step, protocol } = notice;
+    const isCalled = this.partOf(notice)?.step !== undefined;
     switch (notice.kind) {
       case "computed":
         if (notice.undone) return { kind: "did", text: `undoes ${step}` };
@@ -55,8 +81,11 @@ export class Cast {
         return { kind: "blamed", text: `blames ${device}: ${reason}`, more };
       }
       case "returned":
+        if (isCalled) return { kind: "did", text: `completes the call of ${protocol}` };
         return { kind: "returned", text: "completes" };
       case "aborted":
+        if (isCalled)
+          return { kind: "fault", text: `aborts the call of ${protocol}`, more: notice.reason };
         return { kind: "gave up", text: "aborts", more: notice.reason };
     }
   }
@@ -65,6 +94,7 @@ export class Cast {
     this.#parts.set(`${script.protocol} ${script.role}`, part);
     for (const node of allNodes(script.steps)) {
       if (node.instruction === "Compute") this.#computed.add(node.label);
+      if ("failover" in node) this.#voted.add(node.label);
       if (node.instruction === "WriteToLedger" || node.instruction === "Branch") {
         this.#said.add(node.label);
       }

@@ -9,7 +9,10 @@ import { secondsOf } from "../../dsl/duration.ts";
 /** The script without its author's functions: they would need parameters and inputs. */
 export function madeUp(written: Script): Script {
   const { params: _, ...script } = written;
-  return { ...script, steps: changedBody(script.steps, (body) => body.map(emptied)) };
+  return {
+    ...script,
+    steps: changedBody(script.steps, (body) => body.map(emptied).map(withEmptyUndo)),
+  };
 }
 
 function emptied(node: ScriptNode): ScriptNode {
@@ -40,6 +43,10 @@ function emptied(node: ScriptNode): ScriptNode {
     default:
       return node;
   }
+}
+
+function withEmptyUndo(node: ScriptNode): ScriptNode {
+  return "undo" in node ? { ...node, undo: () => undefined } : node;
 }
 
 /** A number, in the place of one that depends on parameters. */

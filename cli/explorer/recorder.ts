@@ -1,4 +1,5 @@
 /** Writes down a run while it goes on. It runs on a device's command line, and in the page itself. */
+import type { ProtocolError } from "../../dsl/errors.ts";
 import { UNTIL_CANCELLED } from "../../dsl/stream.ts";
 import type { SignedEvent } from "../../runtime/event/envelope.ts";
 import type { Notice } from "../../runtime/session/observe/notices.ts";
@@ -26,11 +27,20 @@ export class Recorder implements Onlooker {
     this.#cast = cast;
   }
 
-  notice(notice: Notice, written?: SignedEvent): void {
+  notice(notice: Notice, written?: SignedEvent, iteration: number = written?.iteration ?? 0): void {
     const part = this.#cast.partOf(notice);
     if (part === undefined) return;
     if (notice.kind === "waiting") this.#wait(part, notice);
-    else this.#take(part, notice, written);
+    else this.#take(part, notice, written, iteration);
+  }
+
+  error(epoch: number, device: string, error: ProtocolError): void {
+    const { protocol = "", role = "", step = "" } = error.where;
+    const [part, said] = [this.#cast.partOf({ protocol, role }), this.#cast.reportOf(error)];
+    if (part === undefined || said === undefined) return;
+    const lane = this.#laneOf(device, part.role);
+    this.#end(lane);
+    this.#moments.push({ epoch, lane, step: part.step ?? step, more: "", ...said });
   }
 
   fault(epoch: number, device: string, text: string): void {
@@ -65,7 +75,8 @@ export class Recorder implements Onlooker {
   #take(
     part: PlayedRole,
     notice: Exclude<Notice, { kind: "waiting" }>,
-    written?: SignedEvent,
+    written: SignedEvent | undefined,
+    iteration: number,
   ): void {
     const said = this.#cast.wordsOf(notice);
     if (said === undefined) return;
@@ -82,10 +93,9 @@ export class Recorder implements Onlooker {
     const more = words === "no payload" ? "" : words;
     const moment = { epoch, lane, step: part.step ?? step, ...said, more };
     if (notice.kind === "wrote") {
-      const turn = written?.iteration ?? 0;
-      this.#moments.push({ ...moment, slot: { label: step, turn } });
+      this.#moments.push({ ...moment, slot: { label: step, turn: iteration } });
       this.#written.set(place(device), at);
-      if (written) this.#written.set(written.hash, at).set(`${place(device)} ${turn}`, at);
+      if (written) this.#written.set(written.hash, at).set(`${place(device)} ${iteration}`, at);
     } else if (notice.kind === "blamed") {
       const evidence = notice.blame.evidence.flatMap((hash) => this.#written.get(hash) ?? []);
       this.#moments.push({ ...moment, evidence });
@@ -106,7 +116,7 @@ export class Recorder implements Onlooker {
     // A wait for the end of a stream has a deadline only in name.
     const until = deadline < UNTIL_CANCELLED ? deadline : undefined;
     const lane = this.#laneOf(device, part.role);
-    const step = this.#cast.isSaid(notice.step) ? notice.step : "";
+    const step = this.#cast.awaitedIn(notice);
     const before = this.#open.get(lane);
     const isSame = before?.step === step && before.missing.join() === missing.join();
     if (isSame) return;

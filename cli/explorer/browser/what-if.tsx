@@ -3,6 +3,9 @@ import type { JSX } from "preact";
 import type { DeviceFault } from "aura-choreography/simulator";
 import type { Moment, ShownRun, ShownStep, PlayedWorld } from "../model.ts";
 
+/** In epochs. It is above the usual deadlines of a few minutes. */
+const MAX_LATENCY = 600;
+
 interface WhatIfProps {
   readonly world: PlayedWorld;
   readonly run: ShownRun;
@@ -17,7 +20,7 @@ export function WhatIf({ world, run, moment, choices, change }: WhatIfProps): JS
   const [, slowest] = network.latency ?? [0, 0];
   const device = run.lanes[moment?.lane ?? 0]?.device ?? "";
   const withFaults = (all: readonly DeviceFault[]): void =>
-    change({ ...world, scenario: { ...scenario, faults: all } });
+    change({ ...world, scenario: { ...scenario, faults: all, awaitsFaults: true } });
   const add = (fault: DeviceFault): void =>
     withFaults([...faults.filter((each) => faultText(each) !== faultText(fault)), fault]);
   const offered = faultsAt(moment, [device]);
@@ -29,10 +32,13 @@ export function WhatIf({ world, run, moment, choices, change }: WhatIfProps): JS
         <input
           type="number"
           min="0"
-          max="50"
+          max={MAX_LATENCY}
           value={slowest}
           onChange={(event) => {
-            const most = Math.max(0, Math.min(50, Math.round(Number(event.currentTarget.value))));
+            const most = Math.max(
+              0,
+              Math.min(MAX_LATENCY, Math.round(Number(event.currentTarget.value))),
+            );
             const latency = [Math.min(1, most), most] as const;
             change({ ...world, scenario: { ...scenario, network: { ...network, latency } } });
           }}
@@ -80,13 +86,20 @@ export function WhatIf({ world, run, moment, choices, change }: WhatIfProps): JS
 /** What could go wrong with a device in this moment. */
 function faultsAt(moment: Moment | undefined, devices: readonly string[]): readonly DeviceFault[] {
   const crash = { kind: "crash", devices, at: moment?.epoch ?? 0 } as const;
-  const step = moment?.slot?.label;
-  if (step === undefined) return [crash];
-  return [crash, { kind: "mute", devices, at: 0, step }, { kind: "corrupt", devices, at: 0, step }];
+  if (moment?.slot === undefined) return [crash];
+  const { label: step, turn: iteration } = moment.slot;
+  const from = iteration === 0 ? { step } : { aim: { step, iteration, on: "write" as const } };
+  return [
+    crash,
+    { kind: "mute", devices, at: 0, ...from },
+    { kind: "corrupt", devices, at: 0, step },
+  ];
 }
 
 function faultText({ kind, devices, at, step, aim }: DeviceFault): string {
   const who = devices.join(", ");
+  if (kind === "mute" && aim?.on === "write" && aim.deadlines === undefined)
+    return `${who} went silent from ${aim.step} in iteration ${(aim.iteration ?? 0) + 1} on`;
   if (aim !== undefined) return `${who}: ${kind} at step ${aim.step}`;
   if (kind === "crash") return `${who} lost power in epoch ${at}`;
   if (step === undefined) return `${who}: ${kind} from epoch ${at}`;
