@@ -64,9 +64,12 @@ export class EndRecords {
     const ending = deciding ?? (outer.decided ? undefined : (ofRole[0] ?? events[0]));
     const last = ending === undefined ? outer.cause : abortCauseOf(ending);
     const causes = events.flatMap((event) => abortCauseOf(event) ?? []);
+    // An abort that passes another on names its author.
     const cause =
-      causes.find(({ reason, detail }) => reason === last?.reason && detail === last.detail) ??
-      last;
+      causes.find(
+        ({ reason, detail, author }) =>
+          reason === last?.reason && detail === last.detail && last.sentence.includes(author),
+      ) ?? last;
     const decided = outer.decided || deciding !== undefined;
     const aborts = { by, left: authorsOf(ofRole), decided, cause };
     const [first] = causes;

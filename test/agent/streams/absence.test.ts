@@ -167,6 +167,38 @@ describe.each([["memory", test], ...STORES] as const)("a room in %s", (store, it
     await cluster.pass(20);
     expect(await waiting()).toEqual([]);
   }, 120_000);
+
+  it("ends when every member of a family has cancelled", async () => {
+    const protocol = { ...ticking, roles: { clock: "one", listener: "many" } } as const;
+    const options = { role: "clock", families: { listener: 2 } };
+    const { cluster, seen, join, waiting } = await open(store, protocol, options);
+    const first = await join("listener", { room: "a", credential: "ann" });
+    const second = await join("listener", { room: "a", credential: "bob" });
+    await cluster.pass(50);
+    first.run.cancel();
+    await cluster.pass(100);
+    expect([second.isOver, seen.ticks > 20]).toEqual([false, true]);
+    second.run.cancel();
+    await cluster.pass(15);
+    const before = seen.ticks;
+    await cluster.pass(100);
+    expect([await waiting(), seen.ticks, cluster.outcomes]).toEqual([[], before, ["aborted"]]);
+  }, 120_000);
+
+  it("names the server that cancels, and not a member that left for the same reason", async () => {
+    const protocol = { ...ticking, roles: { clock: "one", listener: "many" } } as const;
+    const options = { role: "clock", families: { listener: 2 } };
+    const { cluster, join } = await open(store, protocol, options);
+    const first = await join("listener", { room: "a", credential: "ann" });
+    const second = await join("listener", { room: "a", credential: "bob" });
+    await cluster.pass(50);
+    first.run.cancel("closing time");
+    await cluster.pass(100);
+    const { service } = cluster.first;
+    for (const { id } of await service.list()) void service.cancel(id, "closing time");
+    await cluster.pass(15);
+    expect(String(second.error)).toMatch(/(aborted by server|the server ended).*closing time/);
+  }, 120_000);
 });
 
 test("takes its patience from params", () => {

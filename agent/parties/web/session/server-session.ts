@@ -44,6 +44,7 @@ const DESERTED: Ending = {
   reason: "Disconnected",
   why: "a client of its stream was offline for too long",
 };
+const ABANDONED: Ending = { reason: "Disconnected", why: "every client has left its stream" };
 
 export class ServerSession {
   readonly id: string;
@@ -346,7 +347,10 @@ export class ServerSession {
     if (!this.isResident || log.version === 0) return;
     log.update((head) => (this.#lapseTime(head) <= now ? withEnding(SILENT)(head) : head));
     this.#clients.update();
-    log.update((head) => (this.#desertedTime(head) <= now ? withEnding(DESERTED)(head) : head));
+    log.update((head) => {
+      const ending = head.seats.every(({ isDone }) => isDone === true) ? ABANDONED : DESERTED;
+      return this.#desertedTime(head) <= now ? withEnding(ending)(head) : head;
+    });
     if (isGathering(log.draft)) log.update((head) => this.#gathered(head));
     const isWorking = this.#state === "resident" && this.#work(now);
     const { backlog } = this.#clients;

@@ -1,6 +1,6 @@
 /** A served session's ledger in this process. It admits the clients' events, and follows the log. */
 import type { SignedEvent } from "../../../../runtime/event/envelope.ts";
-import { recordStep } from "../../../../runtime/event/record.ts";
+import { abortedStep, recordStep } from "../../../../runtime/event/record.ts";
 import type { Ledger } from "../../../../runtime/ledger/ledger.ts";
 import { hasEnded } from "../../../../runtime/session/journal/secret.ts";
 import { PartyLedger, countsOf, readEvents } from "../../ledger.ts";
@@ -197,6 +197,10 @@ export class SessionLedger {
       onEnd(id, { reason: "Failed", why: "the client's role failed" });
     else if (seat.isDone !== true && (frame.isDone || ended.length === seat.roles.length))
       log.update(withSeat(id, { isDone: true }));
+    const hasLeft = (role: string): boolean =>
+      ledger.events({ session: session.id, step: abortedStep(role), authors: [id] }).length > 0;
+    if (log.hasStreams && seat.abortedAt === undefined && seat.roles.every(hasLeft))
+      log.update(withSeat(id, { abortedAt: this.#options.context.time.epoch() }));
     return isValid;
   }
 

@@ -76,6 +76,8 @@ export interface Seat {
   /** From when it counts as offline. While a room fills or a stream runs, a connection keeps this ahead, in case its process dies. */
   readonly awayAt?: number | undefined;
   readonly isDone?: boolean | undefined;
+  /** When the last of its roles aborted, if all have. */
+  readonly abortedAt?: number | undefined;
   /** The client has left its room, or was expelled. */
   readonly ending?: Ending | undefined;
   /** What the client says that it waits for. */

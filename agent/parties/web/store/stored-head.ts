@@ -35,6 +35,7 @@ const seat = v.object({
   isDurable: v.boolean(),
   hasParams: flag,
   awayAt: time,
+  abortedAt: time,
   isDone: flag,
   ending,
   wait: v.optional(wait),
