@@ -94,9 +94,12 @@ export class ClientSession {
       this.#changes.notify();
       void this.#leave();
       // An invalid option of this call must not cost a stored session.
-      const isUntouched = this.#socket === undefined && this.#welcome !== undefined;
+      const isUntouched = !this.#socket && this.#welcome !== undefined && !this.#isRefused;
       if (this.#stored !== undefined)
-        await this.#stored.close(!this.#pausing.signal.aborted && !isUntouched);
+        await this.#stored.close(
+          !this.#pausing.signal.aborted && !isUntouched,
+          this.#roles?.runner.effects,
+        );
     }
   }
 
@@ -130,7 +133,7 @@ export class ClientSession {
     const deadline = secondAfter(time, seconds);
     // An invalid clock must throw here, and not in a socket's listener.
     time.at(deadline, () => undefined)();
-    if (folder !== undefined) await this.#openFolder(folder);
+    if (folder !== undefined) await this.#openFolder(folder, deadline);
     const applicant = await applicantFor(this.#protocol, this.#options, this.#stored);
     const isKnown = applicant.hello.digest === applicant.version.digest;
     const roster = this.#stored?.roster;
@@ -143,6 +146,8 @@ export class ClientSession {
       await this.#leave();
       throw otherVersion(this.#protocol.name, roster !== undefined);
     }
+    const refusal = this.#stored?.refusal;
+    if (refusal !== undefined) return this.#close(this.#refusedWith(refusal));
     // Even a cancelled run tells the server of a stored session.
     if (!signal.aborted || this.#welcome !== undefined) this.#connect(applicant);
     if (await this.#until(() => this.#isOnline, signal, deadline)) return;
@@ -151,12 +156,13 @@ export class ClientSession {
       this.#lose(isUnreachable ? this.#socket?.failure : slowHandshake(seconds), true);
   }
 
-  async #openFolder(folder: string): Promise<void> {
+  async #openFolder(folder: string, deadline: number): Promise<void> {
     const { room, roles, params, time, signal } = this.#options;
     this.#stored = await openFolder({
       folder,
       name: [this.#protocol.name, room, roles, params ?? {}],
       time,
+      deadline,
       isLeaving: () => signal.aborted || this.#isClosed || this.#isEnded,
       onError: (error) => this.#pause(resumable(error)),
     });
@@ -253,9 +259,9 @@ export class ClientSession {
     if (frame.type === "refusal") {
       const wanted = versionOf(this.#protocol, frame.digest);
       if (wanted !== undefined && wanted !== version) return this.#applyAgain(wanted);
-      this.#hasEffects = frame.hasActed ?? this.#hasEffects;
-      this.#isRefused = frame.hasFailed === true;
-      throw refused(frame);
+      // A recorded abort says more than the refusal that follows it.
+      if (frame.hasFailed === true && roles?.hasAbort === false) this.#stored?.keepFrame(frame);
+      throw this.#refusedWith(frame);
     }
     if (frame.type === "welcome") this.#admitted(applicant, frame, send);
     // A run that has ended without a session only waits to say so.
@@ -269,6 +275,12 @@ export class ClientSession {
       if (!isValid) throw invalidMessage("roster");
       if (roles === undefined) this.#begin(applicant, frame);
     }
+  }
+
+  #refusedWith(refusal: Frame<"refusal">): ProtocolError {
+    this.#hasEffects = refusal.hasActed ?? this.#hasEffects;
+    this.#isRefused = refusal.hasFailed === true;
+    return refused(refusal);
   }
 
   /** For a room that began to fill under another version. */
@@ -407,7 +419,8 @@ export class ClientSession {
           cancelRun(roles.start(), "Disconnected", "the connection was lost");
       };
       this.#failure = finalError(failure, false);
-      if (roles?.hasAbort === true) this.#cancelTimer = time.at(time.epoch() + ABORT_SECONDS, stop);
+      if (roles?.hasAbort === true && !this.#stored?.refusal)
+        this.#cancelTimer = time.at(time.epoch() + ABORT_SECONDS, stop);
       else stop();
     }
     this.#link.backlog.clear();

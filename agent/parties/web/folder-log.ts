@@ -36,3 +36,12 @@ export function alreadyOpen(holder: string, folder: string): ProtocolError {
     todo: "Continue there, or close that run first. For a second session, pass other params or another folder",
   });
 }
+
+export function stillUndoing(folder: string): ProtocolError {
+  return new ProtocolError({
+    code: "Storage",
+    reason: "AlreadyOpen",
+    what: `an earlier call of connect is still undoing the steps of this session in ${folder}`,
+    todo: "Connect again when its undo has returned, or pass other params or another folder",
+  });
+}

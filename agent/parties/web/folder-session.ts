@@ -10,7 +10,9 @@ import type { SignedEvent } from "../../../runtime/event/envelope.ts";
 import { openedStep, readRecord } from "../../../runtime/event/record.ts";
 import { abortUnknownVersion } from "../../../runtime/session/open/unknown-abort.ts";
 import { WriteBehind } from "../../../runtime/store/write-behind.ts";
+import { Notifier } from "../../../runtime/time/notifier.ts";
 import type { TimeSource } from "../../../runtime/time/time-source.ts";
+import { waitUntil } from "../../../runtime/time/wait-until.ts";
 import { canonicalText } from "../../../runtime/value/canonical.ts";
 import { encode } from "../../../runtime/value/cbor.ts";
 import { VERSION, binary, readAs } from "../encoding.ts";
@@ -18,9 +20,10 @@ import { PartyLedger, droppedShape } from "../ledger.ts";
 import type { Dropped } from "../ledger.ts";
 import type { Applicant } from "./client-applicant.ts";
 import type { ClientOptions } from "./client-options.ts";
+import { hasUndo, undone } from "./folder-undo.ts";
 import { readFrame, writeFrame } from "./web-frames.ts";
 import type { Frame } from "./web-frames.ts";
-import { alreadyOpen, damaged } from "./folder-log.ts";
+import { alreadyOpen, damaged, stillUndoing } from "./folder-log.ts";
 import type { OpenLog, SessionLog } from "./folder-log.ts";
 
 export interface StoredSessionOptions {
@@ -28,6 +31,8 @@ export interface StoredSessionOptions {
   /** Equal values name the same session. */
   readonly name: unknown;
   readonly time: TimeSource;
+  /** The epoch until which it waits for an earlier run to undo its steps. */
+  readonly deadline: number;
   /** Whether the run has been closed or cancelled, so that the next one may wait for it. */
   readonly isLeaving: () => boolean;
   /** Writing has failed. Nothing is written or sent afterwards. */
@@ -43,7 +48,7 @@ export interface Identity {
 }
 
 interface Holder extends Pick<StoredSessionOptions, "isLeaving"> {
-  readonly released: Promise<void>;
+  stored?: StoredSession;
 }
 
 const EVENT = "event ";
@@ -59,33 +64,36 @@ const MAX_WASTE = 256 * 1024;
 
 /** The sessions that this process or page is running. */
 const holders = new Map<string, Holder>();
+const releases = new Notifier();
 
 /** @throws ProtocolError `Storage` if it is locked, damaged or cannot be stored; `Outdated` if a later release wrote it */
 export async function openStored(
   openLog: OpenLog,
   options: StoredSessionOptions,
 ): Promise<StoredSession> {
-  const { folder, name, time, isLeaving } = options;
+  const { folder, name, time, deadline, isLeaving } = options;
   const key = `session-${sha256Hex(encode(canonicalText(name))).slice(0, 32)}`;
   const place = `${folder}/${key}`;
   for (let holder = holders.get(place); holder !== undefined; holder = holders.get(place)) {
     if (!holder.isLeaving()) throw alreadyOpen("another call of connect", folder);
-    await holder.released;
+    const { watch } = releases;
+    const isFree = (): boolean => holders.get(place) !== holder;
+    if (await waitUntil(isFree, { watch, deadline: { time, epoch: deadline } })) continue;
+    if (holder.stored?.isUndoing === true) throw stillUndoing(folder);
+    await waitUntil(isFree, { watch });
   }
-  let release: (() => void) | undefined;
-  const released = new Promise<void>((resolve) => {
-    release = () => (holders.delete(place), resolve());
-  });
-  holders.set(place, { isLeaving, released });
+  const own: Holder = { isLeaving };
+  holders.set(place, own);
   let log: SessionLog | undefined;
   const close = async (isRemoved: boolean): Promise<void> => {
     // A session that could not be removed is found to have ended when it is next opened.
     await log?.close(isRemoved).catch(() => undefined);
-    release?.();
+    holders.delete(place);
+    releases.notify();
   };
   try {
     log = await openLog(folder, key, time);
-    return new StoredSession({ ...log, close }, key, options);
+    return (own.stored = new StoredSession({ ...log, close }, key, options));
   } catch (error) {
     await close(false);
     throw error;
@@ -93,10 +101,12 @@ export async function openStored(
 }
 
 export class StoredSession {
-  /** These five are as an earlier run left them. */
+  /** These six are as an earlier run left them. */
   readonly identity: Identity | undefined;
   readonly welcome: Frame<"welcome"> | undefined;
   readonly roster: Frame<"roster"> | undefined;
+  /** The server has said that its roles failed. It may have forgotten the session since. */
+  readonly refusal: Frame<"refusal"> | undefined;
   readonly events: readonly Uint8Array[];
   readonly dropped: Dropped | undefined;
   /** It puts erasing off until the whole session is removed: a missed result is computed again from the journal. */
@@ -106,7 +116,10 @@ export class StoredSession {
     erase: () => undefined,
     discard: (name) => this.#delete(name),
   };
+  /** The run has ended, and keeps the session until its steps are undone. */
+  isUndoing = false;
   readonly #log: SessionLog;
+  readonly #time: TimeSource;
   readonly #values = new Map<string, Uint8Array>();
   readonly #writing: WriteBehind<Uint8Array>;
   #size = 0;
@@ -117,7 +130,7 @@ export class StoredSession {
   #serial = 0;
   #isClosed = false;
 
-  constructor(log: SessionLog, key: string, { folder, onError }: StoredSessionOptions) {
+  constructor(log: SessionLog, key: string, { folder, time, onError }: StoredSessionOptions) {
     const read = <Value>(shape: v.GenericSchema<Value>, bytes: Uint8Array): Value => {
       const value = readAs(shape, bytes, `the stored ${key} in ${folder}`);
       if (value === undefined) throw damaged(folder, key);
@@ -129,18 +142,19 @@ export class StoredSession {
       if (name.startsWith(EVENT))
         this.#serial = Math.max(this.#serial, Number(name.slice(EVENT.length)) + 1);
     }
-    const [identity, welcome, roster, dropped] = ["identity", "welcome", "roster", "dropped"].map(
-      (name) => this.#values.get(name),
-    );
-    const [first, second] = [welcome, roster].map((bytes) => bytes && readFrame(bytes));
+    const [identity, dropped] = ["identity", "dropped"].map((name) => this.#values.get(name));
+    const [first, second, third] = ["welcome", "roster", "refusal"]
+      .map((name) => this.#values.get(name))
+      .map((bytes) => bytes && readFrame(bytes));
     this.identity = identity && read(identityShape, identity);
     this.dropped = dropped && read(v.object({ dropped: droppedShape }), dropped).dropped;
     this.welcome = first?.type === "welcome" ? first : undefined;
     this.roster = second?.type === "roster" ? second : undefined;
+    this.refusal = third?.type === "refusal" ? third : undefined;
     this.events = [...this.#values].flatMap(([name, value]) =>
       name.startsWith(EVENT) ? [value] : [],
     );
-    [this.#log, this.#isNew] = [log, identity === undefined];
+    [this.#log, this.#time, this.#isNew] = [log, time, identity === undefined];
     this.#writing = new WriteBehind(
       (records) => this.#write(records),
       (error) => onError(unwritten(folder, error)),
@@ -153,7 +167,7 @@ export class StoredSession {
     return this.#writing.settle();
   }
 
-  keepFrame(frame: Frame<"welcome" | "roster">): void {
+  keepFrame(frame: Frame<"welcome" | "roster" | "refusal">): void {
     this.#put(frame.type, writeFrame(frame));
   }
 
@@ -200,8 +214,16 @@ export class StoredSession {
     return party.events.filter(({ author }) => author === welcome.client);
   }
 
-  /** Finishes writing, and releases the lock. Never rejects. */
-  async close(isRemoved: boolean): Promise<void> {
+  /**
+   * Finishes writing, and releases the lock. Never rejects. If steps are left to undo, it does the rest in the background,
+   * after them, so that the next run continues if this process stops first.
+   */
+  async close(isRemoved: boolean, effects?: Effects): Promise<void> {
+    if (isRemoved && effects !== undefined && hasUndo(effects)) {
+      this.isUndoing = true;
+      void undone(effects, this.#time).then((isDone) => this.close(isDone));
+      return this.#writing.settle().catch(() => undefined);
+    }
     this.#isClosed = true;
     await this.#writing.settle().catch(() => undefined);
     await this.#log.close(isRemoved);

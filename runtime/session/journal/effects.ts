@@ -11,7 +11,7 @@ export interface TrackedRole {
   readonly isDone: boolean;
   readonly isUnhandled: boolean;
   readonly hasUndo: boolean;
-  readonly undoer?: { readonly isPending: boolean } | undefined;
+  readonly undoer?: { readonly isPending: boolean; readonly isUnfinished: boolean } | undefined;
   abandon(): void;
 }
 

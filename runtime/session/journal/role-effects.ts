@@ -302,10 +302,8 @@ export class RoleEffects implements TrackedRole {
       this.#resumesAfter(this.#end ?? (isRunning ? "interrupted" : undefined));
     const orphan = { session, role, step, idempotencyKey, once, resumes, ...end };
     const isUnused = state === "unused";
-    // A `save` that was cut off may still succeed.
-    const isDoubtful = this.#wasSaveCutOff || (!isUnused && options.isInDoubt?.() === true);
-    // A role that resumes may still use its answer.
-    const isUndone = !(isDoubtful || resumes || isRunning || end.status === "threw");
+    // A `save` that was cut off may still succeed, and a role that resumes may still use its answer.
+    const isUndone = !(this.#wasSaveCutOff || resumes || isRunning || end.status === "threw");
     if (!isUndone || this.undoer?.take({ call, orphan, isUnused }) !== true)
       this.tell(call, orphan, isRunning);
   }

@@ -93,6 +93,10 @@ export class Compensation implements Undoer {
 
   take(undoable: Undoable): boolean {
     const { key, undo } = undoable.call;
+    const { options } = this.#role.env.effects.device;
+    // A run before a restart may have learnt the decision, which the server has since forgotten.
+    if (!undoable.isUnused && !this.#verdicts.isDecided && options.isInDoubt?.() === true)
+      return false;
     if (!this.#steps.has(String(undo)) || !this.#sites.has(key) || this.#isAbandoned) return false;
     if (this.#isStopped) return (this.isUnfinished = true);
     // A peer may have used a step of an optional call that failed here.

@@ -1,6 +1,7 @@
 /** Adds compensation to a role whose script has an `undo`. */
 import {
   ProtocolError,
+  abortedError,
   abortedStep,
   drive,
   placeOf,
@@ -62,6 +63,9 @@ export function* withUndo<Result>(
 function earlierAbort(role: Finishing): ProtocolError | undefined {
   const record = ownRecord(role, abortedStep);
   if (record === undefined || role.records.isCompleted()) return undefined;
+  const aborts = role.records.aborts();
+  // Its own record may only pass on the abort of a peer.
+  if (aborts.decided) return abortedError(aborts, placeOf(role.env, record.step), []);
   return abortOf(role, record.step, record);
 }
 

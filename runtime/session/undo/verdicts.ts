@@ -36,6 +36,10 @@ export class Verdicts {
     if (decided === "keep" || decided === "undo") this.#decision = decided;
   }
 
+  get isDecided(): boolean {
+    return this.#decision !== undefined;
+  }
+
   /** For a role that has stopped: whether its session's decision is still unknown. */
   get isSessionOpen(): boolean {
     return this.#onSession().decision === undefined;
