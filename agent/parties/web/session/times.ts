@@ -6,8 +6,8 @@ import type { Head, Seat } from "../state/head.ts";
 
 /** How long a client may take to open its session, and to finish after the server has. */
 const [OPEN_SECONDS, FINISH_SECONDS] = [30, 3600];
-/** How long the server's roles may take to end by themselves, once every client has left their stream. */
-const ALONE_SECONDS = 10;
+/** How long the server's roles may take to end by themselves once every client has left. The last client still waits for that decision. */
+const ALONE_SECONDS = 3;
 
 /** From when the session needs the lease's holder. */
 export function neededTime(head: Head, context: SessionContext): number {
@@ -24,6 +24,7 @@ export function desertedTime(head: Head, { seconds }: SessionContext): number {
     return awayAt + (isDurable ? Math.max(patience, seconds.retention) : patience);
   };
   const awaited = seats.filter(({ isDone }) => isDone !== true);
+  if (awaited.length === 0 && head.isAborted === true) return Infinity;
   if (awaited.length === 0)
     return (
       Math.max(activeAt, ...seats.map(({ abortedAt = Infinity }) => abortedAt)) + ALONE_SECONDS
