@@ -114,9 +114,10 @@ export class ClientRoles {
     return { step, from: [...from], seconds: Math.max(seconds, 0) };
   }
 
-  get hasAbort(): boolean {
+  /** The parties that have recorded an abort. */
+  get aborted(): readonly string[] {
     const events = this.party.ledger.events({ session: this.session.id });
-    return events.some((event) => abortCauseOf(event) !== undefined);
+    return events.flatMap((event) => (abortCauseOf(event) ? event.author : []));
   }
 
   /** Whether each of these parties has completed all of its roles. */

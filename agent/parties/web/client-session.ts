@@ -163,6 +163,7 @@ export class ClientSession {
       name: [this.#protocol.name, room, roles, params ?? {}],
       time,
       deadline,
+      signal: AbortSignal.any([signal, this.#pausing.signal]),
       isLeaving: () => signal.aborted || this.#isClosed || this.#isEnded,
       onError: (error) => this.#pause(resumable(error)),
     });
@@ -260,7 +261,7 @@ export class ClientSession {
       const wanted = versionOf(this.#protocol, frame.digest);
       if (wanted !== undefined && wanted !== version) return this.#applyAgain(wanted);
       // A recorded abort says more than the refusal that follows it.
-      if (frame.hasFailed === true && roles?.hasAbort === false) this.#stored?.keepFrame(frame);
+      if (frame.hasFailed === true && roles?.aborted.length === 0) this.#stored?.keepFrame(frame);
       throw this.#refusedWith(frame);
     }
     if (frame.type === "welcome") this.#admitted(applicant, frame, send);
@@ -393,7 +394,8 @@ export class ClientSession {
 
   /** @param isTemporary whether the server may still have the session */
   #lose(failure: unknown, isTemporary: boolean): void {
-    const isOpen = isTemporary && !this.#isEnded && !this.#hasAllEvents();
+    const isAborted = this.#roles?.aborted.includes(SERVER) === true;
+    const isOpen = isTemporary && !this.#isEnded && !this.#hasAllEvents() && !isAborted;
     if (isOpen && this.#stored !== undefined && failure instanceof ProtocolError)
       this.#pause(resumable(failure));
     else this.#close(failure);
@@ -419,7 +421,7 @@ export class ClientSession {
           cancelRun(roles.start(), "Disconnected", "the connection was lost");
       };
       this.#failure = finalError(failure, false);
-      if (roles?.hasAbort === true && !this.#stored?.refusal)
+      if (roles?.aborted[0] !== undefined && !this.#stored?.refusal)
         this.#cancelTimer = time.at(time.epoch() + ABORT_SECONDS, stop);
       else stop();
     }

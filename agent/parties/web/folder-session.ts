@@ -19,6 +19,7 @@ import { VERSION, binary, readAs } from "../encoding.ts";
 import { PartyLedger, droppedShape } from "../ledger.ts";
 import type { Dropped } from "../ledger.ts";
 import type { Applicant } from "./client-applicant.ts";
+import { cancelled } from "./client-errors.ts";
 import type { ClientOptions } from "./client-options.ts";
 import { hasUndo, undone } from "./folder-undo.ts";
 import { readFrame, writeFrame } from "./web-frames.ts";
@@ -33,6 +34,8 @@ export interface StoredSessionOptions {
   readonly time: TimeSource;
   /** The epoch until which it waits for an earlier run to undo its steps. */
   readonly deadline: number;
+  /** Ends that wait early. */
+  readonly signal: AbortSignal;
   /** Whether the run has been closed or cancelled, so that the next one may wait for it. */
   readonly isLeaving: () => boolean;
   /** Writing has failed. Nothing is written or sent afterwards. */
@@ -71,15 +74,16 @@ export async function openStored(
   openLog: OpenLog,
   options: StoredSessionOptions,
 ): Promise<StoredSession> {
-  const { folder, name, time, deadline, isLeaving } = options;
+  const { folder, name, time, deadline, signal, isLeaving } = options;
   const key = `session-${sha256Hex(encode(canonicalText(name))).slice(0, 32)}`;
   const place = `${folder}/${key}`;
   for (let holder = holders.get(place); holder !== undefined; holder = holders.get(place)) {
     if (!holder.isLeaving()) throw alreadyOpen("another call of connect", folder);
     const { watch } = releases;
     const isFree = (): boolean => holders.get(place) !== holder;
-    if (await waitUntil(isFree, { watch, deadline: { time, epoch: deadline } })) continue;
-    if (holder.stored?.isUndoing === true) throw stillUndoing(folder);
+    if (await waitUntil(isFree, { watch, signal, deadline: { time, epoch: deadline } })) continue;
+    if (holder.stored?.isUndoing === true)
+      throw signal.aborted ? cancelled(signal) : stillUndoing(folder);
     await waitUntil(isFree, { watch });
   }
   const own: Holder = { isLeaving };

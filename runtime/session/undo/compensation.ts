@@ -24,7 +24,7 @@ import type { UndoableStep } from "./steps.ts";
 
 /** Seconds: for peers to answer an abort, for a running action to answer, and the longest pause between attempts. */
 const [ANSWER_WITHIN, ACTION_WITHIN, MAX_PAUSE] = [2, 30, 3600];
-/** Seconds: for the decision to reach a web client, for an `undo` to answer, and for a server that shuts down to undo. */
+/** Seconds: for the decision to reach a web client, for an `undo` or a repeated action to answer, and for a server that shuts down to undo. */
 const [SERVER_WITHIN, UNDO_WITHIN, SHUTDOWN_WITHIN] = [10, 600, 1];
 /** For a device that does not stay open. The pauses between them double from a second. */
 const ATTEMPTS = 3;
@@ -94,7 +94,6 @@ export class Compensation implements Undoer {
   take(undoable: Undoable): boolean {
     const { key, undo } = undoable.call;
     const { options } = this.#role.env.effects.device;
-    // A run before a restart may have learnt the decision, which the server has since forgotten.
     if (!undoable.isUnused && !this.#verdicts.isDecided && options.isInDoubt?.() === true)
       return false;
     if (!this.#steps.has(String(undo)) || !this.#sites.has(key) || this.#isAbandoned) return false;
@@ -302,7 +301,7 @@ export class Compensation implements Undoer {
     if (orphan.status !== "unknown") return orphan;
     const end = yield* answerOf(
       (signal) => callAuthor(action, this.#sites.contextAt(key, signal, {})),
-      this.#watch(orphan.step),
+      { ...this.#watch(orphan.step), deadline: this.#after(UNDO_WITHIN), atDeadline: () => "late" },
     );
     if (end.status !== "answered") return end.status === "threw" ? { ...orphan, ...end } : orphan;
     this.#sites.keepAnswer(key, end.answer);

@@ -108,6 +108,15 @@ export function isServer({ env }: Role): boolean {
   return env.device.id === env.effects.device.options.server;
 }
 
+/** Whether a client holds the abort that decides its session. */
+export function hasServerAborted(role: Role): boolean {
+  const { server = "" } = role.env.effects.device.options;
+  const hasAbort = serverRoles(role).some(
+    (name) => standingOf(role, name, server).abort !== undefined,
+  );
+  return hasAbort && !isServer(role) && serverDecision(role) === "undo";
+}
+
 export function serverDecision(role: Role): Decision | undefined {
   const { server = "", isServerDone } = role.env.effects.device.options;
   const ends = serverRoles(role).map((name) => standingOf(role, name, server));

@@ -4,6 +4,7 @@ import type { ActionEnd } from "../journal/orphan.ts";
 import type { ActionCall, Undoable } from "../journal/undo.ts";
 import type { Conditions } from "./conditions.ts";
 import {
+  hasServerAborted,
   isRequired,
   isServer,
   missingOf,
@@ -36,8 +37,9 @@ export class Verdicts {
     if (decided === "keep" || decided === "undo") this.#decision = decided;
   }
 
+  /** Whether the journal or the ledger has the decision, so that it holds even if the server has forgotten the session. */
   get isDecided(): boolean {
-    return this.#decision !== undefined;
+    return this.#decision !== undefined || hasServerAborted(this.#role);
   }
 
   /** For a role that has stopped: whether its session's decision is still unknown. */

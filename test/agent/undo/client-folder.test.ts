@@ -34,14 +34,18 @@ function agency(hasStore: boolean, slow = FLIGHT) {
   });
   onTestFinished(async () => void (await Promise.all([service.close(), pass(60)])));
   const orphans = Array<Orphan>();
-  const join = async (folder: string, cancel: (booking: string) => unknown) => {
+  const join = async (
+    folder: string,
+    cancel: (booking: string) => unknown,
+    book = booking(slow),
+  ) => {
     const run = connect(saga, {
       url: network.url,
       role: ["airline", "hotel"],
       time,
       folder,
       params: { city: "Oslo" },
-      inputs: { book: booking(slow), cancel },
+      inputs: { book, cancel },
       onOrphan: (orphan) => void orphans.push(orphan),
     });
     const client = Object.assign(watched(run.result), { run });
@@ -55,7 +59,7 @@ function agency(hasStore: boolean, slow = FLIGHT) {
     else for (const { id } of await service.list()) void service.cancel(id, "too dear");
     await pass(5);
   };
-  return { join, cancel, pass, orphans };
+  return { join, cancel, pass, orphans, network };
 }
 
 /** What a process that is killed now leaves behind. */
@@ -109,6 +113,56 @@ it("keeps the decision after the server has forgotten its failed session", async
     reason: "ActionFailed",
     what: expect.stringMatching(/^the session was aborted by server/),
   });
+});
+
+describe("after a cancellation during an action that does not answer", () => {
+  const stuck = (what: string) => (what === FLIGHT ? never() : what);
+
+  async function reloaded() {
+    const [shop, folder, undone] = [agency(false), temporaryFolder(), Array<string>()];
+    await shop.cancel("client", await shop.join(folder, () => undefined, stuck));
+    const left = copyOf(folder);
+    await shop.pass(400);
+    return { ...shop, left, undone, undo: (what: string) => undone.push(what) };
+  }
+
+  it("keeps the folder for 30 seconds", async () => {
+    const [{ join, cancel, pass }, folder] = [agency(false), temporaryFolder()];
+    await cancel("client", await join(folder, () => undefined, stuck));
+    await pass(20);
+    expect(fs.readdirSync(folder)).toHaveLength(1);
+    await pass(10);
+    expect(fs.readdirSync(folder)).toEqual([]);
+  });
+
+  it.each([true, false])("finishes and undoes it after a reload; online: %s", async (isOnline) => {
+    const { join, pass, left, undone, undo, orphans, network } = await reloaded();
+    network.isReachable = isOnline;
+    const second = await join(left, undo, (what) => what);
+    await pass(70);
+    expect([undone, orphans, fs.readdirSync(left)]).toEqual([[FLIGHT, SEAT], [], []]);
+    expect(second.error).toMatchObject({ reason: "Cancelled" });
+  });
+
+  it("undoes the earlier steps if it does not answer after the reload either", async () => {
+    const { join, pass, left, undone, undo, orphans } = await reloaded();
+    await join(left, undo, stuck);
+    await pass(610);
+    expect([undone, fs.readdirSync(left)]).toEqual([[SEAT], []]);
+    expect(orphans).toMatchObject([{ step: "Flight", status: "unknown" }]);
+  });
+});
+
+it.each([
+  ["close", "Paused"],
+  ["cancel", "Cancelled"],
+] as const)("lets %s end a call that waits for the undoing", async (end, reason) => {
+  const [{ join, cancel, pass }, folder] = [agency(false), temporaryFolder()];
+  await cancel("client", await join(folder, never));
+  const next = await join(folder, () => undefined);
+  void next.run[end]();
+  await pass();
+  expect([next.error, fs.readdirSync(folder).length]).toMatchObject([{ reason }, 1]);
 });
 
 it("lets the next call wait for the undoing, and then start a new session", async () => {
