@@ -10,6 +10,8 @@ export interface AbortCause {
   readonly detail: string | undefined;
   /** The record's text, for messages. */
   readonly sentence: string;
+  /** The record quotes another device's abort, whose reason and detail these are. */
+  readonly isPassedOn?: true;
 }
 
 /** The abort records of a session, from the point of view of one wait. */

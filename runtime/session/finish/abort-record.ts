@@ -72,7 +72,8 @@ export function readAbort(recorded: string, outerName?: string): Reading {
   const sentence = opening + text.slice(opening.length + tag.length);
   const [code = ""] = text.split(":", 1);
   const quoted = quotedRecord(sentence);
-  if (quoted !== undefined) return { ...readAbort(quoted, name), code, sentence, hasUndo };
+  if (quoted !== undefined)
+    return { ...readAbort(quoted, name), code, sentence, hasUndo, isPassedOn: true };
   const translation = translateRecord(sentence);
   const named = reasonNamed(name ?? translation.reason ?? code);
   // An aborted session never resumes, whatever its record claims.

@@ -64,11 +64,10 @@ export class EndRecords {
     const ending = deciding ?? (outer.decided ? undefined : (ofRole[0] ?? events[0]));
     const last = ending === undefined ? outer.cause : abortCauseOf(ending);
     const causes = events.flatMap((event) => abortCauseOf(event) ?? []);
-    // An abort that passes another on names its author.
     const cause =
       causes.find(
-        ({ reason, detail, author }) =>
-          reason === last?.reason && detail === last.detail && last.sentence.includes(author),
+        ({ reason, detail }) =>
+          last?.isPassedOn === true && reason === last.reason && detail === last.detail,
       ) ?? last;
     const decided = outer.decided || deciding !== undefined;
     const aborts = { by, left: authorsOf(ofRole), decided, cause };
