@@ -15,6 +15,7 @@ import {
 
 import { ProtocolError } from "../../dsl/errors.ts";
 import { nodeModule } from "../node-module.ts";
+import { isAscii, writeAscii } from "../value/ascii.ts";
 
 /** In constant time. */
 export const equalBytes: (a: Uint8Array, b: Uint8Array) => boolean = nobleEqual;
@@ -47,7 +48,12 @@ const nativeHash = nodeModule("node:crypto")?.hash;
  * a hash object an event is garbage that costs more than the hash.
  */
 export const sha256: (message: Uint8Array) => Uint8Array = nativeHash
-  ? (message) => new Uint8Array(nativeHash("sha256", message, "buffer"))
+  ? (message) => {
+      // Text with a character for each byte: a `Buffer` would be allocated outside the heap.
+      const hash = new Uint8Array(32);
+      writeAscii(nativeHash("sha256", message, "binary"), hash, 0);
+      return hash;
+    }
   : portableSha256;
 
 /** Hex SHA-256. */
@@ -80,12 +86,32 @@ export function fromHex(hex: string): Uint8Array {
  * the replacement character and two different strings to one
  */
 export function lengthPrefixed(...parts: readonly (string | Uint8Array)[]): Uint8Array {
-  return joinBytes(
-    parts.flatMap((part) => {
-      const bytes = bytesOf(part);
-      return [uint32(bytes.length), bytes];
-    }),
+  return prefixed(parts, (length) => new Uint8Array(length));
+}
+
+function prefixed(
+  parts: readonly (string | Uint8Array)[],
+  allocate: (length: number) => Uint8Array,
+): Uint8Array {
+  const plain = parts.map((part) =>
+    typeof part === "string" && isAscii(part) ? part : bytesOf(part),
   );
+  const bytes = allocate(plain.reduce((sum, { length }) => sum + 4 + length, 0));
+  let at = 0;
+  for (const part of plain) {
+    for (let shift = 24; shift >= 0; shift -= 8, at += 1) bytes[at] = part.length >>> shift;
+    if (typeof part === "string") writeAscii(part, bytes, at);
+    else bytes.set(part, at);
+    at += part.length;
+  }
+  return bytes;
+}
+
+/** Holds the input of a hash, which costs less to compute than a buffer does to allocate. */
+const scratch = new Uint8Array(2048);
+
+function borrow(length: number): Uint8Array {
+  return length > scratch.length ? new Uint8Array(length) : scratch.subarray(0, length);
 }
 
 /**
@@ -95,13 +121,10 @@ export function lengthPrefixed(...parts: readonly (string | Uint8Array)[]): Uint
  * @param label the purpose, for example `aura/dkd/commit/v1`
  */
 export function labelled(label: string, ...parts: readonly (string | Uint8Array)[]): Uint8Array {
-  return sha256(lengthPrefixed(label, ...parts));
-}
-
-function uint32(value: number): Uint8Array {
-  const bytes = new Uint8Array(4);
-  new DataView(bytes.buffer).setUint32(0, value);
-  return bytes;
+  const input = prefixed([label, ...parts], borrow);
+  const hash = sha256(input);
+  input.fill(0);
+  return hash;
 }
 
 /** @throws ProtocolError `InvalidInput` for a string with a lone surrogate */

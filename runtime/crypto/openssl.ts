@@ -50,7 +50,7 @@ export function opensslEd25519(makeCache: typeof boundedCache): SignatureScheme 
       };
     },
     sign: (secretKey, message) =>
-      Uint8Array.from(crypto.sign(null, message, privateKeyOf(secretKey))),
+      new Uint8Array(crypto.sign(null, message, privateKeyOf(secretKey))),
     verify: (publicKey, message, signature) =>
       crypto.verify(null, message, publicKeyOf(publicKey), signature),
   };

@@ -64,7 +64,7 @@ export function nativeSignatures(): SignatureScheme | undefined {
     // Node 20 applies the equation to an R of small order; Node 26 refuses it. Stored ledgers
     // may hold such a signature, so the equation decides on every runtime.
     verify: (publicKey, message, signature) =>
-      hasSmallOrder(signature.subarray(0, POINT_BYTES))
+      hasSmallOrder(signature.slice(0, POINT_BYTES))
         ? holds(publicKey, message, signature)
         : native.verify(publicKey, message, signature),
   });
@@ -115,9 +115,7 @@ const FIELD_ORDER = numberToBytesLE(ed25519.Point.Fp.ORDER, POINT_BYTES);
 const GROUP_ORDER = numberToBytesLE(ed25519.Point.Fn.ORDER, POINT_BYTES);
 
 /** Encodings of the points of order 1, 2, 4 and 8, without the sign of x. */
-const SMALL_ORDER = new Set(
-  ED25519_TORSION_SUBGROUP.map((encoding) => toHex(withoutSign(fromHex(encoding)))),
-);
+const SMALL_ORDER = ED25519_TORSION_SUBGROUP.map((encoding) => withoutSign(fromHex(encoding)));
 
 /**
  * Whether lengths are right, the key is an encoding in lowest terms of a point of large order, and
@@ -127,9 +125,9 @@ export function wellFormed(publicKey: Uint8Array, signature: Uint8Array): boolea
   return (
     publicKey.length === POINT_BYTES &&
     signature.length === SIGNATURE_BYTES &&
-    isBelow(withoutSign(publicKey), FIELD_ORDER) &&
+    compare(withoutSign(publicKey), FIELD_ORDER) < 0 &&
     !hasSmallOrder(publicKey) &&
-    isBelow(signature.subarray(POINT_BYTES), GROUP_ORDER)
+    compare(signature.slice(POINT_BYTES), GROUP_ORDER) < 0
   );
 }
 
@@ -144,23 +142,24 @@ function requireSeed(seed: Uint8Array): void {
 }
 
 function hasSmallOrder(point: Uint8Array): boolean {
-  return SMALL_ORDER.has(toHex(withoutSign(point)));
+  const y = withoutSign(point);
+  return SMALL_ORDER.some((each) => compare(y, each) === 0);
 }
 
 function withoutSign(point: Uint8Array): Uint8Array {
-  const bytes = Uint8Array.from(point);
+  const bytes = new Uint8Array(point);
   const last = bytes.length - 1;
   bytes[last] = (bytes[last] ?? 0) & ~SIGN_BIT;
   return bytes;
 }
 
 /** Compares little-endian numbers of one length. Both are public. */
-function isBelow(bytes: Uint8Array, bound: Uint8Array): boolean {
+function compare(bytes: Uint8Array, bound: Uint8Array): number {
   for (let i = bound.length - 1; i >= 0; i -= 1) {
     const difference = (bytes[i] ?? 0) - (bound[i] ?? 0);
-    if (difference !== 0) return difference < 0;
+    if (difference !== 0) return difference;
   }
-  return false;
+  return 0;
 }
 
 /** Native where there is one, else JavaScript. */

@@ -1,6 +1,6 @@
 /** The signed event: the one thing that devices exchange. */
 import { ProtocolError } from "../../dsl/errors.ts";
-import { concatBytes, equalBytes, labelled, sha256Hex } from "../crypto/hash.ts";
+import { equalBytes, labelled, sha256Hex } from "../crypto/hash.ts";
 import { boundedCache, signatures } from "../crypto/signature.ts";
 import type { SignatureKeyPair } from "../crypto/signature.ts";
 import { type CborFault, type CborLimits, encode, readCbor } from "../value/cbor.ts";
@@ -67,8 +67,12 @@ export const EVENT_LIMITS: CborLimits = Object.freeze({ maxBytes: 64 * 1024, max
 
 const SIGNATURE_BYTES = 64;
 const SIGNATURE_LABEL = "aura/event/signature/v1";
-/** Head and key `signature`, then head and bytes. */
-const SIGNATURE_ENTRY_BYTES = 1 + 9 + 2 + SIGNATURE_BYTES;
+/** The key `signature` and the head of its value. */
+const SIGNATURE_HEAD = encode({ signature: new Uint8Array(SIGNATURE_BYTES) }).slice(
+  1,
+  -SIGNATURE_BYTES,
+);
+const SIGNATURE_ENTRY_BYTES = SIGNATURE_HEAD.length + SIGNATURE_BYTES;
 /** By hash, which is that of all that the verdict depends on but the key; some 200 bytes each. */
 const verdicts = boundedCache<Verdict>(1 << 14);
 /**
@@ -77,7 +81,7 @@ const verdicts = boundedCache<Verdict>(1 << 14);
  */
 const made = new WeakMap<
   Uint8Array,
-  { readonly event: SignedEvent; readonly signer?: Uint8Array }
+  { readonly event: SignedEvent; readonly signer: Uint8Array | undefined }
 >();
 const MEMBER_BYTES = {
   device: entryBytes({ kind: "device" }),
@@ -100,22 +104,22 @@ export function signEvent(
   const unsigned = encode(canonical(body));
   const message = messageOf(unsigned);
   const event = seal(body, unsigned, keys?.tag?.(message) ?? signatures.sign(secretKey, message));
-  if (keys !== undefined) made.set(event.bytes, { event, signer: new Uint8Array(keys.publicKey) });
+  made.set(event.bytes, { event, signer: keys && new Uint8Array(keys.publicKey) });
   return event;
 }
 
 /** Puts the signature where {@link unsignedBytes} cuts it out. */
 function seal(body: EventBody, unsigned: Uint8Array, signature: Uint8Array): SignedEvent {
   const at = unsigned.length - lengthOf(body.authorization);
-  const entry = encode({ signature }).subarray(1);
-  const bytes = concatBytes(unsigned.subarray(0, at), entry, unsigned.subarray(at));
+  const bytes = new Uint8Array(unsigned.length + SIGNATURE_ENTRY_BYTES);
+  bytes.set(unsigned);
+  bytes.copyWithin(at + SIGNATURE_ENTRY_BYTES, at, unsigned.length);
+  bytes.set(SIGNATURE_HEAD, at);
+  bytes.set(signature, at + SIGNATURE_HEAD.length);
   bytes[0] = (bytes[0] ?? 0) + 1;
-  const reading = readEvent(bytes, EVENT_LIMITS);
-  if (reading.ok) {
-    const { event } = reading;
-    made.set(event.bytes, { event });
-    return event;
-  }
+  const decoded = readCbor(bytes, EVENT_LIMITS);
+  const reading = decoded.ok ? eventOf(decoded.value, eventHash(bytes), bytes) : decoded;
+  if (reading.ok) return reading.event;
   throw new ProtocolError({
     code: "InvalidInput",
     what: `the event does not fit its envelope (${reading.detail})`,
@@ -177,7 +181,7 @@ function messageOf(unsigned: Uint8Array): Uint8Array {
 }
 
 function canonical(body: EventBody): EventBody {
-  return { ...body, parents: [...new Set(body.parents)].sort() };
+  return body.parents.length < 2 ? body : { ...body, parents: [...new Set(body.parents)].sort() };
 }
 
 /** The signature, cut out of the event's bytes: 64 bytes, over a hash of {@link unsignedBytes}. */
@@ -273,7 +277,7 @@ function eventOf(value: CborValue, hash: string, bytes: Uint8Array): EventReadin
     iteration,
     author: shared(author),
     nonce,
-    ...(previous === undefined ? {} : { previous }),
+    ...(previous !== undefined && { previous }),
     parents,
     epoch,
     type: shared(type),

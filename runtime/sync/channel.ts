@@ -42,7 +42,7 @@ export function inProcessChannel(options: InProcessOptions = {}): readonly [Chan
     return own.channel({
       send: (bytes) => {
         if (queue.length >= capacity) return;
-        queue.push(Uint8Array.from(bytes));
+        queue.push(new Uint8Array(bytes));
         if (!isWaiting) deliver(deliverNext);
         isWaiting = true;
       },

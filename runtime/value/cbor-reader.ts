@@ -31,7 +31,7 @@ const UNDEFINED = SIMPLE | 23;
 const INDEFINITE = 31;
 const MAX_SAFE = BigInt(Number.MAX_SAFE_INTEGER);
 /** Up to this length, ASCII text is faster to build without the decoder. */
-const SHORT_TEXT = 12;
+const SHORT_TEXT = 13;
 const utf8 = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
 
 export class CborReader {
@@ -45,7 +45,10 @@ export class CborReader {
    */
   constructor(bytes: Uint8Array, isStrict: boolean) {
     // A Node buffer's `slice` returns a view, not a copy.
-    this.#bytes = new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.byteLength);
+    this.#bytes =
+      bytes.constructor === Uint8Array
+        ? bytes
+        : new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.byteLength);
     this.#isStrict = isStrict;
   }
 
@@ -64,7 +67,8 @@ export class CborReader {
   /** Takes a byte or more, so that the number of items that an array announces costs nothing. */
   #next(depth: number): CborValue {
     const first = this.#byte();
-    const [major, minor] = [first & SIMPLE, first & INDEFINITE];
+    const major = first & SIMPLE;
+    const minor = first & INDEFINITE;
     if (major === SIMPLE) return this.#simple(minor);
     const argument = this.#argument(major, minor);
     if (major === TAG && this.#isStrict) {

@@ -1,8 +1,10 @@
 /** Writes the data model of `cbor.ts` in its canonical encoding. */
 import { ProtocolError } from "../../dsl/errors.ts";
+import { isAscii, writeAscii } from "./ascii.ts";
 import { isPlainObject } from "./plain.ts";
 
 const MAX_UINT64 = 2n ** 64n - 1n;
+const BUFFER_BYTES = 4096;
 const utf8 = new TextEncoder();
 
 /** The major types (RFC 8949, section 3.1), as the high bits of an item's first byte. */
@@ -19,11 +21,16 @@ export const SIMPLE = 0xe0;
 export const SIMPLE_VALUES: readonly (boolean | null)[] = [false, true, null];
 
 export class CborWriter {
-  #bytes = new Uint8Array(512);
+  #bytes = new Uint8Array(BUFFER_BYTES);
   #length = 0;
 
+  /** Returns the encoding, and wipes the buffer for the next value: this one may be a secret. */
   finish(): Uint8Array {
-    return this.#bytes.slice(0, this.#length);
+    const bytes = this.#bytes.slice(0, this.#length);
+    if (this.#length > BUFFER_BYTES) this.#bytes = new Uint8Array(BUFFER_BYTES);
+    else this.#bytes.fill(0, 0, this.#length);
+    this.#length = 0;
+    return bytes;
   }
 
   /** @throws ProtocolError `InvalidInput` for a value outside the data model, or nested deeper than `depth` */
@@ -58,15 +65,14 @@ export class CborWriter {
   }
 
   #text(text: string): void {
-    if (!isAscii(text)) {
-      // UTF-8 has no lone surrogates: encoding one would replace it and merge distinct strings.
-      if (/\p{Surrogate}/u.test(text)) throw unfit("text with half of a surrogate pair");
-      return this.#string(TEXT, utf8.encode(text));
-    }
+    const before = this.#length;
     this.#head(TEXT, text.length);
     const start = this.#reserve(text.length);
-    const bytes = this.#bytes;
-    for (let at = 0; at < text.length; at += 1) bytes[start + at] = text.charCodeAt(at);
+    if (writeAscii(text, this.#bytes, start)) return;
+    // UTF-8 has no lone surrogates: encoding one would replace it and merge distinct strings.
+    if (/\p{Surrogate}/u.test(text)) throw unfit("text with half of a surrogate pair");
+    this.#length = before;
+    this.#string(TEXT, utf8.encode(text));
   }
 
   #string(major: number, content: Uint8Array): void {
@@ -110,11 +116,6 @@ export function byWireOrder(a: string, b: string): number {
   const [left, right] = [utf8.encode(a), utf8.encode(b)];
   const at = left.findIndex((byte, index) => byte !== right[index]);
   return left.length - right.length || (left[at] ?? 0) - (right[at] ?? 0);
-}
-
-function isAscii(text: string): boolean {
-  for (let at = 0; at < text.length; at += 1) if (text.charCodeAt(at) > 0x7f) return false;
-  return true;
 }
 
 function unfit(what: string): ProtocolError {

@@ -28,6 +28,9 @@ export type CborReading =
 
 const MAX_ENCODED_DEPTH = 32;
 
+/** Reused, because allocating its buffer costs more than encoding a small value. */
+let idle: CborWriter | undefined;
+
 /**
  * The canonical encoding of a value.
  *
@@ -36,9 +39,13 @@ const MAX_ENCODED_DEPTH = 32;
  * @throws ProtocolError `InvalidInput` for a value outside the data model, or nested too deep
  */
 export function encode(value: unknown): Uint8Array {
-  const writer = new CborWriter();
+  // A getter in the value may encode something too.
+  const writer = idle ?? new CborWriter();
+  idle = undefined;
   writer.write(value, MAX_ENCODED_DEPTH);
-  return writer.finish();
+  const bytes = writer.finish();
+  idle = writer;
+  return bytes;
 }
 
 /**

@@ -95,6 +95,17 @@ export function setField<Value>(target: Record<string, Value>, key: string, valu
   else Object.defineProperty(target, key, { ...ordinary, value });
 }
 
+/** A copy with one field added or replaced. Node 20 gives each `{ ...record, [key]: value }` a new hidden class. */
+export function withField<Value>(
+  record: Readonly<Record<string, Value>>,
+  key: string,
+  value: Value,
+): Record<string, Value> {
+  const copy: Record<string, Value> = Object.assign({}, record);
+  setField(copy, key, value);
+  return copy;
+}
+
 const ordinary: PropertyDescriptor = { enumerable: true, writable: true, configurable: true };
 
 /**

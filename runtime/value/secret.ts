@@ -68,6 +68,8 @@ function fieldsOf(part: unknown): readonly (readonly [unknown, unknown])[] {
   if (typeof part !== "object" || part === null || ArrayBuffer.isView(part)) return [];
   if (part instanceof Map || part instanceof Set || Array.isArray(part))
     return [...[...part].entries()];
-  const fields = Object.entries(Object.getOwnPropertyDescriptors(part));
-  return fields.map(([key, field]) => [key, field.value]);
+  return Object.getOwnPropertyNames(part).map((key) => [
+    key,
+    Object.getOwnPropertyDescriptor(part, key)?.value,
+  ]);
 }

@@ -1,0 +1,17 @@
+/** ASCII text is its own UTF-8 encoding. For short text, a loop is several times faster than `TextEncoder`. */
+
+export function isAscii(text: string): boolean {
+  for (let at = 0; at < text.length; at += 1) if (text.charCodeAt(at) > 0x7f) return false;
+  return true;
+}
+
+/** Writes a byte for each character. Returns whether the text is ASCII; if not, the bytes are useless. */
+export function writeAscii(text: string, into: Uint8Array, start: number): boolean {
+  let bits = 0;
+  for (let at = 0; at < text.length; at += 1) {
+    const code = text.charCodeAt(at);
+    into[start + at] = code;
+    bits |= code;
+  }
+  return bits <= 0x7f;
+}
