@@ -70,6 +70,7 @@ export function matches(filter: EventFilter, event: SignedEvent): boolean {
  * @throws ProtocolError `InvalidInput` for predicates nested more than 16 deep, or more than 1024
  */
 export function checkFilter(filter: EventFilter): void {
+  if ((filter.and ?? filter.or ?? filter.not) === undefined) return;
   let level: readonly Predicate[] = [filter];
   let count = 0;
   for (let depth = 0; level.length > 0; depth += 1) {

@@ -57,12 +57,12 @@ export class HashTree {
   }
 
   add(hash: string): void {
-    if (this.#own(hash).length === 0) this.#root = added(this.#root, hash, 0);
+    if (!this.#holds(hash)) this.#root = added(this.#root, hash, 0);
     this.#invalidate(hash);
   }
 
   delete(hash: string): void {
-    if (this.#own(hash).length > 0) this.#root = removed(this.#root, hash, 0);
+    if (this.#holds(hash)) this.#root = removed(this.#root, hash, 0);
     this.#invalidate(hash);
   }
 
@@ -77,6 +77,11 @@ export class HashTree {
   /** The members that begin with the digits. */
   below(prefix: string): readonly string[] {
     return [...this.#own(prefix), ...this.#tables.flatMap((table) => table.keys(prefix))];
+  }
+
+  #holds(hash: string): boolean {
+    const tree = this.#at(hash);
+    return tree?.kind === "leaf" && tree.members.includes(hash);
   }
 
   #own(prefix: string): readonly string[] {

@@ -255,7 +255,7 @@ export class MemoryLedger implements Ledger {
   #settle(admissions: readonly Admission[], sentTo: readonly string[]): void {
     for (const { bytes } of this.#unstored.splice(0)) this.index.admit(bytes);
     const changes = this.index.drain();
-    const events = changes.flatMap(({ kind, event }) => (kind === "retracted" ? [] : [event]));
+    const events = changes.filter(({ kind }) => kind !== "retracted").map(({ event }) => event);
     if (events.length > 0) {
       this.#storeOrWithdraw(events, changes, admissions);
       // Before any subscriber can write what follows them.
@@ -323,13 +323,17 @@ export class MemoryLedger implements Ledger {
    */
   #passOn(events: readonly SignedEvent[], sentTo: readonly string[]): void {
     const peers = [...this.#peers];
-    const all = [...new Set([...peers.flatMap(({ id }) => id ?? []), ...sentTo])];
-    for (const { id, send } of peers) if (sentTo.every((each) => each !== id)) send(events, all);
+    const unsent = peers.filter(({ id }) => id === undefined || !sentTo.includes(id));
+    if (unsent.length === 0) return;
+    const ids = peers.map(({ id }) => id).filter((id) => id !== undefined);
+    const all = [...new Set(ids.concat(sentTo))];
+    for (const { send } of unsent) send(events, all);
   }
 }
 
 export function select(session: SessionIndex, filter: EventFilter): readonly SignedEvent[] {
-  return session.ordered(session.candidates(filter).filter((event) => matches(filter, event)));
+  const found = session.candidates(filter).filter((event) => matches(filter, event));
+  return found.length < 2 ? found : session.ordered(found);
 }
 
 export function unstored(cause: unknown): ProtocolError {

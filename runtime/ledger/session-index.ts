@@ -9,6 +9,9 @@ import { standsApart } from "./trails.ts";
 
 type Events = readonly SignedEvent[];
 
+/** Filtering so many events costs less than looking for a shorter list. */
+const FEW = 16;
+
 /**
  * Every view is a function of the set of events: none depends on the order in which they were added,
  * nor on what was added and removed again. The tables are made when they are first asked for, and kept up
@@ -62,6 +65,10 @@ export class SessionIndex {
 
   /** A superset of the events that pass the filter, from the narrowest lists that there are. */
   candidates(filter: EventFilter): Events {
+    const { step, iteration } = filter;
+    const inSlot =
+      step === undefined || iteration === undefined ? undefined : this.#tables.atStep(filter)?.[0];
+    if (inSlot !== undefined && inSlot.length <= FEW) return inSlot;
     let narrowest: readonly Events[] = [this.#events];
     let size = this.#events.length;
     for (const lists of this.#listsOf(filter)) {

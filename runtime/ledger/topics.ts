@@ -19,21 +19,36 @@ export interface Change {
   readonly event: SignedEvent;
 }
 
+interface Subscription {
+  readonly listener: EventListener;
+}
+
+/** By session, then by step. The empty key stands for all. */
+type Subscriptions = Map<string, Map<string, Set<Subscription>>>;
+
 /** The cost of an event grows with the listeners of its own session and step only. */
 export class EventTopics {
-  readonly #topics = new Map<string, Set<{ readonly listener: EventListener }>>();
+  readonly #topics: Readonly<Record<Change["kind"], Subscriptions>> = {
+    admitted: new Map(),
+    late: new Map(),
+    retracted: new Map(),
+  };
   readonly #queue: Change[] = [];
   #draining = false;
 
   /** Calls back once for each change of this kind from now on. Returns how to stop. */
   subscribe(kind: Change["kind"], listener: EventListener, scope?: Scope): () => void {
-    const topic = topicOf(kind, scope);
+    const session = scope?.session ?? "";
+    const step = scope?.step ?? "";
+    const sessions = this.#topics[kind];
+    const steps = getOrMake(sessions, session, () => new Map<string, Set<Subscription>>());
+    const entries = getOrMake(steps, step, () => new Set<Subscription>());
     const entry = { listener };
-    const entries = getOrMake(this.#topics, topic, () => new Set());
     entries.add(entry);
     return () => {
-      entries.delete(entry);
-      if (entries.size === 0 && this.#topics.get(topic) === entries) this.#topics.delete(topic);
+      if (!entries.delete(entry) || entries.size > 0) return;
+      steps.delete(step);
+      if (steps.size === 0) sessions.delete(session);
     };
   }
 
@@ -55,21 +70,21 @@ export class EventTopics {
   }
 
   #deliver({ kind, event }: Change, errors: unknown[]): void {
-    const { session, step } = event;
+    const sessions = this.#topics[kind];
     // The narrowest first: who listens to all events finds those who follow one step up to date.
-    for (const scope of [{ session, step }, { session }, undefined]) {
-      for (const { listener } of [...(this.#topics.get(topicOf(kind, scope)) ?? [])]) {
-        try {
-          listener(event);
-        } catch (error) {
-          errors.push(error);
-        }
-      }
-    }
+    tell(sessions.get(event.session)?.get(event.step), event, errors);
+    tell(sessions.get(event.session)?.get(""), event, errors);
+    tell(sessions.get("")?.get(""), event, errors);
   }
 }
 
-/** A session is hexadecimal, so a blank cannot be part of it. */
-function topicOf(kind: Change["kind"], scope: Scope | undefined): string {
-  return [kind, scope?.session ?? "", scope?.step ?? ""].join(" ");
+function tell(entries: Set<Subscription> | undefined, event: SignedEvent, errors: unknown[]): void {
+  if (entries === undefined) return;
+  for (const { listener } of [...entries]) {
+    try {
+      listener(event);
+    } catch (error) {
+      errors.push(error);
+    }
+  }
 }
