@@ -2,6 +2,8 @@
 export function present<Fields extends object>(
   fields: Fields,
 ): { readonly [K in keyof Fields]?: Exclude<Fields[K], undefined> };
-export function present(fields: object): object {
-  return Object.fromEntries(Object.entries(fields).filter(([, value]) => value !== undefined));
+export function present(fields: Readonly<Record<string, unknown>>): object {
+  const found: Record<string, unknown> = {};
+  for (const key of Object.keys(fields)) if (fields[key] !== undefined) found[key] = fields[key];
+  return found;
 }

@@ -15,5 +15,6 @@ export function addresseeOf(step: string): string | undefined {
 
 /** The label of an event's step, without the receiver that {@link addressedStep} adds. */
 export function labelOf(step: string): string {
-  return step.split(".", 1)[0] ?? "";
+  const dot = step.indexOf(".");
+  return dot < 0 ? step : step.slice(0, dot);
 }

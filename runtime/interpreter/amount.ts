@@ -37,6 +37,13 @@ export function amountsOf(
 ): Amounts | AmountFault {
   const found = { within: 0, epochs: 0, atLeast: 0, atMost: 0 };
   const written: Written = node;
+  const { within = 0, epochs, atLeast, atMost, delay } = written;
+  // Most steps have no other amount than a plain `within`.
+  const isPlain = (epochs ?? atLeast ?? atMost ?? delay) === undefined;
+  if (isPlain && typeof within === "number" && isWhole(within, 0)) {
+    found.within = within * (session.pace ?? 1);
+    return found;
+  }
   for (const name of names) {
     const amount = written[name];
     if (amount === undefined) continue;

@@ -1,13 +1,12 @@
 /** How often a role has performed each step. */
 import type { ScriptNode } from "../../dsl/projection/script.ts";
+import { withField } from "../value/plain.ts";
 import type { Instruction, Performed } from "./instruction.ts";
 
+type Kind = "write" | "wait" | "call";
+
 /** How often a step has been performed: the iteration that comes next. */
-export function iterationOf(
-  performed: Performed,
-  kind: "write" | "wait" | "call",
-  label: string,
-): number {
+export function iterationOf(performed: Performed, kind: Kind, label: string): number {
   return performed[`${kind} ${label}`] ?? 0;
 }
 
@@ -16,29 +15,30 @@ export function neededBy(performed: Performed, label: string): number {
   return performed[`need ${label}`] ?? 0;
 }
 
-/** What is to be counted when `node` is done. */
-export function performance(
+/** The counts after `node` is done. */
+export function counted(
   performed: Performed,
   node: ScriptNode,
   pending: Instruction | undefined,
 ): Performed {
   switch (node.instruction) {
-    case "WriteToLedger":
-      return {
-        [`write ${node.label}`]: iterationOf(performed, "write", node.label) + 1,
-        ...(node.only !== undefined && {
-          [`wait ${node.label}`]: iterationOf(performed, "wait", node.label) + 1,
-        }),
-      };
+    case "WriteToLedger": {
+      const written = raised(performed, "write", node.label);
+      return node.only === undefined ? written : raised(written, "wait", node.label);
+    }
     case "AwaitEvent":
-    case "AwaitThreshold":
-      return {
-        [`wait ${node.label}`]: iterationOf(performed, "wait", node.label) + 1,
-        ...(pending?.kind === "AwaitThreshold" && { [`need ${node.label}`]: pending.count }),
-      };
+    case "AwaitThreshold": {
+      const waited = raised(performed, "wait", node.label);
+      if (pending?.kind !== "AwaitThreshold") return waited;
+      return withField(waited, `need ${node.label}`, pending.count);
+    }
     case "RunSubProtocol":
-      return { [`call ${node.label}`]: iterationOf(performed, "call", node.label) + 1 };
+      return raised(performed, "call", node.label);
     default:
-      return {};
+      return performed;
   }
+}
+
+function raised(performed: Performed, kind: Kind, label: string): Performed {
+  return withField(performed, `${kind} ${label}`, iterationOf(performed, kind, label) + 1);
 }

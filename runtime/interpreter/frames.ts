@@ -7,7 +7,7 @@ export type Frames = readonly StackFrame[];
 
 /** The stack of a list that begins. */
 export function frameOf(body: ScriptBody): Frames {
-  return Object.freeze([Object.freeze({ body, index: 0 })]);
+  return Object.freeze([frameAt(body, 0)]);
 }
 
 /** The current node; `undefined` at the end of the innermost list. */
@@ -18,14 +18,25 @@ export function nodeOf(frames: Frames): ScriptNode | undefined {
 
 /** Past the current node. */
 export function advance(frames: Frames): Frames {
-  return frames.map((frame, at) =>
-    at === frames.length - 1 ? Object.freeze({ ...frame, index: frame.index + 1 }) : frame,
-  );
+  const top = frames.at(-1);
+  return top === undefined
+    ? frames
+    : frames.map((frame) => (frame === top ? frameAt(top.body, top.index + 1, top.loop) : frame));
+}
+
+/** The node after the current one, in the same list. */
+export function nodeAfter(frames: Frames): ScriptNode | undefined {
+  const top = frames.at(-1);
+  return top?.body[top.index + 1];
+}
+
+function frameAt(body: ScriptBody, index: number, loop?: string): StackFrame {
+  return Object.freeze(loop === undefined ? { body, index } : { body, index, loop });
 }
 
 /** Into a list of the current node. */
 export function enter(frames: Frames, body: ScriptBody, loop?: string): Frames {
-  return [...frames, Object.freeze({ body, index: 0, ...(loop === undefined ? {} : { loop }) })];
+  return [...frames, frameAt(body, 0, loop)];
 }
 
 /** Out of the innermost list, and past the node that it belongs to. */
@@ -37,7 +48,14 @@ export function leave(frames: Frames): Frames {
 export function backTo(frames: Frames, label: string): Frames | undefined {
   const at = frames.findLastIndex(({ loop }) => loop === label);
   const frame = frames[at];
-  return frame && [...frames.slice(0, at), Object.freeze({ ...frame, index: 0 })];
+  return frame && [...frames.slice(0, at), frameAt(frame.body, 0, label)];
+}
+
+export function isSamePlace(a: Frames, b: Frames): boolean {
+  return (
+    a.length === b.length &&
+    a.every(({ body, index }, at) => body === b[at]?.body && index === b[at].index)
+  );
 }
 
 /** Everything that may come once `branch` of the current node is taken: it may lead to a next turn. */

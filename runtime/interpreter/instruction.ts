@@ -95,7 +95,7 @@ interface Delayed {
   readonly isDelayed?: true;
 }
 
-interface Absence extends Delayed {
+export interface Absence extends Delayed {
   readonly onTimeout?: "absent";
 }
 

@@ -10,8 +10,9 @@ import { present } from "../../dsl/present.ts";
 import type { Script, ScriptNode } from "../../dsl/projection/script.ts";
 import { fromFormat0 } from "../compat/format0/script.ts";
 import { detached } from "../event/detached.ts";
-import { iterationOf, performance } from "./counts.ts";
-import { advance, backTo, enter, frameOf, leave, nodeOf } from "./frames.ts";
+import { withField } from "../value/plain.ts";
+import { counted, iterationOf } from "./counts.ts";
+import { advance, backTo, enter, frameOf, leave, nodeAfter, nodeOf } from "./frames.ts";
 import type {
   Ending,
   Facts,
@@ -24,6 +25,7 @@ import type {
 } from "./instruction.ts";
 import { failed, instructionOf, misused, pinnableAt, writesAt } from "./request.ts";
 import { arrival, arrivalAt, latestAfterAgain, overrun, turnIn } from "./turns.ts";
+import type { Arrival } from "./turns.ts";
 import { delaysOf } from "./amount.ts";
 
 /** Starts `script`: its first instruction. */
@@ -35,13 +37,34 @@ export function start(given: Script, session: ScriptSession): Step {
   return arrive({ script, session, ...place, ...known, pending: undefined });
 }
 
+/** The next state while it is worked out. `pend` freezes it. */
+type Draft = { -readonly [Field in keyof InterpreterState]: InterpreterState[Field] };
+
+/** Field by field, so that all states have one shape: the monitor and the role each take several steps per message. */
+function draftOf(state: InterpreterState): Draft {
+  return {
+    script: state.script,
+    session: state.session,
+    frames: state.frames,
+    outer: state.outer,
+    facts: state.facts,
+    performed: state.performed,
+    turns: state.turns,
+    latest: state.latest,
+    sent: state.sent,
+    selected: state.selected,
+    pending: state.pending,
+  };
+}
+
 /**
  * Takes the answer to the pending instruction and gives the next one. A failure gives `Abort`.
  *
  * @throws ProtocolError `InvalidState` if the script has ended or the answer is not to its
  *   instruction: a driver's mistake, never a peer's
  */
-export function proceed(state: InterpreterState, result: InstructionResult): Step {
+export function proceed(before: InterpreterState, result: InstructionResult): Step {
+  const state = draftOf(before);
   const { pending } = state;
   if (pending === undefined || isEnding(pending)) {
     throw misused(state, `'${result.kind}' was answered after the script ended`);
@@ -68,7 +91,7 @@ export function proceed(state: InterpreterState, result: InstructionResult): Ste
   if (node.instruction === "Branch" && result.kind === "Chosen") {
     return take(state, node, result.branch);
   }
-  return arrive(learn(state, node, result));
+  return goOn(learn(state, node, result));
 }
 
 /** The answer that each kind of instruction takes, beside `Failed`. */
@@ -92,27 +115,32 @@ function answerTo(pending: Exclude<Instruction, Ending>) {
   return isMany ? "CollectedEvents" : answers[pending.kind];
 }
 
-function pend(state: InterpreterState, instruction: Instruction): Step {
-  const frames = Object.freeze(state.frames);
-  return { state: Object.freeze({ ...state, frames, pending: instruction }), instruction };
+function pend(state: Draft, instruction: Instruction): Step {
+  Object.freeze(state.frames);
+  state.pending = instruction;
+  return { state: Object.freeze(state), instruction };
 }
 
 /** Goes to the next node that asks for something, into loops and out of lists that are done. */
 export function arrive(state: InterpreterState): Step {
-  let goneBack = false;
-  for (let at = state; ;) {
+  return goOn(draftOf(state));
+}
+
+function goOn(at: Draft): Step {
+  for (let goneBack = false; ;) {
     const node = nodeOf(at.frames);
     if (node === undefined) {
-      if (at.frames.length > 1) at = { ...at, frames: leave(at.frames) };
+      if (at.frames.length > 1) at.frames = leave(at.frames);
       else if (at.outer.length > 0) return pend(at, { kind: "EndOfBlock" });
       else throw misused(at, "the script ends without a Return");
     } else if (node.instruction === "Loop") {
       if (at.script.recursions === undefined) return pend(at, failed(at, outdated(node.label)));
-      at = { ...at, frames: enter(at.frames, node.steps, node.label) };
+      at.frames = enter(at.frames, node.steps, node.label);
     } else if (node.instruction === "Again") {
       const frames = goneBack ? undefined : backTo(at.frames, node.label);
       if (frames === undefined) return pend(at, failed(at, lost(node.label, goneBack)));
-      at = { ...at, frames, latest: latestAfterAgain(at, node.label) };
+      at.latest = latestAfterAgain(at, node.label);
+      at.frames = frames;
       goneBack = true;
     } else {
       return comeTo(node, at);
@@ -135,12 +163,18 @@ function lost(loop: string, isIdle: boolean) {
 /** What the role does at `node`, in the turn to which it belongs. */
 function comeTo(
   node: Exclude<ScriptNode, { readonly instruction: "Loop" | "Again" }>,
-  state: InterpreterState,
+  at: Draft,
 ): Step {
-  const at = { ...state, ...arrival(state, node) };
-  const tooMany = overrun(at, state.session);
+  moveTo(at, arrival(at, node));
+  const tooMany = overrun(at, at.session);
   if (tooMany !== undefined) return pend(at, failed(at, tooMany, tooMany.loop));
   return node.instruction === "Fork" ? pend(at, fork(at, node)) : ask(at, node);
+}
+
+function moveTo(state: Draft, { facts, turns, latest }: Arrival): void {
+  state.facts = facts;
+  state.turns = turns;
+  state.latest = latest;
 }
 
 function fork(
@@ -156,16 +190,16 @@ function fork(
 
 /** Into the branch that was decided on. */
 function take(
-  state: InterpreterState,
+  state: Draft,
   { label, decide, only, branches }: Extract<ScriptNode, { readonly instruction: "Branch" }>,
   branch: unknown,
 ): Step {
   const isOne = typeof branch === "string" && Object.hasOwn(branches, branch);
   const body = isOne ? branches[branch] : undefined;
   if (isOne && body !== undefined) {
-    const decided =
-      (decide ?? only) === undefined ? state : { ...state, ...arrivalAt(state, branch) };
-    return arrive({ ...decided, frames: enter(state.frames, body) });
+    if ((decide ?? only) !== undefined) moveTo(state, arrivalAt(state, branch));
+    state.frames = enter(state.frames, body);
+    return goOn(state);
   }
   const what = `the decision of '${label}' is none of its branches: ${Object.keys(branches).join(", ")}`;
   const todo = "Let 'decide' return the first label of a branch";
@@ -174,7 +208,7 @@ function take(
 
 /** Continues the node with the member that `only` or `toOnly` has selected. */
 function named(
-  state: InterpreterState,
+  state: Draft,
   node: ScriptNode,
   isReceiver: boolean,
   names: readonly string[],
@@ -195,23 +229,23 @@ function named(
   }
   const isToOwnFamily = node.instruction === "WriteToLedger" && node.addressed === true;
   const others = isToOwnFamily && { receivers: names.filter((name) => name !== member) };
-  const selected = isReceiver
+  state.selected = isReceiver
     ? { receivers: [member] }
     : { ...others, ...state.selected, writer: member };
-  return ask({ ...state, selected }, node);
+  return ask(state, node);
 }
 
 /** Gives out the node's next instruction, or goes past a node that has none for this device. */
-function ask(state: InterpreterState, node: Parameters<typeof instructionOf>[0]): Step {
+function ask(state: Draft, node: Parameters<typeof instructionOf>[0]): Step {
   const next = instructionOf(node, state);
   return next === undefined
-    ? arrive(learn(state, node, { kind: "Acknowledged" }))
+    ? goOn(learn(state, node, { kind: "Acknowledged" }))
     : pend(state, next);
 }
 
 /** The next part of a node whose last part computed `value`. */
 function continueWith(
-  state: InterpreterState,
+  state: Draft,
   node: ScriptNode,
   to: string | undefined,
   value: unknown,
@@ -220,14 +254,16 @@ function continueWith(
     case "WriteToLedger": {
       const { label, event, sealedTo } = node;
       const iteration = iterationOf(state.performed, "write", label);
-      const more = present({ sealedTo, to, pins: pinnableAt(node.pins, state) });
+      const pins = pinnableAt(node.pins, state);
       return pend(state, {
         kind: node.instruction,
         label,
         iteration,
         event,
         payload: value,
-        ...more,
+        ...(sealedTo !== undefined && { sealedTo }),
+        ...(to !== undefined && { to }),
+        ...(pins && { pins }),
       });
     }
     case "Branch":
@@ -249,27 +285,28 @@ function continueWith(
 }
 
 /** The state after the answer to a node's last instruction: its fact known, the node done. */
-function learn(
-  state: InterpreterState,
-  node: ScriptNode,
-  result: InstructionResult,
-): InterpreterState {
+function learn(state: Draft, node: ScriptNode, result: InstructionResult): Draft {
+  const { pending } = state;
+  state.pending = undefined;
   const isLeft = result.kind === "Overtaken";
   if (node.instruction === "WriteToLedger" && (isLeft || result.kind === "Written")) {
     const writes = writesAt(node, state);
-    const sent = isLeft ? writes : state.sent + 1;
+    state.sent = isLeft ? writes : state.sent + 1;
     // A writer waits like the others for the majority's decision, and for an event that it sent to itself.
-    if (sent < writes || node.failover || node.addressed)
-      return { ...state, sent, pending: undefined };
+    if (state.sent < writes || node.failover || node.addressed) return state;
   }
   const joined = result.kind === "Joined" ? join(state, result.blocks) : state;
-  const facts = Object.freeze({ ...joined.facts, ...detached(factOf(node, result)) });
-  const performed = Object.freeze({
-    ...joined.performed,
-    ...performance(joined.performed, node, state.pending),
-  });
-  const done = { frames: advance(state.frames), sent: 0, selected: undefined, pending: undefined };
-  return { ...state, ...done, facts, performed };
+  const fact = factOf(node, result);
+  state.facts = Object.freeze(
+    fact === undefined
+      ? joined.facts
+      : withField(joined.facts, node.label ?? "", detached(fact.value)),
+  );
+  state.performed = Object.freeze(counted(joined.performed, node, pending));
+  state.frames = advance(state.frames);
+  state.sent = 0;
+  state.selected = undefined;
+  return state;
 }
 
 /** What each block has learnt and performed beside what was known before all of them. */
@@ -280,48 +317,51 @@ function join(
   const isNew = ([label, value]: readonly [string, unknown]): boolean =>
     !Object.hasOwn(facts, label) || facts[label] !== value;
   const added = blocks.flatMap((block) => Object.entries(block.facts).filter(isNew));
-  const counted = blocks.flatMap((block) =>
+  const raised = blocks.flatMap((block) =>
     Object.entries(block.performed).filter(([key, count]) => count !== performed[key]),
   );
   return {
     facts: { ...facts, ...Object.fromEntries(added) },
-    performed: { ...performed, ...Object.fromEntries(counted) },
+    performed: { ...performed, ...Object.fromEntries(raised) },
   };
 }
 
-/** The value that this result makes known, under its label. */
-export function learnt({ state, instruction }: Step, result: InstructionResult): Facts {
+interface Fact {
+  readonly value: unknown;
+}
+
+/** The value that this result makes known under the node's label, if there is one. */
+export function learnt({ state, instruction }: Step, result: InstructionResult): Fact | undefined {
   const node = nodeOf(state.frames);
   const isPart = instruction.kind === "Compute" && instruction.purpose !== "value";
   // A member of a collect learns all contributions, and not its own alone.
-  const next = result.kind === "Written" ? nodeOf(advance(state.frames)) : undefined;
+  const next = result.kind === "Written" ? nodeAfter(state.frames) : undefined;
   const isShare = next?.instruction === "AwaitThreshold" && next.label === node?.label;
-  return node === undefined || isPart || isShare ? {} : factOf(node, result);
+  return node === undefined || isPart || isShare ? undefined : factOf(node, result);
 }
 
-function factOf(node: ScriptNode, result: InstructionResult): Facts {
-  const label = node.label ?? "";
+function factOf(node: ScriptNode, result: InstructionResult): Fact | undefined {
   switch (result.kind) {
     case "Computed":
-      return { [label]: result.value };
+      return { value: result.value };
     case "Written":
-      return isOwn(node) ? {} : { [label]: result.payload };
+      return isOwn(node) ? undefined : { value: result.payload };
     case "Event":
-      return { [label]: result.event?.payload };
+      return { value: result.event?.payload };
     case "CollectedEvents":
-      return { [label]: result.events };
+      return { value: result.events };
     case "LedgerState":
-      return { [label]: result.state };
+      return { value: result.state };
     case "CurrentEpoch":
-      return { [label]: result.epoch };
+      return { value: result.epoch };
     case "SubProtocol":
-      return { [label]: result.result };
+      return { value: result.result };
     case "Overtaken":
     case "Acknowledged":
     case "Chosen":
     case "Joined":
     case "Failed":
-      return {};
+      return undefined;
   }
 }
 

@@ -8,18 +8,20 @@ import { addressedStep } from "../event/addressed.ts";
 import { membersOf } from "../event/session.ts";
 import { amountsOf } from "./amount.ts";
 import type {
+  Absence,
   Action,
   Alternative,
   Facts,
   FirstEvent,
   Instruction,
   InterpreterState,
+  Knowledge,
   OpenStep,
   Pinnable,
   Wanted,
 } from "./instruction.ts";
 import { iterationOf, neededBy } from "./counts.ts";
-import { advance, leading, nodeOf, reachable } from "./frames.ts";
+import { isSamePlace, leading, nodeAfter, nodeOf, reachable } from "./frames.ts";
 import type { Frames } from "./frames.ts";
 import { arrival, commonTurns, turnIn } from "./turns.ts";
 
@@ -40,7 +42,13 @@ export function instructionOf(node: Asking, state: InterpreterState): Instructio
     case "AwaitEvent":
       return partFor(node, state, within);
     case "AwaitThreshold":
-      return { kind: "AwaitThreshold", ...waitAt(node, state, within), count };
+      return {
+        kind: "AwaitThreshold",
+        wanted: wantedBy(node, state),
+        within,
+        count,
+        ...absenceAt(node),
+      };
     case "Compute":
       return compute("value", node.label, node.action, state, node);
     case "GetLedgerState":
@@ -68,7 +76,7 @@ export function instructionOf(node: Asking, state: InterpreterState): Instructio
         label: node.label,
         from: node.from,
         within,
-        ...delayedAt([node]),
+        ...(node.delay !== undefined && { isDelayed: true }),
       };
     case "Return":
       return resultOf(node.label, state);
@@ -86,14 +94,17 @@ function selection(
   state: InterpreterState,
 ): Instruction {
   const names = membersOf(state.session.participants, family);
-  return { ...compute(purpose, label, select, state, { given: agreed }), names };
+  return { names, ...compute(purpose, label, select, state, { given: agreed }) };
 }
 
 /** This device's part in an event of one author: to select members, to write, to wait, or none. */
 function partFor(node: Named, state: InterpreterState, within: number): Instruction | undefined {
-  const { script, session, sent, selected: { writer, receivers } = {} } = state;
+  const { script, session, sent, selected } = state;
+  const writer = selected?.writer;
+  const receivers = selected?.receivers;
   const isWrite = node.instruction === "WriteToLedger";
-  const [from, to = script.role] = isWrite ? [script.role, node.toEach] : [node.from];
+  const from = isWrite ? script.role : node.from;
+  const to = (isWrite ? node.toEach : undefined) ?? script.role;
   if (node.toOnly && !receivers) return selection("receiver", node.toOnly, to, node, state);
   const isReceiver = receivers?.some((each) => each === session.self) !== false;
   if (!isWrite && !isReceiver) return undefined;
@@ -102,8 +113,14 @@ function partFor(node: Named, state: InterpreterState, within: number): Instruct
   if (isWriter && (sent < writesAt(node, state) || writer === undefined))
     return payloadFor(node, state);
   if (node.within === undefined || !isReceiver) return undefined;
-  const wait = waitAt(waitingAt(node, from), state, within);
-  return { kind: "AwaitEvent", ...wait, ...present({ failover: node.failover }) };
+  const wait = waitingAt(node, from);
+  return {
+    kind: "AwaitEvent",
+    wanted: wantedBy(wait, state),
+    within,
+    ...absenceAt(wait),
+    ...(node.failover && { failover: true }),
+  };
 }
 
 /** The wait of a node. The members of the writer's family wait at its write. */
@@ -125,15 +142,9 @@ export function writesAt({ toEach }: EventWrite, state: InterpreterState): numbe
   return toEach === undefined ? 1 : addresseesAt(toEach, state).length;
 }
 
-function delayedAt(nodes: readonly ({ readonly delay?: unknown } | undefined)[]): {
-  readonly isDelayed?: true;
-} {
-  return nodes.some((node) => node?.delay !== undefined) ? { isDelayed: true } : {};
-}
-
-function waitAt(node: Waiting, state: InterpreterState, within: number) {
-  const { onTimeout } = node;
-  return { wanted: wantedBy(node, state), within, ...present({ onTimeout }), ...delayedAt([node]) };
+function absenceAt({ onTimeout, delay }: Waiting): Absence | undefined {
+  if (delay === undefined) return onTimeout && { onTimeout };
+  return { isDelayed: true, ...(onTimeout && { onTimeout }) };
 }
 
 /** The script gives up. */
@@ -191,7 +202,7 @@ function compute(
 }
 
 /** All that the role knows, or those facts that everyone is given. */
-function factsFor(given: readonly string[] | undefined, { facts }: InterpreterState): Facts {
+function factsFor(given: readonly string[] | undefined, { facts }: Knowledge): Facts {
   if (given === undefined) return facts;
   return Object.fromEntries(
     given.flatMap((name) => (Object.hasOwn(facts, name) ? [[name, facts[name]] as const] : [])),
@@ -234,21 +245,28 @@ function payloadFor(
 ): Instruction {
   const iteration = iterationOf(state.performed, "write", label);
   const writes = { event, iteration, isSealed: sealedTo !== undefined };
-  const asked = { writes, ...compute("payload", label, payload, state, once ? { once } : {}) };
-  if (toEach === undefined) {
-    return { ...asked, ...present({ open: openStepAt(state) }) };
-  }
-  const to = addresseesAt(toEach, state)[state.sent];
-  if (to !== undefined) {
-    const open = openStepAt(state, addressedStep(label, to));
-    return { ...asked, to, ...present({ open }) };
+  const to = toEach === undefined ? undefined : addresseesAt(toEach, state)[state.sent];
+  if (toEach === undefined || to !== undefined) {
+    const open = openStepAt(state, to === undefined ? label : addressedStep(label, to));
+    return {
+      kind: "Compute",
+      purpose: "payload",
+      label,
+      action: payload,
+      facts: state.facts,
+      turns: state.turns,
+      writes,
+      ...(once && { once }),
+      ...(to !== undefined && { to }),
+      ...(open && { open }),
+    };
   }
   const todo = "Assign at least one device to the role";
   return failed(state, { code: "InvalidState", what: `nobody plays the role '${toEach}'`, todo });
 }
 
 /** The current write, where the others can be done without it. */
-function openStepAt(state: InterpreterState, slot?: string): OpenStep | undefined {
+function openStepAt(state: InterpreterState, slot: string): OpenStep | undefined {
   const node = nodeOf(state.frames);
   const wait = collectAfter(state);
   const within = wait?.within ?? lateness(node, state);
@@ -257,7 +275,7 @@ function openStepAt(state: InterpreterState, slot?: string): OpenStep | undefine
   const { label } = node;
   const frames = [...state.outer, ...state.frames];
   return {
-    step: slot ?? label,
+    step: slot,
     iteration: iterationOf(performed, "write", label),
     within,
     ...present({ wait }),
@@ -309,32 +327,34 @@ function blocksBeside(frames: Frames): ScriptBody {
 /** The collect whose part the current write is, where it needs no more than some, or can be missing. */
 function collectAfter(state: InterpreterState): OpenStep["wait"] {
   const { frames, session } = state;
-  const [write, next] = [nodeOf(frames), nodeOf(advance(frames))];
-  if (next?.instruction !== "AwaitThreshold" || next.label !== write?.label) return undefined;
+  const next = nodeAfter(frames);
+  if (next?.instruction !== "AwaitThreshold" || next.label !== nodeOf(frames)?.label)
+    return undefined;
   const wait = instructionOf(next, state);
   if (wait?.kind !== "AwaitThreshold" || next.addressed === true) return undefined;
   const isOfAll = wait.count === membersOf(session.participants, next.from).length;
   return isOfAll && wait.onTimeout === undefined ? undefined : wait;
 }
 
-function wantedBy(node: Waiting, state: InterpreterState): Wanted {
+/** @param at the role's knowledge when it comes to the wait */
+function wantedBy(node: Waiting, state: InterpreterState, at: Knowledge = state): Wanted {
   const { label, from, event, accept, sealed, addressed, given } = node;
-  const { performed, turns } = state;
+  const { performed } = state;
+  const pins = node.pins === undefined ? undefined : pinnableAt(node.pins, { ...state, ...at });
+  const only = node.only && state.selected?.writer;
   return {
     label,
     from,
     event,
     performed,
-    turns,
-    facts: factsFor(given, state),
+    turns: at.turns,
+    facts: factsFor(given, at),
     iteration: iterationOf(performed, "wait", label),
-    ...present({
-      accept,
-      sealed,
-      addressed,
-      pins: pinnableAt(node.pins, state),
-      only: node.only && state.selected?.writer,
-    }),
+    ...(accept && { accept }),
+    ...(sealed && { sealed }),
+    ...(addressed && { addressed }),
+    ...(pins && { pins }),
+    ...(only !== undefined && { only }),
   };
 }
 
@@ -365,62 +385,74 @@ function choiceOf(node: Branch, state: InterpreterState): Instruction {
   if (only && writer === undefined) return selection("writer", only, from, node, state);
   if (decide === undefined || (only && writer !== state.session.self))
     return offerOf(node, from, state);
-  return { ...compute("branch", label, decide, state, node), firsts: firstsOf(node, state) };
+  return { firsts: firstsOf(node, state), ...compute("branch", label, decide, state, node) };
 }
 
 /**
  * A wait for the first event of any branch, by which the branch is named. A loop that can begin with several events
  * stands under each of them.
  */
-function offerOf(
-  { label, only, branches }: Branch,
-  from: string,
-  state: InterpreterState,
-): Instruction {
-  const ways = Object.entries(branches).map(([branch, body]) => {
-    const first = leading(body).find((head) => head.label === branch);
-    const isWait =
-      first?.instruction === "AwaitEvent" ||
-      (only !== undefined && first?.instruction === "WriteToLedger");
-    return { branch, body, first: isWait ? waitingAt(first, from) : undefined };
-  });
-  const other = ways.find(({ first }) => first === undefined);
-  if (ways.length === 0 || other !== undefined) {
-    const what = `the branch '${other?.branch ?? ""}' of '${label}' does not begin with a wait for its event`;
-    return failed(state, { code: "InvalidState", what, todo: "Run aura generate" });
-  }
-  const alternatives = ways.flatMap(({ branch, body, first }): readonly Alternative[] => {
-    if (first === undefined) return [];
-    // Each way can lead into another turn.
-    const wanted = wantedBy(first, { ...state, ...arrival(state, first) });
-    return [
-      {
-        branch,
-        wanted,
-        // Found out when asked: the monitor comes to many choices, and never asks.
-        get later() {
-          return waitsIn(reachable([...state.outer, ...state.frames], body));
-        },
-      },
-    ];
-  });
+function offerOf(node: Branch, from: string, state: InterpreterState): Instruction {
+  const { label, only } = node;
+  const alternatives: Alternative[] = [];
   let within = 0;
-  for (const { first } of ways) {
-    // A delay is of the iteration that the step is in.
-    const at = first?.delay === undefined ? state : arrival(state, first);
-    const amounts = first && amountsOf(first, state.session, turnIn(at));
-    if (amounts !== undefined && "what" in amounts) return failed(state, amounts);
-    within = Math.max(within, amounts?.within ?? 0);
+  let isDelayed = false;
+  for (const { branch, heads, later } of branchesOf(node, state)) {
+    const head = heads.find((each) => each.label === branch);
+    const isWait =
+      head?.instruction === "AwaitEvent" ||
+      (only !== undefined && head?.instruction === "WriteToLedger");
+    if (!isWait) return failed(state, noFirstWait(branch, label));
+    const first = waitingAt(head, from);
+    // Each branch can lead into another iteration, and a delay is of the iteration that the step is in.
+    const at = arrival(state, first);
+    const amounts = amountsOf(first, state.session, turnIn(first.delay === undefined ? state : at));
+    if ("what" in amounts) return failed(state, amounts);
+    within = Math.max(within, amounts.within);
+    isDelayed ||= first.delay !== undefined;
+    alternatives.push({ branch, wanted: wantedBy(first, state, at), later });
   }
+  if (alternatives.length === 0) return failed(state, noFirstWait("", label));
+  const writer = state.selected?.writer;
   return {
     kind: "AwaitBranch",
     label,
     from,
-    ...present({ only: state.selected?.writer }),
     alternatives,
     within,
-    ...delayedAt(ways.map(({ first }) => first)),
+    ...(writer !== undefined && { only: writer }),
+    ...(isDelayed && { isDelayed }),
   };
+}
+
+function noFirstWait(branch: string, label: string): Omit<ProtocolErrorInit, "where"> {
+  const what = `the branch '${branch}' of '${label}' does not begin with a wait for its event`;
+  return { code: "InvalidState", what, todo: "Run aura generate" };
+}
+
+interface BranchPlan extends Pick<Alternative, "branch" | "later"> {
+  /** The nodes that the branch can begin with. */
+  readonly heads: ScriptBody;
+}
+
+/** With the frames that they were made for: a hand-written script may hold one node in two places. */
+const plans = new WeakMap<
+  Branch,
+  { readonly at: Frames; readonly branches: readonly BranchPlan[] }
+>();
+
+/** What the script alone says about each branch of the current node. */
+function branchesOf(node: Branch, { outer, frames }: InterpreterState): readonly BranchPlan[] {
+  const at = outer.length === 0 ? frames : [...outer, ...frames];
+  const known = plans.get(node);
+  if (known !== undefined && isSamePlace(known.at, at)) return known.branches;
+  const branches = Object.entries(node.branches).map(([branch, body]) => ({
+    branch,
+    heads: leading(body),
+    later: waitsIn(reachable(at, body)),
+  }));
+  plans.set(node, { at, branches });
+  return branches;
 }
 
 /** Labels of all waits, however deep. */
@@ -429,18 +461,24 @@ function waitsIn(body: ScriptBody): ReadonlySet<string> {
 }
 
 /** What this device would write first in each branch: where it has, it decided before a restart. */
-function firstsOf({ branches }: Branch, state: InterpreterState): readonly FirstEvent[] {
-  const firstIn = (branch: string, body: ScriptBody): readonly FirstEvent[] =>
-    leading(body).flatMap((node) => {
-      if (node.instruction !== "WriteToLedger") return [];
-      const { label, toEach, toOnly } = node;
+function firstsOf(choice: Branch, state: InterpreterState): readonly FirstEvent[] {
+  const firsts: FirstEvent[] = [];
+  for (const { branch, heads } of branchesOf(choice, state)) {
+    for (const { label, toEach, toOnly } of heads.filter(isEventWrite)) {
       const iteration = iterationOf(state.performed, "write", label);
-      if (toEach === undefined) return [{ branch, step: label, iteration }];
+      if (toEach === undefined) {
+        firsts.push({ branch, step: label, iteration });
+        continue;
+      }
       // Without a selection, the first member is written to first.
-      const members = membersOf(state.session.participants, toEach).slice(0, toOnly ? Infinity : 1);
-      return members.map((to) => ({ branch, step: addressedStep(label, to), iteration }));
-    });
-  return Object.entries(branches).flatMap(([branch, body]) => firstIn(branch, body));
+      for (const to of membersOf(state.session.participants, toEach).slice(
+        0,
+        toOnly ? Infinity : 1,
+      ))
+        firsts.push({ branch, step: addressedStep(label, to), iteration });
+    }
+  }
+  return firsts;
 }
 
 function resultOf(label: string | undefined, state: InterpreterState): Instruction {

@@ -1,6 +1,8 @@
 /** In which turn of which recursion a role is: told by its steps, as the choreography is written. */
+import type { AnyAmount } from "../../dsl/amount.ts";
 import type { Recursion, Script, ScriptNode } from "../../dsl/projection/script.ts";
 import { isStep } from "../../dsl/projection/turns.ts";
+import { getOrMake } from "../get-or-make.ts";
 import { amountsOf } from "./amount.ts";
 import type { AmountFault } from "./amount.ts";
 import { iterationOf } from "./counts.ts";
@@ -19,7 +21,8 @@ const none: readonly Turn[] = Object.freeze([]);
 /** Where a role stands that comes to the step, or decides on the branch, of this label. */
 export function arrivalAt(state: InterpreterState, step: string): Arrival {
   const { script, latest, facts } = state;
-  const { step: last, turns } = latest ?? { step: undefined, turns: none };
+  const last = latest?.step;
+  const turns = latest?.turns ?? none;
   const recursions = around(script, step);
   if (recursions.length === 0) return { facts, turns: none, latest };
   const now: Turn[] = [];
@@ -83,8 +86,13 @@ function only(facts: Facts, labels: readonly string[]): Facts {
 
 /** A turn of a recursion; `before` is what was known in the one before it. */
 function turnOf({ label, atMost, last, ends }: Recursion, turn: number, before: Facts): Turn {
-  const told = atMost === undefined ? {} : { atMost, ...(last && { last: only(before, last) }) };
-  return Object.freeze({ loop: label, turn, ...told, ...(ends.length === 0 && { isOnce: true }) });
+  return Object.freeze({
+    loop: label,
+    turn,
+    ...(atMost !== undefined && { atMost }),
+    ...(atMost !== undefined && last && { last: only(before, last) }),
+    ...(ends.length === 0 && { isOnce: true }),
+  });
 }
 
 /** Which turn of the innermost recursion this is; 0 outside of recursions, and where the role cannot count. */
@@ -98,8 +106,10 @@ export function overrun(
   { turns }: Pick<InterpreterState, "turns">,
   session: ScriptSession,
 ): (AmountFault & { readonly loop: string }) | undefined {
-  for (const [index, { loop, turn, atMost }] of turns.entries()) {
-    if (atMost === undefined) continue;
+  for (const current of turns) {
+    const { loop, turn, atMost } = current;
+    if (atMost === undefined || (isCount(atMost) && turn < atMost)) continue;
+    const index = turns.indexOf(current);
     const node = { instruction: "Loop", label: loop, atMost, steps: [] } as const;
     const amounts = amountsOf(node, session, turnIn({ turns: turns.slice(0, index) }));
     if ("what" in amounts) return { ...amounts, loop };
@@ -110,17 +120,21 @@ export function overrun(
   return undefined;
 }
 
+function isCount(amount: AnyAmount): amount is number {
+  return Number.isSafeInteger(amount);
+}
+
 function without(facts: Facts, labels: readonly string[]): Facts {
-  const kept = Object.entries(facts).filter(([label]) => !labels.includes(label));
-  return Object.freeze(Object.fromEntries(kept));
+  const kept: Record<string, unknown> = {};
+  for (const label of Object.keys(facts)) if (!labels.includes(label)) kept[label] = facts[label];
+  return Object.freeze(kept);
 }
 
 const found = new WeakMap<Script, Map<string, readonly Recursion[]>>();
 
 /** The recursions around a step, the outermost first. */
 function around(script: Script, step: string): readonly Recursion[] {
-  const byStep = found.get(script) ?? new Map<string, readonly Recursion[]>();
-  found.set(script, byStep);
+  const byStep = getOrMake(found, script, () => new Map<string, readonly Recursion[]>());
   const known = byStep.get(step);
   if (known !== undefined) return known;
   const recursions = script.recursions?.filter(({ steps }) => steps.includes(step)) ?? [];

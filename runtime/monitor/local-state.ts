@@ -8,6 +8,7 @@ import type {
   Instruction,
   InstructionResult,
   InterpreterState,
+  StackFrame,
   Step,
 } from "../interpreter/instruction.ts";
 import { proceed } from "../interpreter/interpreter.ts";
@@ -72,7 +73,7 @@ export interface Reached {
 const MAX_STEPS = 2000;
 
 export function localState(step: Step, since: number, passed?: Passed): LocalState {
-  const more = passed === undefined ? {} : { passed };
+  const more = passed && { passed };
   if (step.instruction.kind !== "Fork") return { kind: "single", step, since, ...more };
   const blocks = step.instruction.blocks.map((block) => [localState(block, since, passed)]);
   return { kind: "forked", step, since, ...more, blocks };
@@ -139,7 +140,7 @@ class Search {
         const node = nodeOf(state.frames);
         const branches = node?.instruction === "Branch" ? Object.keys(node.branches) : [undefined];
         const values = instruction.names ?? branches;
-        const ways = values.flatMap((value) => this.#answer(here, { kind: "Computed", value }));
+        const ways = values.map((value) => this.#after(here, { kind: "Computed", value }));
         // A collect that is over without it: its author goes on from there.
         const isOptional = instruction.open !== undefined;
         return isOptional ? [...ways, ...this.#answer(here, { kind: "Overtaken" })] : ways;
@@ -196,17 +197,22 @@ class Search {
     offer: Extract<AwaitInstruction, { readonly kind: "AwaitBranch" }>,
   ): readonly LocalState[] {
     const open = this.#world.branches(offer);
-    const all = [...new Set(offer.alternatives.map(({ branch }) => branch))];
-    const ways = this.#world.passes(offer) ? all : open;
-    return ways.flatMap((branch) => {
+    const ways = this.#world.passes(offer)
+      ? [...new Set(offer.alternatives.map(({ branch }) => branch))]
+      : open;
+    return ways.map((branch) => {
       const from = open.includes(branch) ? here : barred(here, offer);
-      return this.#answer(from, { kind: "Chosen", branch });
+      return this.#after(from, { kind: "Chosen", branch });
     });
   }
 
-  #answer({ step, since, passed }: Single, result: InstructionResult): readonly LocalState[] {
+  #answer(here: Single, result: InstructionResult): readonly LocalState[] {
+    return [this.#after(here, result)];
+  }
+
+  #after({ step, since, passed }: Single, result: InstructionResult): LocalState {
     this.#left -= 1;
-    return [localState(proceed(step.state, result), since, passed)];
+    return localState(proceed(step.state, result), since, passed);
   }
 }
 
@@ -216,7 +222,10 @@ export function written(
   isIt: (instruction: WriteInstruction, since: number) => boolean,
   epoch: number,
 ): readonly LocalState[] {
-  return states.flatMap((here): readonly LocalState[] => {
+  const writing = states.filter(
+    ({ kind, step }) => kind === "forked" || step.instruction.kind === "WriteToLedger",
+  );
+  return writing.flatMap((here): readonly LocalState[] => {
     const { step, since, passed } = here;
     if (here.kind === "forked") {
       return here.blocks.flatMap((block, index) => {
@@ -238,7 +247,7 @@ export function written(
     const next = localState(proceed(state, { kind: "Written", payload: undefined }), epoch, passed);
     const after = next.step.instruction;
     const isOwn = after.kind === "AwaitThreshold" && after.wanted.label === instruction.label;
-    return [isOwn && next.kind === "single" ? { ...next, cameAt: since } : next];
+    return [isOwn && next.kind === "single" ? { cameAt: since, ...next } : next];
   });
 }
 
@@ -289,34 +298,46 @@ function nothingFor(isCollected: boolean): InstructionResult {
 
 /** States, each once: the earliest of those that differ in nothing but their epoch. */
 class DistinctStates {
-  /** By the instruction that the role is at, then by everything. Mostly there is one at each. */
-  readonly #states = new Map<string, Map<string, LocalState>>();
+  readonly #places: AtInstruction[] = [];
 
   /** Whether there was none like it, or a later one. */
   add(here: LocalState): boolean {
-    const { state, instruction } = here.step;
-    const frame = state.frames.at(-1);
-    const at = `${frame && nameOf(frame.body)} ${frame?.index} ${instruction.kind}`;
-    const others = this.#states.get(at);
-    if (others === undefined) {
-      this.#states.set(at, new Map([["", here]]));
+    const frame = here.step.state.frames.at(-1);
+    const { kind } = here.step.instruction;
+    const place = this.#places.find(
+      (each) =>
+        each.kind === kind &&
+        each.frame?.body === frame?.body &&
+        each.frame?.index === frame?.index,
+    );
+    if (place === undefined) {
+      this.#places.push({ frame, kind, first: here, byKey: undefined });
       return true;
     }
-    const first = others.get("");
-    if (first !== undefined) {
-      others.delete("");
-      others.set(keyOf(first), first);
-    }
+    place.byKey ??= new Map([[keyOf(place.first), place.first]]);
     const key = keyOf(here);
-    const known = others.get(key);
+    const known = place.byKey.get(key);
     if (known !== undefined && known.since <= here.since) return false;
-    others.set(key, here);
+    place.byKey.set(key, here);
     return true;
   }
 
   all(): readonly LocalState[] {
-    return [...this.#states.values()].flatMap((states) => [...states.values()]);
+    const all: LocalState[] = [];
+    for (const { first, byKey } of this.#places) {
+      if (byKey === undefined) all.push(first);
+      else all.push(...byKey.values());
+    }
+    return all;
   }
+}
+
+/** The states at one instruction of the script. Mostly there is one, which needs no key. */
+interface AtInstruction {
+  readonly frame: StackFrame | undefined;
+  readonly kind: Instruction["kind"];
+  readonly first: LocalState;
+  byKey: Map<string, LocalState> | undefined;
 }
 
 // A list of nodes has no name; two branches with lists of one length must not be mistaken.

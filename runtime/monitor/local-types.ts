@@ -3,6 +3,7 @@ import { isPassed } from "../../dsl/contract.ts";
 import { allNodes } from "../../dsl/projection/script.ts";
 import type { Script, ScriptNode } from "../../dsl/projection/script.ts";
 import { rolesPlayedBy } from "../event/session.ts";
+import { getOrMake } from "../get-or-make.ts";
 import type { Participants } from "../../dsl/role.ts";
 import { UNTIL_CANCELLED } from "../../dsl/stream.ts";
 
@@ -29,12 +30,20 @@ export interface LocalTypes {
   readonly roles: readonly string[];
 }
 
+const roleTypes = new WeakMap<Script, RoleType>();
+
 export function localTypes(participants: Participants, scripts: ScriptsByRole): LocalTypes {
   const roles = Object.keys(participants);
   const types = new Map<string, RoleType>();
-  for (const script of Object.values(scripts)) types.set(script.role, typeOf(script));
+  for (const script of Object.values(scripts))
+    types.set(
+      script.role,
+      getOrMake(roleTypes, script, () => typeOf(script)),
+    );
   const rolesOf = (device: string) => rolesPlayedBy(participants, device);
-  const known = (device: string) => rolesOf(device).flatMap((role) => types.get(role) ?? []);
+  const byDevice = new Map<string, readonly RoleType[]>();
+  const known = (device: string) =>
+    getOrMake(byDevice, device, () => rolesOf(device).flatMap((role) => types.get(role) ?? []));
   const isWhole = (device: string) => rolesOf(device).every((role) => types.has(role));
   return { of: known, rolesOf, isWhole, roles };
 }

@@ -131,7 +131,7 @@ export class SessionMonitor {
   awaitedBy(author: string, heads: readonly SignedEvent[]): readonly string[] {
     const { session } = this.#options;
     if (heads.some((head) => this.judge(head).status === "waiting")) return [];
-    const seen = together(heads.flatMap(({ hash }) => this.#judged.get(hash)?.known ?? []));
+    const seen = together(heads.map(({ hash }) => this.#judged.get(hash)?.known));
     const roles = [...this.#progressAt(author, seen.get(author)?.point).values()];
     const from = roles.flatMap(({ states = [], ended }) => (ended === undefined ? states : []));
     const world = worldOf({ session, seen, author, types: this.#types });
@@ -160,7 +160,7 @@ export class SessionMonitor {
   /** Each event once, after its parents. */
   #judge(event: SignedEvent): Judged {
     const { author, nonce, parents } = event;
-    const seen = together(parents.flatMap((hash) => this.#judged.get(hash)?.known ?? []));
+    const seen = together(parents.map((hash) => this.#judged.get(hash)?.known));
     const own = seen.get(author) ?? unseen;
     const misplaced = misplacement(own, nonce);
     if (misplaced !== undefined) {
@@ -230,39 +230,41 @@ export class SessionMonitor {
     const left = event.type === CONTINUED ? this.#leave(event, before, seen) : undefined;
     if (left !== undefined) return left;
     const label = labelOf(event.step);
-    const writers = this.#types
-      .of(event.author)
-      .map((type) => ({ type, nodes: type.writes.get(label) ?? [] }))
-      .filter(({ nodes }) => nodes.length > 0);
+    const writers = this.#types.of(event.author).filter(({ writes }) => writes.has(label));
     if (writers.length === 0) {
       if (!this.#types.isWhole(event.author)) return before;
       const what = `${event.author} plays no role that writes this step`;
       return { code: "NotItsStep", what };
     }
-    const malformed = this.#malformed(
-      event,
-      label,
-      writers.flatMap(({ nodes }) => nodes),
-    );
+    const nodes: WriteStep[] = [];
+    for (const { writes } of writers) nodes.push(...(writes.get(label) ?? []));
+    const malformed = this.#malformed(event, label, nodes);
     if (malformed !== undefined) return malformed;
     const earlier = inSlot(own.point, slotKey(event.step, event.iteration));
     if (earlier !== undefined) {
       const what = "it fills a slot that an earlier event of its author has filled";
       return { code: "Twice", what, contradicts: [earlier] };
     }
-    const steps = writers.map(({ type }) => {
-      const progress = before.get(type.role) ?? this.#beginning(type.script, event.author);
-      return { role: type.role, next: this.#step(event, progress, seen) };
-    });
-    const taken = steps.flatMap(({ role, next }) =>
-      "code" in next ? [] : [[role, next] as const],
-    );
-    const [first] = steps;
-    if (taken.length === 0 && first !== undefined && "code" in first.next) return first.next;
+    const after = new Map(before);
+    const taken: string[] = [];
+    let breach: Breach | undefined;
+    for (const { role, script } of writers) {
+      const next = this.#step(
+        event,
+        before.get(role) ?? this.#beginning(script, event.author),
+        seen,
+      );
+      if ("code" in next) {
+        breach ??= next;
+        continue;
+      }
+      after.set(role, next);
+      taken.push(role);
+    }
+    if (taken.length === 0 && breach !== undefined) return breach;
     // One label, written by two roles of one device: nobody can tell which it was.
-    const after =
-      taken.length === 1 ? taken : taken.map(([role]) => [role, { states: undefined }] as const);
-    return new Map([...before, ...after]);
+    if (taken.length > 1) for (const role of taken) after.set(role, { states: undefined });
+    return after;
   }
 
   /** Any participant may commit to its values, which only the receivers can compare. */
@@ -308,11 +310,12 @@ export class SessionMonitor {
     const world = worldOf({ session, seen, author: event.author, types: this.#types });
     const { states, isCut } = reach(progress.states, world);
     if (isCut) return { states: undefined };
-    const judging = { ...this.#options, judge: (each: SignedEvent) => this.judge(each) };
     const misnamed: Breach[] = [];
     const isIt = (write: WriteInstruction, since: number) => {
       if (!isWriteOf(write, event) || since > event.epoch) return false;
-      const pins = write.pins && pinBreach(event, write.pins, judging);
+      const pins =
+        write.pins &&
+        pinBreach(event, write.pins, { judge: (each) => this.judge(each), ...this.#options });
       if (pins !== undefined) misnamed.push(pins);
       return pins === undefined;
     };

@@ -46,13 +46,13 @@ export function follow(before: Point | undefined): Point {
 }
 
 /** Everything that either has seen. */
-export function together(all: readonly Seen[]): Map<string, Mark> {
+export function together(all: readonly (Seen | undefined)[]): Map<string, Mark> {
   const joined = new Map<string, Mark>();
   for (const seen of all) {
-    for (const [author, mark] of seen) {
+    seen?.forEach((mark, author) => {
       const other = joined.get(author);
       joined.set(author, other === undefined ? mark : both(other, mark));
-    }
+    });
   }
   return joined;
 }

@@ -110,16 +110,14 @@ function subscribe(
   { ledger, sessions, signals, listen }: Watch<unknown, unknown>,
   wake: () => void,
 ): readonly (() => void)[] {
-  const others = listen === undefined ? [] : [listen(wake)];
-  for (const signal of signals) signal.addEventListener("abort", wake);
-  return [
-    ...others,
-    ...sessions.flatMap((session) => [
-      ledger.subscribe(wake, { session }),
-      ledger.onRetract(wake, { session }),
-    ]),
-    ...signals.map((signal) => () => signal.removeEventListener("abort", wake)),
-  ];
+  const stops = listen === undefined ? [] : [listen(wake)];
+  for (const signal of signals) {
+    signal.addEventListener("abort", wake);
+    stops.push(() => signal.removeEventListener("abort", wake));
+  }
+  for (const session of sessions)
+    stops.push(ledger.subscribe(wake, { session }), ledger.onRetract(wake, { session }));
+  return stops;
 }
 
 function conditionOf(watch: Watch<unknown, unknown>, since: number): WakeCondition {

@@ -7,6 +7,7 @@ import { accountAt } from "../../account/summary.ts";
 import { labelled, toHex } from "../../crypto/hash.ts";
 import { detached } from "../../event/detached.ts";
 import type { Session } from "../../event/session.ts";
+import { getOrMake } from "../../get-or-make.ts";
 import type { Facts, Knowledge } from "../../interpreter/instruction.ts";
 import type { RoleEnv } from "../role/role-env.ts";
 
@@ -23,20 +24,19 @@ export function actionContext(
   extra: Facts = {},
 ): Facts {
   const { session, script, device, inputs, ledger, time, secret } = env;
-  // Each iteration has its own streams, so that no nonce is drawn twice.
-  const path = pathOf(turns);
-  const stream =
-    path === ""
-      ? ["aura/session/entropy/v1", session.id, script.role]
-      : ["aura/session/entropy/turn/v1", session.id, script.role, path];
-  const entropy: ActionContext<unknown, unknown>["entropy"] = (purpose, ...bound) =>
-    secret.derive(...stream, purpose, ...bound);
-  return {
-    ...knownValues(session, { facts, turns }),
+  const entropy: ActionContext<unknown, unknown>["entropy"] = (purpose, ...bound) => {
+    // Each iteration has its own streams, so that no nonce is drawn twice.
+    const path = pathOf(turns);
+    const stream =
+      path === ""
+        ? ["aura/session/entropy/v1", session.id, script.role]
+        : ["aura/session/entropy/turn/v1", session.id, script.role, path];
+    return secret.derive(...stream, purpose, ...bound);
+  };
+  const context = {
     device: inputs,
     self: device.id,
     entropy,
-    ...extra,
     get idempotencyKey() {
       return idempotencyKeyOf(env, call, false);
     },
@@ -50,16 +50,17 @@ export function actionContext(
       return time.epoch();
     },
   };
+  return Object.assign(withKnown(context, session, { facts, turns }), extra);
 }
 
 /** For a shared computation: the fields of `CommonContext`, and the agreed values by label. */
 export function commonContext(env: RoleEnv, known: Call): Facts {
-  return Object.freeze({
-    ...knownValues(env.session, known),
+  const context = {
     get idempotencyKey() {
       return idempotencyKeyOf(env, known.call, true);
     },
-  });
+  };
+  return Object.freeze(withKnown(context, env.session, known));
 }
 
 /** A name-based UUID of version 8 (RFC 9562, section 5.8). That of a shared computation is the same on all devices. */
@@ -73,16 +74,24 @@ export function idempotencyKeyOf(
   return hex.replace(/^(.{8})(.{4})(.{3})(.{3})(.{12}).*/, "$1-$2-8$3-8$4-$5");
 }
 
-function knownValues(session: Session, { facts, turns }: Knowledge): Facts {
-  const { id, params, participants } = session;
-  return detached({
-    ...facts,
-    params,
-    session: id,
-    participants,
-    cast: participants,
-    ...iterationContext(turns),
-  });
+/** A copy that is frozen all the way down is not copied again. */
+const copies = new WeakMap<Session, Pick<Session, "params" | "participants">>();
+
+/** Adds the role's values and the session's. */
+function withKnown(
+  context: Record<string, unknown>,
+  session: Session,
+  { facts, turns }: Knowledge,
+): Facts {
+  const { params, participants } = getOrMake(copies, session, () =>
+    detached({ params: session.params, participants: session.participants }),
+  );
+  for (const label of Object.keys(facts)) context[label] = detached(facts[label]);
+  context["params"] = detached(params);
+  context["session"] = session.id;
+  context["participants"] = participants;
+  context["cast"] = participants;
+  return Object.assign(context, iterationContext(turns));
 }
 
 /** `turn` and `last` of the innermost loop. Empty outside loops. */
@@ -95,7 +104,7 @@ function iterationContext(turns: Knowledge["turns"]): Facts {
   // If nested loops keep the same step, the inner loop wins.
   const all = new Map(kept.flatMap((facts) => Object.entries(facts)));
   const last = Object.fromEntries([...all].filter(([, value]) => value !== undefined));
-  return { turn: innermost.turn, last: Object.freeze(last) };
+  return { turn: innermost.turn, last: detached(last) };
 }
 
 /** Unambiguous, because loop labels contain neither spaces nor slashes. */

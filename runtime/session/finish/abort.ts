@@ -118,7 +118,10 @@ export class RoleAbort {
     const aborts = this.#hooks.records.aborts(base ?? this.caller?.aborts(), from, isOptional);
     const left =
       isOptional === true && base ? [...new Set([...aborts.left, ...base.left])] : aborts.left;
-    return { ...aborts, left, decided: aborts.decided || this.#failure !== undefined };
+    const decided = aborts.decided || this.#failure !== undefined;
+    return left === aborts.left && decided === aborts.decided
+      ? aborts
+      : { ...aborts, left, decided };
   }
 
   /** The part that all waits at this step have in common. */

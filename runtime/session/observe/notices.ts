@@ -72,8 +72,8 @@ export class Notices {
     if (observe === undefined) return;
     const { session, script, device, time } = this.#env;
     const { protocol, role } = script;
-    const place = { session: session.id, protocol, device: device.id, role, step };
-    observe({ ...place, epoch: time.epoch(), ...what });
+    const epoch = time.epoch();
+    observe({ session: session.id, protocol, device: device.id, role, step, epoch, ...what });
   }
 
   /** Uncompared values also cause a warning, once in a process, since most applications observe nothing. */

@@ -3,6 +3,7 @@ import type { Prompt, Values } from "../../../dsl/prompt.ts";
 import type { Participants } from "../../../dsl/role.ts";
 import type { Pause, WakeCondition } from "../../task.ts";
 import { Notifier } from "../../time/notifier.ts";
+import { withField } from "../../value/plain.ts";
 import type { Notice } from "./notices.ts";
 
 /** The part of a run that `useRun` reads. Each field is replaced when it changes. */
@@ -72,9 +73,8 @@ export class Progress implements RunProgress {
     this.#changes.notify();
   }
 
-  learn(values: Values): void {
-    if (Object.keys(values).length === 0) return;
-    this.values = { ...this.values, ...values };
+  learn(label: string, value: unknown): void {
+    this.values = withField(this.values, label, value);
     this.#changes.notify();
   }
 

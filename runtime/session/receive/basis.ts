@@ -14,8 +14,10 @@ import type { Hashes } from "../send/computed-record.ts";
 
 /** The hashes without that of the payload, if the author committed to another one and then restarted. */
 export function forPayload(hashes: Hashes, wire: unknown, env: RoleEnv): Hashes {
-  const { payload, ...others } = hashes;
-  return payload === undefined || compare(wire, hashes["wire"], env) === "same" ? hashes : others;
+  if (hashes["payload"] === undefined || compare(wire, hashes["wire"], env) === "same")
+    return hashes;
+  const { payload: _, ...others } = hashes;
+  return others;
 }
 
 /** The verdict, if the author reads its payload or the params differently. */
@@ -25,10 +27,13 @@ export function differentReading(
   env: RoleEnv,
 ): Explained | undefined {
   const { params } = env.session;
-  const [name] =
-    Object.entries({ payload, params }).find(
-      ([each, value]) => each in hashes && compare(value, hashes[each], env) === "differs",
-    ) ?? [];
+  const differs = (name: string, value: unknown): boolean =>
+    name in hashes && compare(value, hashes[name], env) === "differs";
+  const name = differs("payload", payload)
+    ? "payload"
+    : differs("params", params)
+      ? "params"
+      : undefined;
   if (name === undefined) return undefined;
   const explanation = `its author's schema gives another value for the ${name}`;
   return { accepted: false, explanation, differs: true };

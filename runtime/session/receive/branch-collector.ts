@@ -68,13 +68,15 @@ export class BranchCollector {
 
   /** The events that decide the branch; none if the decider took two at once. */
   accepted(): readonly Contribution<unknown>[] {
-    return this.twoBranches().length > 0 ? [] : this.#taken().map(({ event }) => event);
+    const taken = this.#taken();
+    return this.twoBranches(taken).length > 0 ? [] : taken.map(({ event }) => event);
   }
 
   /** The branch whose first event comes first. */
   branch(): string | undefined {
     const { ledger, session } = this.#options;
     const taken = this.#taken();
+    if (taken.length === 1) return taken[0]?.branch.branch;
     const events = taken.flatMap(({ event }) => ledger.get(event.hash) ?? []);
     const [first] = ledger.ordered(session, events);
     return taken.find(({ event }) => event.hash === first?.hash)?.branch.branch;
@@ -90,16 +92,24 @@ export class BranchCollector {
 
   /** Deciders that are blamed and have no accepted event. */
   get faulty(): ReadonlySet<string> {
-    const refused = this.#options.branches.flatMap(({ collector }) => [...collector.faulty]);
-    const both = this.twoBranches().map(({ device }) => device);
-    return new Set([...refused, ...both].filter((author) => !this.has(author)));
+    const faulty = this.#withoutEvent("faulty");
+    for (const { device } of this.twoBranches()) faulty.add(device);
+    return faulty;
   }
 
   /** Deciders whose event does not count, without blame. */
   get uncounted(): ReadonlySet<string> {
-    const { faulty } = this;
-    const all = this.#options.branches.flatMap(({ collector }) => [...collector.uncounted]);
-    return new Set(all.filter((author) => !faulty.has(author) && !this.has(author)));
+    const uncounted = this.#withoutEvent("uncounted");
+    if (uncounted.size > 0) for (const author of this.faulty) uncounted.delete(author);
+    return uncounted;
+  }
+
+  /** The deciders that any branch lists so, and that have no accepted event. */
+  #withoutEvent(list: "faulty" | "uncounted"): Set<string> {
+    const found = new Set<string>();
+    for (const { collector } of this.#options.branches)
+      for (const author of collector[list]) if (!this.has(author)) found.add(author);
+    return found;
   }
 
   get explanation(): Explanation | undefined {
@@ -112,8 +122,8 @@ export class BranchCollector {
   }
 
   /** The blame of deciders that began two branches, neither of which can follow the other. */
-  twoBranches(): readonly Blame[] {
-    const taken = this.#taken();
+  twoBranches(taken = this.#taken()): readonly Blame[] {
+    if (taken.length < 2) return [];
     return taken.flatMap((one, at) =>
       taken
         .slice(at + 1)
@@ -127,9 +137,10 @@ export class BranchCollector {
   }
 
   #taken(): readonly Taken[] {
-    return this.#options.branches.flatMap((branch) =>
-      branch.collector.accepted().map((event) => ({ branch, event })),
-    );
+    const taken: Taken[] = [];
+    for (const branch of this.#options.branches)
+      for (const event of branch.collector.accepted()) taken.push({ branch, event });
+    return taken;
   }
 
   /** An honest decider's two events are causally ordered, and the first one's branch leads to the second. */

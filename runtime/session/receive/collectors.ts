@@ -125,9 +125,11 @@ export class Collectors {
   /** A wait for one of several branches. */
   ofBranches(alternatives: readonly Alternative[]): BranchCollector {
     const { ledger, past, session } = this.#env;
-    const branches = alternatives.map((branch) => ({
-      ...branch,
-      collector: this.of(branch.wanted),
+    const branches = alternatives.map(({ branch, wanted, later }) => ({
+      branch,
+      wanted,
+      later,
+      collector: this.of(wanted),
     }));
     const collector = new BranchCollector({ ledger, past, session: session.id, branches });
     for (const branch of branches)
@@ -160,6 +162,7 @@ export class Collectors {
    * other version come from honest devices, and judging them would blame those.
    */
   equivocation(label: string): ProtocolError | undefined {
+    if (this.#faulty.size + this.#contradictory.size === 0) return undefined;
     const agreed = [...this.#faulty].filter((collector) => this.#agreed.has(collector));
     const versions = agreed.flatMap((collector) => collector.equivocators());
     const blamed = [...versions, ...[...this.#contradictory].flatMap((each) => each.twoBranches())];
@@ -195,6 +198,7 @@ export class Collectors {
 
   /** The blame so far, with evidence. */
   blamed(): readonly Blame[] {
+    if (this.#faulty.size + this.#contradictory.size === 0) return [];
     const events = [...this.#faulty].flatMap((each) => each.blamed());
     return [...events, ...[...this.#contradictory].flatMap((each) => each.twoBranches())];
   }
@@ -220,9 +224,17 @@ export class Collectors {
     const { event, sealed, iteration } = wanted;
     const step = this.#stepOf(wanted);
     const { account, id, groupKey } = session;
-    const place = { account, session: id, step, iteration, author: from, type: event.name };
+    const signed = {
+      account,
+      session: id,
+      step,
+      iteration,
+      author: from,
+      type: event.name,
+      payload,
+    };
     const type = sealed === undefined ? event : sealedEvent(event);
-    const reading = readSigned(type, { ...place, payload }, groupKey);
+    const reading = readSigned(type, signed, groupKey);
     let wire = event.authorization === "device" ? payload : saidIn(payload);
     const sealedPlace = { session, step, iteration, event, from, to: device.id };
     const parsed =
@@ -236,7 +248,7 @@ export class Collectors {
       this.#payloads.set(`${slotKey(wanted)} ${from}`, { wire, isTransformed });
       return andThen(this.#hashesOf(wanted, from), (hashes) => {
         if (isTransformed && !("payload" in hashes)) computed.uncompared.add(wanted.label);
-        return { ...valid, uncounted: differentReading(valid.value, hashes, this.#env) };
+        return { value: valid.value, uncounted: differentReading(valid.value, hashes, this.#env) };
       });
     });
   }

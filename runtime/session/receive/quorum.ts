@@ -19,7 +19,8 @@ type Judging = Pick<
 > &
   Partial<Pick<StepCollector, "explanation">> & { judge: () => Task<unknown> };
 
-export interface QuorumWait extends SessionWait, Quorum {
+export interface QuorumWait extends Quorum {
+  readonly scope: SessionWait;
   readonly collector: Judging;
   readonly deadline: number;
   /** The devices that a timeout names, given the missing authors. */
@@ -32,9 +33,18 @@ type QuorumEnd = Contributions | ProtocolError;
 
 /** Ends with the contributions that the role continues with, or with the reason why it cannot. */
 export function quorumWatch(wait: QuorumWait): Watch<QuorumEnd, QuorumEnd> {
-  const { collector, need } = wait;
+  const { collector, need, deadline } = wait;
+  const { ledger, sessions, time, signals, place, backlog, onWaiting } = wait.scope;
   return {
-    ...wait,
+    ledger,
+    sessions,
+    time,
+    signals,
+    place,
+    backlog,
+    onWaiting,
+    need,
+    deadline,
     judge: () => collector.judge(),
     check: () => (collector.count >= need ? collector.accepted() : endBelowQuorum(wait)),
     atDeadline: () => (wait.isOptional ? collector.accepted() : timedOut(wait)),
@@ -46,15 +56,16 @@ export function quorumWatch(wait: QuorumWait): Watch<QuorumEnd, QuorumEnd> {
 
 /** The order of the checks decides which cause an error names: this device's own findings come before peers' aborts. */
 function endBelowQuorum(wait: QuorumWait): QuorumEnd | undefined {
-  const { authors, collector, place, isOptional } = wait;
+  const { authors, collector, scope, deadline, isOptional } = wait;
+  const { place, time, backlog } = scope;
   const equivocation = wait.equivocation();
   if (equivocation !== undefined) return equivocation;
   const { faulty, uncounted } = notCounted(wait);
   const tally = { counted: collector.count, declined: uncounted.size, absent: faulty.size };
   if (!isOptional && waitStatus(wait, tally) === "short") return tooFew(wait);
   // Peers with the same deadline may have aborted a moment earlier.
-  if (!isOptional && isDue(wait)) return timedOut(wait);
-  const aborts = wait.aborts(isOptional);
+  if (!isOptional && isDue({ time, deadline, backlog })) return timedOut(wait);
+  const aborts = scope.aborts(isOptional);
   if (aborts.decided) return abortedError(aborts, place, collector.blamed());
   const isSilent = (device: string): boolean =>
     !faulty.has(device) && !uncounted.has(device) && !collector.has(device);
@@ -69,7 +80,7 @@ function notCounted({
   authors,
   collector: { faulty, uncounted },
 }: QuorumWait): Pick<Judging, "faulty" | "uncounted"> {
-  if (authors.length !== 1) return { faulty, uncounted };
+  if (authors.length !== 1 || faulty.size + uncounted.size === 0) return { faulty, uncounted };
   const awaited = (devices: ReadonlySet<string>): ReadonlySet<string> =>
     new Set(authors.filter((author) => devices.has(author)));
   return { faulty: awaited(faulty), uncounted: awaited(uncounted) };
@@ -80,7 +91,7 @@ function missingFrom({ authors, collector }: QuorumWait): readonly string[] {
 }
 
 function tooFew(wait: QuorumWait): ProtocolError {
-  const { authors, need, collector, place } = wait;
+  const { authors, need, collector, scope } = wait;
   const { faulty, uncounted } = notCounted(wait);
   const able = authors.length - faulty.size - uncounted.size;
   const few = `only ${able} of ${authors.length} devices can still contribute, and ${need} are needed`;
@@ -98,7 +109,7 @@ function tooFew(wait: QuorumWait): ProtocolError {
     : (["Aborted", "NoQuorum", startAgain] as const);
   const [code, reason, todo] =
     blamed.length === 0 ? withoutBlame : (["Rejected", "Rejected", startWithoutBlamed] as const);
-  return new ProtocolError({ code, reason, what, todo: todo + local, where: place, blamed });
+  return new ProtocolError({ code, reason, what, todo: todo + local, where: scope.place, blamed });
 }
 
 function timedOut(wait: QuorumWait): ProtocolError {
@@ -107,7 +118,7 @@ function timedOut(wait: QuorumWait): ProtocolError {
     code: "Timeout",
     what: `${wait.collector.count} of ${wait.need} events arrived by epoch ${Math.floor(wait.deadline)}; not heard from: ${missing.join(", ")}`,
     todo: "Start a new session when these devices are reachable",
-    where: wait.place,
+    where: wait.scope.place,
     blamed: wait.collector.blamed(),
     missing,
   });

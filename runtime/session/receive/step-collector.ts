@@ -174,6 +174,7 @@ export class StepCollector {
 
   /** One contribution per author, ordered by author. */
   accepted(): readonly Contribution<unknown>[] {
+    if (this.#count === 0) return [];
     this.#accepted ??= [...this.#firsts.values()]
       .filter(({ verdict }) => verdict.accepted)
       .map(({ event: { author, hash }, value }) => Object.freeze({ author, payload: value, hash }))

@@ -67,18 +67,20 @@ export class StepWaits {
     const { label, from, alternatives } = instruction;
     const { collectors, waitAt } = this.#hooks;
     const collector = collectors.ofBranches(alternatives);
+    const { deadline, silent } = this.#limit(
+      `branch ${label} ${alternatives.map(({ wanted }) => wanted.iteration).join()}`,
+      instruction,
+      alternatives.map(({ wanted }) => wanted.label),
+      false,
+    );
     yield* this.#awaitQuorum(label, {
-      ...waitAt(label, from),
+      scope: waitAt(label, from),
       authors: authorsOf(instruction, this.#env.session.participants),
       need: 1,
       isOptional: false,
       collector,
-      ...this.#limit(
-        `branch ${label} ${alternatives.map(({ wanted }) => wanted.iteration).join()}`,
-        instruction,
-        alternatives.map(({ wanted }) => wanted.label),
-        false,
-      ),
+      deadline,
+      silent,
       equivocation: () => collectors.equivocation(label),
     });
     const branch = collector.branch();
@@ -168,12 +170,18 @@ export class StepWaits {
   quorumWait(instruction: EventsWait): QuorumWait {
     const { collectors, waitAt } = this.#hooks;
     const { wanted } = instruction;
-    const quorum = quorumOf(instruction, this.#env.session.participants);
-    const slot = slotKey(wanted);
-    const { deadline, silent } = this.#limit(slot, instruction, [wanted.label], quorum.isOptional);
+    const { authors, need, isOptional } = quorumOf(instruction, this.#env.session.participants);
+    const { deadline, silent } = this.#limit(
+      slotKey(wanted),
+      instruction,
+      [wanted.label],
+      isOptional,
+    );
     return {
-      ...waitAt(wanted.label, wanted.from),
-      ...quorum,
+      scope: waitAt(wanted.label, wanted.from),
+      authors,
+      need,
+      isOptional,
       deadline,
       silent,
       collector: collectors.of(wanted),
@@ -196,7 +204,7 @@ export class StepWaits {
     isOptional: boolean,
   ): Pick<QuorumWait, "deadline" | "silent"> {
     const { time, minDeadline = 0, call, keepDeadline } = this.#env;
-    const delay = Math.max(...labels.map((label) => call?.delayAt?.(label) ?? 0));
+    const delay = call ? Math.max(...labels.map((label) => call.delayAt?.(label) ?? 0)) : 0;
     const fresh = Math.max(nowOf(time) + within + delay, isOptional ? 0 : minDeadline);
     return {
       deadline: this.#deadlines.get(slot) ?? keepDeadline(slot, fresh),

@@ -37,13 +37,20 @@ export function branchWritten(
   { ledger, session, device }: Author,
   firsts: readonly FirstEvent[],
 ): string | undefined {
-  const written = firsts.flatMap(({ branch, step, iteration }) => {
-    const slot = { session: session.id, step, iteration, authors: [device.id] };
-    return ledger.events(slot).map((event) => ({ branch, event }));
-  });
-  const events = written.map(({ event }) => event);
-  const [first] = ledger.ordered(session.id, events);
-  return written.find(({ event }) => event === first)?.branch;
+  const branches = new Map<SignedEvent | undefined, string>();
+  const events: SignedEvent[] = [];
+  for (const { branch, step, iteration } of firsts) {
+    for (const event of ledger.events({
+      session: session.id,
+      step,
+      iteration,
+      authors: [device.id],
+    })) {
+      if (!branches.has(event)) branches.set(event, branch);
+      events.push(event);
+    }
+  }
+  return branches.get(ledger.ordered(session.id, events)[0]);
 }
 
 /**
@@ -54,8 +61,13 @@ export function contributionState(
   { ledger, session, device, script }: RoleEnv,
   open: OpenStep,
 ): "open" | "written" | "passed" {
-  const slot = { session: session.id, step: open.step, iteration: open.iteration };
-  if (ledger.events({ ...slot, authors: [device.id] }).length > 0) return "written";
+  const slot = {
+    session: session.id,
+    step: open.step,
+    iteration: open.iteration,
+    authors: [device.id],
+  };
+  if (ledger.events(slot).length > 0) return "written";
   const latest = latestIterations(ledger, session, device.id);
   const hasEnded = latest.has(completedStep(script.role)) || latest.has(confirmedStep(script.role));
   const hasLater = open.later.some(({ step, iteration }) => (latest.get(step) ?? -1) >= iteration);

@@ -135,13 +135,15 @@ function* runSteps(base: Stages, first: Step): Task<Step & { readonly instructio
   const isOutermost = (base.env.session.segment ? base.caller : base)?.caller === undefined;
   for (let next = first; ;) {
     const step = stream === undefined ? next : yield* stream.prepare(next);
-    const [{ state, instruction }, stages] = [step, stream?.stages ?? base];
+    const { state, instruction } = step;
+    const stages = stream?.stages ?? base;
     if (isEnding(instruction)) return { state, instruction };
     const guarded = yield* guard(stages, state, instruction);
     const result =
       "result" in guarded ? guarded.result : yield* runRequest(stages, guarded.request, state);
     stages.views.record(step);
-    if (isOutermost) stages.options.progress?.learn(learnt(step, result));
+    const fact = isOutermost ? learnt(step, result) : undefined;
+    if (fact) stages.options.progress?.learn(nodeOf(state.frames)?.label ?? "", fact.value);
     next = proceed(state, result);
   }
 }

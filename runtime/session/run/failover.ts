@@ -118,7 +118,7 @@ class Ballot {
       const isFirst = !("vote" in standing);
       const until = isFirst ? this.#leader.deadline : this.#pauseBefore(round);
       const isReady = isFirst ? leader !== undefined : !standing.isSplit;
-      if (isReady || isDue({ ...this.#leader, deadline: until }))
+      if (isReady || isDue({ ...this.#leader.scope, deadline: until }))
         return { round, vote: isFirst ? this.#leader.collector.count > 0 : standing.vote };
       if (until < this.#deadline) return { until };
     }
@@ -136,12 +136,13 @@ class Ballot {
   }
 
   #failure(): ProtocolError | undefined {
-    const { place, collector } = this.#leader;
-    const aborts = this.#leader.aborts(true);
+    const { scope, collector } = this.#leader;
+    const { place } = scope;
+    const aborts = scope.aborts(true);
     const staying = this.#family.filter((member) => !aborts.left.includes(member));
     if (staying.length < majorityOf(this.#family))
       return abortedError(aborts, place, collector.blamed());
-    if (!isDue({ ...this.#leader, deadline: this.#deadline })) return undefined;
+    if (!isDue({ ...this.#leader.scope, deadline: this.#deadline })) return undefined;
     const missing = this.#missing();
     const { label, from } = this.#wait.wanted;
     return new ProtocolError({

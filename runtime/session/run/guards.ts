@@ -2,7 +2,7 @@
  * Prepares each instruction: refuses a short pin, waits for locks, and tracks what an action reads. It goes by the
  * script's structure, so generated scripts need no annotations.
  */
-import { advance, nodeOf } from "../../interpreter/frames.ts";
+import { nodeAfter, nodeOf } from "../../interpreter/frames.ts";
 import type {
   Ending,
   Instruction,
@@ -49,7 +49,7 @@ export function* guard(
 function expectGroupEvents({ collectors, options }: Stages, state: InterpreterState): void {
   const write = nodeOf(state.frames);
   if (write?.instruction !== "WriteToLedger" || write.event.authorization === "device") return;
-  const next = nodeOf(advance(state.frames));
+  const next = nodeAfter(state.frames);
   if (next?.instruction !== "AwaitThreshold" || next.label !== write.label) return;
   const wait = instructionOf(next, state);
   if (wait?.kind === "AwaitThreshold") collectors.of(wait.wanted);

@@ -107,8 +107,8 @@ export function committedHashes(
 ): Awaitable<Hashes> {
   const { ledger, session, device } = env;
   const slot = { step: computedStep(step), iteration };
-  const payload = ledger.events({ ...slot, session: session.id, authors: [from] })[0]?.payload;
-  if (!isComputedPayload(payload)) return {};
+  const payload = ledger.events({ session: session.id, authors: [from], ...slot })[0]?.payload;
+  if (payload === undefined || !isComputedPayload(payload)) return {};
   const { hashes, sealed } = payload;
   if (sealed?.[device.id] === undefined) return hashes;
   return openOwn(sealed, { ...slot, event: SealedHashes, from }, env).then(

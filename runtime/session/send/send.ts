@@ -58,12 +58,12 @@ export function* send(instruction: Write, env: RoleEnv, outlet: Outlet): Task<un
   if (rules.comparesResults && earlier === undefined)
     yield* commitBeforeStep(slot, isTransformed ? { value, wire } : undefined, env, outlet.writer);
   if (sealedTo === undefined) {
-    yield* signAndWrite({ ...slot, event, wire }, outlet);
+    yield* signAndWrite({ label, step, iteration, event, wire }, outlet);
     return pins === undefined ? value : yield* settled(pinnedContributions(value, pins, ledger));
   }
   const receiver = to ?? membersOf(env.session.participants, sealedTo)[0] ?? "";
   const sealed = yield* seal(wire, { step, iteration, event, to: receiver }, env, wait);
-  const written = yield* signAndWrite({ ...slot, event: sealedEvent(event), wire: sealed }, outlet);
+  const written = yield* signAndWrite({ event: sealedEvent(event), wire: sealed, ...slot }, outlet);
   requireSameCiphertext(written, sealed, wait.place);
   return value;
 }

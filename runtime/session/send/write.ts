@@ -142,8 +142,8 @@ function earlierEvent({
   event,
   place,
 }: Writing): SignedEvent | undefined {
-  const slot = { session: session.id, step, iteration };
-  const [written] = ledger.events({ ...slot, authors: [device.id] });
+  const slot = { session: session.id, step, iteration, authors: [device.id] };
+  const [written] = ledger.events(slot);
   if (written === undefined) return undefined;
   const forked = ledger.equivocation({ ...slot, author: device.id }).length > 0;
   if (written.type === event.name && !forked) return written;

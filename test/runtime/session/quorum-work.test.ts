@@ -126,17 +126,19 @@ function waiting(crowd: readonly string[], count: number): Waiting {
   const done = drive(
     waitFor(
       quorumWatch({
-        ledger,
-        sessions: [session.id],
-        time: virtualClock(),
+        scope: {
+          ledger,
+          sessions: [session.id],
+          time: virtualClock(),
+          place: {},
+          signals: [],
+          aborts: (isOptional) => endRecords.aborts(undefined, "crowd", isOptional),
+          onWaiting: () => undefined,
+        },
         authors: crowd,
         collector,
         need: count,
-        place: {},
-        signals: [],
-        aborts: (isOptional) => endRecords.aborts(undefined, "crowd", isOptional),
         deadline: 10,
-        onWaiting: () => undefined,
         isOptional: false,
         equivocation: () => undefined,
       }),
