@@ -15,7 +15,7 @@ import {
 
 import { ProtocolError } from "../../dsl/errors.ts";
 import { nodeModule } from "../node-module.ts";
-import { isAscii, writeAscii } from "../value/ascii.ts";
+import { isAscii, writeAscii } from "../ascii.ts";
 
 /** In constant time. */
 export const equalBytes: (a: Uint8Array, b: Uint8Array) => boolean = nobleEqual;

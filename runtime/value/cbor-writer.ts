@@ -1,6 +1,6 @@
 /** Writes the data model of `cbor.ts` in its canonical encoding. */
 import { ProtocolError } from "../../dsl/errors.ts";
-import { isAscii, writeAscii } from "./ascii.ts";
+import { isAscii, writeAscii } from "../ascii.ts";
 import { isPlainObject } from "./plain.ts";
 
 const MAX_UINT64 = 2n ** 64n - 1n;

@@ -113,6 +113,25 @@ describe("lengthPrefixed", () => {
     );
   });
 
+  it("writes each part as UTF-8 after its length, and `labelled` hashes that at any size", () => {
+    const text = fc.string({ unit: fc.constantFrom("a", "\u007f", "\u0080", "ÿ", "Ā", "😀") });
+    const sized = fc.oneof(text, fc.uint8Array({ maxLength: 3000, size: "max" }));
+    fc.assert(
+      fc.property(text, fc.array(sized, { maxLength: 3 }), (label, parts) => {
+        const expected = Buffer.concat(
+          [label, ...parts].flatMap((each) => {
+            const [length, bytes] = [Buffer.alloc(4), Buffer.from(each as string)];
+            length.writeUInt32BE(bytes.length);
+            return [length, bytes];
+          }),
+        );
+        const bytes = lengthPrefixed(label, ...parts);
+        expect(toHex(labelled(label, ...parts))).toBe(toHex(portableSha256(expected)));
+        expect(toHex(bytes)).toBe(expected.toString("hex"));
+      }),
+    );
+  });
+
   it("refuses half a surrogate pair, which UTF-8 would confuse with another", async () => {
     expect((await refusal(() => lengthPrefixed("a\ud800b"))).code).toBe("InvalidInput");
     expect(lengthPrefixed("\u{1f600}")).toHaveLength(8);

@@ -215,3 +215,31 @@ describe("canonical CBOR", () => {
     expect(failure(() => encode(value)).code).toBe("InvalidInput");
   });
 });
+
+describe("the reused writer", () => {
+  test("leaves an earlier encoding alone, and nothing of a refused value in a later one", () => {
+    const values = [
+      { a: "ÿĀ" },
+      new Uint8Array(9000).fill(7),
+      "x".repeat(4095),
+      "é".repeat(3000),
+      1,
+    ];
+    const encoded = values.map((value) => {
+      expect(() => encode(["before", 0.5])).toThrow("not a safe integer");
+      encode("other");
+      return encode(value);
+    });
+    expect(encoded.map(toHex)).toEqual(values.map((value) => toHex(encodeSlowly(value))));
+  });
+
+  test("serves a getter that encodes while its object is being encoded", () => {
+    const value = {
+      a: 1,
+      get b() {
+        return encode("inner");
+      },
+    };
+    expect(encode(value)).toEqual(encode({ a: 1, b: encode("inner") }));
+  });
+});
