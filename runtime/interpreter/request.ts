@@ -20,8 +20,9 @@ import type {
   Pinnable,
   Wanted,
 } from "./instruction.ts";
+import { branchesOf, Offer } from "./branches.ts";
 import { iterationOf, neededBy } from "./counts.ts";
-import { isSamePlace, leading, nodeAfter, nodeOf, reachable } from "./frames.ts";
+import { nodeAfter, nodeOf, reachable } from "./frames.ts";
 import type { Frames } from "./frames.ts";
 import { arrival, commonTurns, turnIn } from "./turns.ts";
 
@@ -397,7 +398,8 @@ function offerOf(node: Branch, from: string, state: InterpreterState): Instructi
   const alternatives: Alternative[] = [];
   let within = 0;
   let isDelayed = false;
-  for (const { branch, heads, later } of branchesOf(node, state)) {
+  for (const plan of branchesOf(node, state)) {
+    const { branch, heads } = plan;
     const head = heads.find((each) => each.label === branch);
     const isWait =
       head?.instruction === "AwaitEvent" ||
@@ -410,7 +412,7 @@ function offerOf(node: Branch, from: string, state: InterpreterState): Instructi
     if ("what" in amounts) return failed(state, amounts);
     within = Math.max(within, amounts.within);
     isDelayed ||= first.delay !== undefined;
-    alternatives.push({ branch, wanted: wantedBy(first, state, at), later });
+    alternatives.push(new Offer(plan, wantedBy(first, state, at)));
   }
   if (alternatives.length === 0) return failed(state, noFirstWait("", label));
   const writer = state.selected?.writer;
@@ -428,36 +430,6 @@ function offerOf(node: Branch, from: string, state: InterpreterState): Instructi
 function noFirstWait(branch: string, label: string): Omit<ProtocolErrorInit, "where"> {
   const what = `the branch '${branch}' of '${label}' does not begin with a wait for its event`;
   return { code: "InvalidState", what, todo: "Run aura generate" };
-}
-
-interface BranchPlan extends Pick<Alternative, "branch" | "later"> {
-  /** The nodes that the branch can begin with. */
-  readonly heads: ScriptBody;
-}
-
-/** With the frames that they were made for: a hand-written script may hold one node in two places. */
-const plans = new WeakMap<
-  Branch,
-  { readonly at: Frames; readonly branches: readonly BranchPlan[] }
->();
-
-/** What the script alone says about each branch of the current node. */
-function branchesOf(node: Branch, { outer, frames }: InterpreterState): readonly BranchPlan[] {
-  const at = outer.length === 0 ? frames : [...outer, ...frames];
-  const known = plans.get(node);
-  if (known !== undefined && isSamePlace(known.at, at)) return known.branches;
-  const branches = Object.entries(node.branches).map(([branch, body]) => ({
-    branch,
-    heads: leading(body),
-    later: waitsIn(reachable(at, body)),
-  }));
-  plans.set(node, { at, branches });
-  return branches;
-}
-
-/** Labels of all waits, however deep. */
-function waitsIn(body: ScriptBody): ReadonlySet<string> {
-  return new Set(allNodes(body).flatMap((node) => ("within" in node ? [node.label] : [])));
 }
 
 /** What this device would write first in each branch: where it has, it decided before a restart. */

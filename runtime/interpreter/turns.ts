@@ -3,6 +3,7 @@ import type { AnyAmount } from "../../dsl/amount.ts";
 import type { Recursion, Script, ScriptNode } from "../../dsl/projection/script.ts";
 import { isStep } from "../../dsl/projection/turns.ts";
 import { getOrMake } from "../get-or-make.ts";
+import { setField } from "../value/plain.ts";
 import { amountsOf } from "./amount.ts";
 import type { AmountFault } from "./amount.ts";
 import { iterationOf } from "./counts.ts";
@@ -126,7 +127,8 @@ function isCount(amount: AnyAmount): amount is number {
 
 function without(facts: Facts, labels: readonly string[]): Facts {
   const kept: Record<string, unknown> = {};
-  for (const label of Object.keys(facts)) if (!labels.includes(label)) kept[label] = facts[label];
+  for (const label of Object.keys(facts))
+    if (!labels.includes(label)) setField(kept, label, facts[label]);
   return Object.freeze(kept);
 }
 

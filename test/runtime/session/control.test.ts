@@ -108,6 +108,16 @@ describe("an external choice", () => {
     expect(first?.later).toContain("Last");
   });
 
+  it("tells what may follow it in each of two scripts that share its node", () => {
+    const laterIn = (label: string) => {
+      const { instruction } = begin(choice, hear(label, "crowd"));
+      const [first] = instruction.kind === "AwaitBranch" ? instruction.alternatives : [];
+      return [...(first === undefined ? [] : Object.assign({}, first).later)].sort();
+    };
+    expect(laterIn("One")).toEqual(["First", "One", "Tail"]);
+    expect(laterIn("Other")).toEqual(["First", "Other", "Tail"]);
+  });
+
   it("goes into the branch, which performs its own wait", () => {
     const inside = after(begin(choice, hear("Last", "crowd")), chosen("First"));
     expect(brief(inside.instruction)).toBe("AwaitEvent First#0");

@@ -1,0 +1,66 @@
+/** What the script alone says about the branches of a choice. Computed once, not in each iteration of a loop. */
+import { allNodes } from "../../dsl/projection/script.ts";
+import type { ScriptBody, ScriptNode } from "../../dsl/projection/script.ts";
+import { isSamePlace, leading, reachable } from "./frames.ts";
+import type { Frames } from "./frames.ts";
+import type { Alternative, InterpreterState, Wanted } from "./instruction.ts";
+
+type Branch = Extract<ScriptNode, { readonly instruction: "Branch" }>;
+
+interface BranchPlan {
+  readonly branch: string;
+  /** The nodes that the branch can begin with. */
+  readonly heads: ScriptBody;
+  /** Lazy: it reads the rest of the script, and the monitor comes to many choices without asking. */
+  readonly later: () => ReadonlySet<string>;
+}
+
+/** With the frames that they were made for: a hand-written script may hold one node in two places. */
+const plans = new WeakMap<
+  Branch,
+  { readonly at: Frames; readonly branches: readonly BranchPlan[] }
+>();
+
+/** @param node the current node of the state */
+export function branchesOf(
+  node: Branch,
+  { outer, frames }: InterpreterState,
+): readonly BranchPlan[] {
+  const at = outer.length === 0 ? frames : [...outer, ...frames];
+  const known = plans.get(node);
+  if (known !== undefined && isSamePlace(known.at, at)) return known.branches;
+  const branches = Object.entries(node.branches).map(([branch, body]): BranchPlan => {
+    let later: ReadonlySet<string> | undefined;
+    return { branch, heads: leading(body), later: () => (later ??= waitsIn(reachable(at, body))) };
+  });
+  plans.set(node, { at, branches });
+  return branches;
+}
+
+/** Labels of all waits, however deep. */
+function waitsIn(body: ScriptBody): ReadonlySet<string> {
+  return new Set(allNodes(body).flatMap((node) => ("within" in node ? [node.label] : [])));
+}
+
+/** A class, because a getter in an object literal costs a microsecond each time the literal is evaluated. */
+export class Offer implements Alternative {
+  /** An own property, so that a copy made by spreading has it. */
+  static readonly #later: PropertyDescriptor = {
+    enumerable: true,
+    get(this: Offer): ReadonlySet<string> {
+      return this.#plan.later();
+    },
+  };
+
+  readonly branch: string;
+  readonly wanted: Wanted;
+  declare readonly later: ReadonlySet<string>;
+  readonly #plan: BranchPlan;
+
+  constructor(plan: BranchPlan, wanted: Wanted) {
+    this.branch = plan.branch;
+    this.wanted = wanted;
+    this.#plan = plan;
+    Object.defineProperty(this, "later", Offer.#later);
+  }
+}
