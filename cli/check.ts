@@ -17,6 +17,7 @@ import {
 import { withFiles } from "../codegen/problem.ts";
 import type { SourceProblem } from "../codegen/problem.ts";
 import { roleModulesOf } from "../codegen/role-modules.ts";
+import type { OnFile } from "../codegen/generate.ts";
 import { declaringSources } from "../codegen/search.ts";
 import { lookUp, readText } from "../codegen/text-file.ts";
 import { warningsIn } from "../codegen/warnings.ts";
@@ -25,6 +26,7 @@ import { allSteps } from "../dsl/global.ts";
 import type { Steps } from "../dsl/global.ts";
 import { isUnbounded, lengthOf } from "../dsl/length.ts";
 import { followSources } from "./follow.ts";
+import { withFileProgress } from "./progress.ts";
 
 const formats = ["text", "json", "tsc"] as const;
 
@@ -41,8 +43,8 @@ export const addCheck: AddCommand = (program, host, exit) => {
     .addOption(new Option("--format <format>", "output format").choices(formats).default("text"))
     .option("--json", "print one JSON array: short for --format json")
     .option("--watch", "check again after each change, until you press Ctrl+C")
-    .action((files: readonly string[], { format, json, watch }: CheckOptions) => {
-      const reports = checkFiles(files, host.cwd);
+    .action(async (files: readonly string[], { format, json, watch }: CheckOptions) => {
+      const reports = await withFileProgress(host, (onFile) => checkFiles(files, host.cwd, onFile));
       for (const line of printed(reports, json === true ? "json" : format)) host.out(line);
       warn(reports, host);
       if (watch === true) {
@@ -94,7 +96,11 @@ interface Length {
  *
  * @param files files, and folders to search; without any, the folder `cwd`
  */
-export function checkFiles(files: readonly string[], cwd: string): readonly FileReport[] {
+export function checkFiles(
+  files: readonly string[],
+  cwd: string,
+  onFile?: OnFile,
+): readonly FileReport[] {
   const named = namesOf(files, cwd);
   const project = openProject();
   // All at once, for every file that is added later makes the compiler begin anew.
@@ -104,7 +110,8 @@ export function checkFiles(files: readonly string[], cwd: string): readonly File
   // A file that was found and not named may be of the language without holding a choreography.
   const given = new Set(files.map((file) => resolve(cwd, file)));
   const taken = new Set<string>();
-  return [...named].flatMap(([path, file]) => {
+  return [...named].flatMap(([path, file], done) => {
+    onFile?.(done, named.size);
     const nameOf = (each: string) => named.get(each) ?? relative(cwd, each);
     const { problems, ...rest } = reportOn(path, project, taken, nameOf);
     if (!given.has(path) && problems.some(({ code }) => code === noneInside)) return [];

@@ -1,6 +1,7 @@
 /** The commands of `aura`, in the order of its help. Only the one that is called is loaded. */
 import { generateCommand } from "../codegen/command.ts";
 import type { AddCommand } from "../codegen/command.ts";
+import { withFileProgress } from "./progress.ts";
 
 export const commands: readonly AddCommand[] = [
   onDemand(
@@ -8,7 +9,10 @@ export const commands: readonly AddCommand[] = [
     "create a starter contract with its actions, a test and a program that runs it",
     async () => (await import("./new.ts")).addNew,
   ),
-  generateCommand(async (files, host) => (await import("./generate.ts")).watch(files, host)),
+  generateCommand(
+    async (files, host) => (await import("./generate.ts")).watch(files, host),
+    withFileProgress,
+  ),
   onDemand(
     "freeze",
     "copy the current version of a protocol, to serve it after an upgrade",

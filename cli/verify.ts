@@ -14,6 +14,8 @@ import type { Timeouts } from "../runtime/verify/world.ts";
 import { wordOfTold } from "./explorer/told-run.ts";
 import { between } from "./flags.ts";
 import { forceFlag, writeOutput } from "./output.ts";
+import { withProgress } from "./progress.ts";
+import type { ProgressLine } from "./progress.ts";
 import { SymbolicScripts } from "./symbolic.ts";
 import type { SymbolicProtocol } from "./symbolic.ts";
 import { aligned } from "./table.ts";
@@ -65,7 +67,7 @@ export const addVerify: AddCommand = (program, host, exit) => {
     .option("--promela <file>", "write the first model for SPIN instead of checking")
     .option("--json", "print one JSON array")
     .option(...forceFlag)
-    .action((file: string, options: VerifyCommandOptions) => {
+    .action(async (file: string, options: VerifyCommandOptions) => {
       const [path = ""] = existing([file], host.cwd);
       const project = openProject();
       const compiled = compile(onDisk(file, () => project.addSourceFileAtPath(path)));
@@ -94,7 +96,8 @@ export const addVerify: AddCommand = (program, host, exit) => {
         host.out(`written ${target}`);
         return;
       }
-      const results = protocols.flatMap((one) => worlds(one).map((world) => checked(one, world)));
+      const models = protocols.flatMap((one) => worlds(one).map((world) => ({ one, world })));
+      const results = await withProgress(host.status, (progress) => checkAll(models, progress));
       for (const line of options.json === true ? [jsonOf(results)] : tableOf(results, file))
         host.out(line);
       if (results.some(({ holds }) => !holds)) exit(1);
@@ -128,9 +131,19 @@ function worldsOf(
   );
 }
 
-function checked({ name, scripts }: SymbolicProtocol, world: VerifyOptions): CheckedWorld {
-  const { devices, faults, timeouts } = world;
-  return { protocol: name, devices, faults, timeouts, ...verify(scripts, world) };
+function checkAll(
+  models: readonly { readonly one: SymbolicProtocol; readonly world: VerifyOptions }[],
+  progress: ProgressLine,
+): readonly CheckedWorld[] {
+  return models.map(({ one: { name, scripts }, world }, index) => {
+    let states = 0;
+    const onState = (): void => {
+      states += 1;
+      progress.show(`Model ${index + 1} of ${models.length} (${name}): ${states} states explored`);
+    };
+    const { devices, faults, timeouts } = world;
+    return { protocol: name, devices, faults, timeouts, ...verify(scripts, { ...world, onState }) };
+  });
 }
 
 function jsonOf(results: readonly CheckedWorld[]): string {

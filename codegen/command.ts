@@ -5,7 +5,7 @@
 import { createRequire } from "node:module";
 import { Command, CommanderError, Option } from "commander";
 import { ProtocolError } from "../dsl/errors.ts";
-import type { GenerateReport } from "./generate.ts";
+import type { GenerateReport, OnFile } from "./generate.ts";
 import { explainedFileError } from "./text-file.ts";
 
 /** Where the command line runs and prints; injected, so that tests can watch it. */
@@ -13,6 +13,14 @@ export interface CommandHost {
   readonly cwd: string;
   out(line: string): void;
   error(line: string): void;
+  /** Where long commands show their progress. */
+  readonly status?: StatusStream;
+}
+
+export interface StatusStream {
+  readonly isTTY?: boolean;
+  readonly columns?: number;
+  write(text: string): unknown;
 }
 
 /** Adds a command to `program`; `exit` sets the exit code, and `called` is the command that the user named. */
@@ -68,13 +76,17 @@ const terminal: CommandHost = {
   cwd: process.cwd(),
   out: (line) => void process.stdout.write(`${line}\n`),
   error: (line) => void process.stderr.write(`${line}\n`),
+  status: process.stderr,
 };
 
 /** Generates after each change, until the user presses Ctrl+C. */
 type Watch = (files: readonly string[], host: CommandHost) => Promise<void>;
 
-/** @param watch adds the option `--watch`, which needs more than the generator */
-export function generateCommand(watch?: Watch): AddCommand {
+/** Shows the progress of `work`. */
+type Track = <T>(host: CommandHost, work: (onFile?: OnFile) => T) => T | Promise<T>;
+
+/** Both parameters need more than the generator. `watch` adds the option `--watch`. */
+export function generateCommand(watch?: Watch, track: Track = (_, work) => work()): AddCommand {
   return (program, host, exit) => {
     const command = program
       .command("generate")
@@ -85,7 +97,9 @@ export function generateCommand(watch?: Watch): AddCommand {
         if (flags.watch === true) return watch?.(files, host);
         const { check = false } = flags;
         const { generate, noneFound } = await import("./generate.ts");
-        const report = generate({ files, check, cwd: host.cwd });
+        const report = await track(host, (onFile) =>
+          generate({ files, check, cwd: host.cwd, onFile }),
+        );
         if (report.outcomes.length === 0 && report.refused.length === 0)
           throw noneFound("generate");
         return printGenerated(report, check, host, exit);

@@ -40,7 +40,12 @@ export interface GenerateOptions {
   readonly cwd: string;
   /** Only compare: write nothing, and report what is not current. */
   readonly check?: boolean;
+  /** @internal */
+  readonly onFile?: OnFile | undefined;
 }
+
+/** Called before each source is compiled. */
+export type OnFile = (done: number, all: number) => void;
 
 /** What became of one generated file. */
 export interface GenerateOutcome {
@@ -65,14 +70,15 @@ export interface GenerateReport {
  * @throws ProtocolError `InvalidInput` for a file that is not there, holds no choreography, or
  *   cannot be read or written
  */
-export function generate({ files = [], cwd, check = false }: GenerateOptions): GenerateReport {
+export function generate(options: GenerateOptions): GenerateReport {
+  const { files = [], cwd, check = false, onFile } = options;
   try {
     const isNamed = files.length > 0;
     const paths = existing(isNamed ? files : searchChoreographies([resolve(cwd)]), cwd);
     const imported = isNamed || check ? [] : importedChoreographies(resolve(cwd));
     const optional = imported.filter((path) => !paths.includes(path));
     const folders = isNamed ? paths.map(dirname) : foldersUnder(resolve(cwd));
-    const generation = generateAll({ paths, optional, folders, isNamed, cwd, check });
+    const generation = generateAll({ paths, optional, folders, isNamed, cwd, check, onFile });
     const { outcomes, problems, sources } = generation;
     const named = (path: string) => relative(cwd, path);
     const skipped = optional
@@ -101,6 +107,7 @@ interface Generating {
   readonly isNamed: boolean;
   readonly cwd: string;
   readonly check: boolean;
+  readonly onFile?: OnFile | undefined;
 }
 
 export interface Generation {
@@ -130,13 +137,8 @@ function compiledOf(source: SourceFile, taken: Set<string>): Compiled {
  * Compiles `paths`, and the other sources whose scripts are needed. A project that works must not fail for a file that
  * was not asked for, so only a callee without scripts can be refused or outdated.
  */
-function compileAll({
-  paths,
-  optional = [],
-  isNamed,
-  cwd,
-  check,
-}: Generating): readonly Compiled[] {
+function compileAll(generating: Generating): readonly Compiled[] {
+  const { paths, optional = [], isNamed, cwd, check, onFile } = generating;
   const project = openProject();
   const open = (path: string) =>
     onDisk(relative(cwd, path), () => project.addSourceFileAtPath(path));
@@ -144,7 +146,10 @@ function compileAll({
   const [sources, others] = [paths.map(open), check ? [] : optional.map(open)];
   for (const source of [...sources, ...others]) ownModules(source);
   const taken = namesTakenBeside(paths);
-  const compiled = [...new Set(sources)].map((source) => compiledOf(source, taken));
+  const compiled = [...new Set(sources)].map((source, done, all) => {
+    onFile?.(done, all.length);
+    return compiledOf(source, taken);
+  });
   const empty = compiled.find(isEmpty);
   if (isNamed && empty !== undefined) throw noChoreography(relative(cwd, empty.path));
   const further = (source: SourceFile): Compiled => {

@@ -31,6 +31,8 @@ export interface SearchOptions {
   readonly reductions: Reductions;
   /** Whether states keep what each device wrote and read, for the check of `undo`. */
   readonly hasHistory?: boolean;
+  /** Called for each state that is explored. */
+  readonly onState?: (() => void) | undefined;
 }
 
 export const claims = Object.freeze({
@@ -123,6 +125,7 @@ export class StateSearch {
     for (let at = 0; at < this.#worlds.length; at += 1) {
       if (this.#worlds.length > this.#options.limit) return false;
       if (sought?.every((property) => this.#violations.has(property)) === true) return true;
+      this.#options.onState?.();
       const world = this.#worlds[at] ?? [];
       const steps = this.#next(world);
       this.#judge(world, at, steps);

@@ -103,6 +103,7 @@ export class UndoSearch {
       const next = new Map<string, Ledger>();
       for (const ledger of layer) {
         if (this.size > this.#options.limit) return false;
+        this.#options.onState?.();
         this.#conclude(ledger, run);
         this.#judge(ledger, run);
         for (const entry of run.deciders.flatMap((_, at) => this.#nextEntries(ledger, run, at)))

@@ -21,6 +21,8 @@ export interface VerifyOptions extends SmallWorld {
   /** Most states to look at. */
   readonly limit?: number;
   readonly reductions?: Reductions;
+  /** Called for each state that is explored. */
+  readonly onState?: () => void;
 }
 
 /** A run that breaks a property, the shortest there is. */
@@ -62,19 +64,16 @@ export function verify(
   scripts: Readonly<Record<string, Script>>,
   options: VerifyOptions,
 ): Verification {
-  const { faults, reductions = {}, limit = defaultLimit } = options;
+  const { faults, reductions = {}, limit = defaultLimit, onState } = options;
+  const searching = { faults, reductions, limit, onState };
   const setting = new WorldSetting(scripts, options);
-  const search = new StateSearch(setting, { faults, reductions, limit });
+  const search = new StateSearch(setting, searching);
   const undo = Object.values(scripts).some(hasUndoSteps)
-    ? new UndoSearch(new WorldSetting(scripts, { ...options, timeouts: "any" }), {
-        faults,
-        reductions,
-        limit,
-      })
+    ? new UndoSearch(new WorldSetting(scripts, { ...options, timeouts: "any" }), searching)
     : undefined;
   const isExhaustive = [search.run(), undo?.run() ?? true].every(Boolean);
   const counterexamples = [
-    ...shortest(search, setting, { faults, reductions, limit }),
+    ...shortest(search, setting, searching),
     ...[...(undo?.violations ?? [])].map(([property, trace]) =>
       counterexampleOf(property, trace, search.names),
     ),
