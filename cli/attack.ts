@@ -1,16 +1,18 @@
 /** The command `aura attack`: what honest devices make of one that cheats, in every way that there is. */
 import type { AddCommand } from "../codegen/command.ts";
-import { attack } from "../runtime/simulator/index.ts";
 import type { AttackOptions, AttackReport } from "../runtime/simulator/index.ts";
 import { expectCurrent } from "./current.ts";
 import { deviceCount } from "./flags.ts";
-import { loadTrial } from "./load.ts";
-import { runnable } from "./passed.ts";
+import { runAttacks } from "./jobs/attacks.ts";
+import { jobsOption } from "./jobs/jobs.ts";
+import { trialSource } from "./load.ts";
+import { withProgress } from "./progress.ts";
 import { aligned } from "./table.ts";
 import { addTrialFlags } from "./trial-flags.ts";
 import type { TrialFlags } from "./trial-flags.ts";
 
 interface AttackFlags extends AttackOptions, TrialFlags {
+  readonly jobs?: number;
   readonly json?: true;
 }
 
@@ -25,11 +27,15 @@ export const addAttack: AddCommand = (program, host, exit) => {
     .option("--threshold <count>", "signing threshold (default: a majority)", deviceCount)
     .option("--seed <seed>", "random seed", "1")
     .option("--only <name>", "run only the attacks whose name contains this text")
+    .addOption(jobsOption())
     .option("--json", "print a JSON list")
-    .action(async (protocol: string, { json, actions, params, ...options }: AttackFlags) => {
+    .action(async (protocol: string, flags: AttackFlags) => {
+      const { json, jobs, actions, params, ...options } = flags;
       expectCurrent(protocol, host.cwd);
-      const trial = runnable(await loadTrial(protocol, host.cwd, { actions, params }));
-      const reports = await attack(trial, options);
+      const trial = trialSource(protocol, host.cwd, { actions, params });
+      const reports = await withProgress(host.status, (progress) =>
+        runAttacks({ trial, options }, jobs, progress),
+      );
       const ranked = reports.toSorted((a, b) => rankOf(a) - rankOf(b));
       const lines = json === true ? [JSON.stringify(ranked, undefined, 2)] : linesOf(ranked);
       for (const line of lines) host.out(line);

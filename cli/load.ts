@@ -26,8 +26,28 @@ export interface FoundTrial {
   readonly modules: readonly string[];
 }
 
-export async function loadTrial(path: string, cwd: string, flags: TrialFlags = {}): Promise<Trial> {
-  return withFlags((await findTrial(path, cwd)).trial, flags, cwd);
+/** Where a trial comes from, as data that a worker thread can receive. */
+export interface TrialSource {
+  readonly path: string;
+  readonly cwd: string;
+  readonly actions: readonly string[];
+  /** Already read, since the file can be a pipe. */
+  readonly params: unknown;
+}
+
+export function trialSource(path: string, cwd: string, flags: TrialFlags = {}): TrialSource {
+  const params = readJson("--params", flags.params, cwd);
+  return { path, cwd, actions: flags.actions ?? [], params };
+}
+
+export async function loadTrial(
+  path: string,
+  cwd: string,
+  { actions = [], params }: Partial<TrialSource> = {},
+): Promise<Trial> {
+  const { trial } = await findTrial(path, cwd);
+  const modules = await loadActions(actions, Object.keys(trial.scripts), cwd);
+  return completed(trial, { modules, params });
 }
 
 export async function withFlags(trial: Trial, flags: TrialFlags, cwd: string): Promise<Trial> {

@@ -104,7 +104,7 @@ const file = v.strictObject({
   }),
 });
 
-type ScenarioFile = v.InferOutput<typeof file>;
+export type ScenarioFile = v.InferOutput<typeof file>;
 
 /** Why the parts of a scenario do not fit; empty where they do. */
 function misfitIn(scenario: Scenario, blamed: readonly string[] = []): string {
@@ -145,13 +145,10 @@ export function expectSteps({ faults }: ScenarioFile, { scripts }: Trial, path: 
   throw malformed(`${path}: step: nobody writes '${strange}'`, `Name one of ${labels.join(", ")}`);
 }
 
-/** A scenario for each run of the file: the same world, with another seed. */
-export function scenariosOf(read: ScenarioFile): readonly Scenario[] {
-  const { name: _name, protocol: _protocol, runs, expect: _expect, seed, ...rest } = read;
-  return Array.from({ length: runs }, (_, run) => ({
-    ...rest,
-    seed: run === 0 ? seed : `${seed}.${run}`,
-  }));
+/** The scenario of one run of the file: the same world, with another seed. */
+export function scenarioAt(read: ScenarioFile, run: number): Scenario {
+  const { name: _name, protocol: _protocol, runs: _runs, expect: _expect, seed, ...rest } = read;
+  return { ...rest, seed: run === 0 ? seed : `${seed}.${run}` };
 }
 
 /** Runs as `run` does, and says where it does not end as it is expected to. */

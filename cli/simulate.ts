@@ -4,21 +4,18 @@ import { InvalidArgumentError, Option } from "commander";
 import type { AddCommand } from "../codegen/command.ts";
 import * as simulator from "../runtime/simulator/index.ts";
 import type { BrokenRuns, FaultKind, Report, RunScenario } from "../runtime/simulator/index.ts";
-import type { Scenario, Series, SwarmLimits, Trial } from "../runtime/simulator/index.ts";
+import type { Series, SwarmLimits } from "../runtime/simulator/index.ts";
 import { choreographyFile } from "./explorer/file.ts";
 import { expectCurrent } from "./current.ts";
 import { MAX_RUNS, between, deviceCount, naturalNumber, replayCode } from "./flags.ts";
-import { loadTrial } from "./load.ts";
+import { jobsOption } from "./jobs/jobs.ts";
+import { batchOf, runScenarios } from "./jobs/scenarios.ts";
+import type { SeriesSetup } from "./jobs/scenarios.ts";
+import { trialSource } from "./load.ts";
 import { mayNeedTrial } from "./needs-trial.ts";
-import { runnable } from "./passed.ts";
-import {
-  expectSteps,
-  expecting,
-  readScenario,
-  scenarioOfWord,
-  scenariosOf,
-  wordOf,
-} from "./scenario.ts";
+import { withProgress } from "./progress.ts";
+import type { ProgressLine } from "./progress.ts";
+import { expectSteps, readScenario, scenarioOfWord, wordOf } from "./scenario.ts";
 import { lanesOf } from "./table.ts";
 import { addTrialFlags, trialWords } from "./trial-flags.ts";
 import type { TrialFlags } from "./trial-flags.ts";
@@ -28,6 +25,7 @@ interface SimulateOptions extends SwarmLimits, TrialFlags {
   readonly seed: number;
   readonly replay?: string;
   readonly check?: boolean;
+  readonly jobs?: number;
   readonly json?: boolean;
 }
 
@@ -50,30 +48,40 @@ export const addSimulate: AddCommand = (program, host, exit) => {
     .addOption(new Option("--strategy <name>", "scheduling strategy").choices(strategyNames))
     .option("--replay <run>", "repeat a run by its replay code and print its steps", replayCode)
     .option("--check", "run each scenario twice and report nondeterminism")
+    .addOption(jobsOption())
     .option("--json", "print one JSON object")
     .action(async (protocol: string, options: SimulateOptions) => {
-      const plan = await planOf(protocol, options, host.cwd);
-      const done = progress(plan.scenarios.length);
-      const series = await simulator.runSeries(plan.trial, plan.scenarios, plan.run, done);
-      const findings = await findingsIn(series, plan);
+      const setup = setupOf(protocol, options, host.cwd);
+      const batch = await batchOf(setup);
+      const { trial, runOne } = batch;
+      if (setup.file !== undefined && setup.replay === undefined)
+        expectSteps(setup.file, trial, protocol);
+      // Only a random scenario may be replaced by a smaller one.
+      const isFree = setup.file === undefined && setup.replay === undefined;
+      const { series, findings } = await withProgress(host.status, async (progress) => {
+        const all = await runScenarios(batch, setup, options.jobs, progress);
+        const unshrunk = all.broken.map((each) => ({ ...each, smallest: each.first }));
+        return { series: all, findings: isFree ? await shrunk(all, runOne, progress) : unshrunk };
+      });
+      const place = setup.trial.path;
       const flags = trialWords(options);
       const again = (report: Report) =>
         `aura simulate ${protocol}${flags} --replay ${wordOf(report.scenario)}`;
-      const source = choreographyFile(resolve(host.cwd, plan.place));
+      const source = choreographyFile(resolve(host.cwd, place));
       const isShown = source !== undefined;
       const see = ({ scenario }: Report): readonly string[] =>
-        isShown ? [`Explore: aura explore ${plan.place}${flags} --replay ${wordOf(scenario)}`] : [];
+        isShown ? [`Explore: aura explore ${place}${flags} --replay ${wordOf(scenario)}`] : [];
       const lines =
         options.json === true
           ? [asJson(series, findings, again)]
           : [
-              ...summary(protocol, series, plan.isFree),
+              ...summary(protocol, series, isFree),
               ...findings.flatMap((each) => told(each, see, again)),
             ];
       for (const line of lines) host.out(line);
-      const isBare = plan.trial.begin === undefined;
+      const isBare = trial.begin === undefined;
       const hasFailed = isBare && options.json !== true && series.broken.some(isOfReasons);
-      if (hasFailed && mayNeedTrial(plan.trial, source)) host.out(writeTrial);
+      if (hasFailed && mayNeedTrial(trial, source)) host.out(writeTrial);
       if (series.broken.length > 0) exit(1);
     });
 };
@@ -82,41 +90,18 @@ const isOfReasons = ({ property }: BrokenRuns): boolean => property === "reasons
 const writeTrial =
   "There is no trial, so the actions had neither params nor inputs. Write a trial.ts that gives them: docs/testing.md";
 
-interface Plan {
-  /** Where the protocol is. */
-  readonly place: string;
-  readonly trial: Trial;
-  readonly scenarios: readonly Scenario[];
-  readonly run: RunScenario;
-  /** Whether what fails may be run in another, smaller world. */
-  readonly isFree: boolean;
-}
-
-async function planOf(protocol: string, options: SimulateOptions, cwd: string): Promise<Plan> {
+function setupOf(protocol: string, options: SimulateOptions, cwd: string): SeriesSetup {
   const { runs, seed, replay, check = false, actions, params, ...limits } = options;
   const file =
     extname(protocol).toLowerCase() === ".toml" ? readScenario(protocol, cwd) : undefined;
   const place = file?.protocol ?? protocol;
   expectCurrent(place, cwd);
-  const trial = runnable(await loadTrial(place, cwd, { actions, params }));
-  const plain: RunScenario = check
-    ? simulator.runTwice(trial)
-    : (scenario) => simulator.runScenario(trial, scenario);
-  const run = file === undefined ? plain : expecting(file.expect, plain);
-  const isFree = file === undefined && replay === undefined;
-  if (replay !== undefined)
-    return { place, trial, run, isFree, scenarios: [scenarioOfWord(replay)] };
-  if (file !== undefined) {
-    expectSteps(file, trial, protocol);
-    return { place, trial, run, isFree, scenarios: scenariosOf(file) };
-  }
-  const seeds = Array.from({ length: runs }, (_, index) => seed + index);
   return {
-    place,
-    trial,
-    run,
-    isFree,
-    scenarios: seeds.map((each) => simulator.swarm(each, limits)),
+    trial: trialSource(place, cwd, { actions, params }),
+    check,
+    file,
+    replay: replay === undefined ? undefined : scenarioOfWord(replay),
+    random: { runs, seed, limits },
   };
 }
 
@@ -124,10 +109,19 @@ interface Finding extends BrokenRuns {
   readonly smallest: Report;
 }
 
-async function findingsIn({ broken }: Series, { run, isFree }: Plan): Promise<readonly Finding[]> {
+async function shrunk(
+  { broken }: Series,
+  run: RunScenario,
+  progress: ProgressLine,
+): Promise<readonly Finding[]> {
   const findings: Finding[] = [];
   for (const each of broken) {
-    const smallest = isFree ? await simulator.shrink(each, run) : each.first;
+    let tries = 0;
+    const smallest = await simulator.shrink(each, (scenario) => {
+      tries += 1;
+      progress.show(`Shrinking the violation of ${each.property}: attempt ${tries}`);
+      return run(scenario);
+    });
     findings.push({ ...each, smallest });
   }
   return findings;
@@ -182,19 +176,6 @@ function asJson(
   });
   const counts = { ends: Object.fromEntries(ends), hasty: Object.fromEntries(hasty) };
   return JSON.stringify({ runs, ...counts, notReached, broken }, undefined, 2);
-}
-
-const BAR = 30;
-
-/** Draws a bar where somebody looks on, and wipes it at the end. */
-function progress(all: number): (done: number) => void {
-  const { stderr } = process;
-  if (!stderr.isTTY) return () => undefined;
-  return (done) => {
-    const full = Math.round((BAR * done) / all);
-    const bar = `${"█".repeat(full)}${"░".repeat(BAR - full)} ${done} of ${all}`;
-    stderr.write(done === all ? "\r\u001B[K" : `\r${bar}`);
-  };
 }
 
 function faultsNamed(text: string): readonly FaultKind[] {

@@ -1,10 +1,13 @@
 /** Scenarios in TOML: what they say, and what is said of those that are wrong. */
 import { afterAll, describe, expect, it } from "vitest";
 import { loadTrial } from "../../cli/load.ts";
-import { readScenario, scenarioOfWord, scenariosOf, wordOf } from "../../cli/scenario.ts";
+import { readScenario, scenarioAt, scenarioOfWord, wordOf } from "../../cli/scenario.ts";
+import type { ScenarioFile } from "../../cli/scenario.ts";
 import { swarm } from "../../runtime/simulator/index.ts";
 import { workbench } from "../codegen/workbench.ts";
 
+const scenariosOf = (file: ScenarioFile) =>
+  Array.from({ length: file.runs }, (_, run) => scenarioAt(file, run));
 const bench = workbench();
 afterAll(() => bench.close());
 

@@ -40,19 +40,35 @@ export async function attack(
   trial: Trial,
   options: AttackOptions = {},
 ): Promise<readonly AttackReport[]> {
+  const attacks = await prepareAttacks(trial, options);
+  const reports = [];
+  for (let index = 0; index < attacks.count; index += 1) reports.push(await attacks.run(index));
+  return reports;
+}
+
+/** The attacks on a protocol, which can run in any order. */
+interface Attacks {
+  readonly count: number;
+  run(index: number): Promise<AttackReport>;
+}
+
+/** @throws ProtocolError as {@link attack} */
+export async function prepareAttacks(trial: Trial, options: AttackOptions): Promise<Attacks> {
   const rehearsal = await rehearse(trial, options);
   const plans = Object.values(trial.scripts).flatMap((script) =>
     plansFor(script, trial, rehearsal),
   );
-  const reports = [];
-  for (const plan of chosen(plans, options.only)) {
+  const wanted = chosen(plans, options.only);
+  const run = async (index: number): Promise<AttackReport> => {
+    const plan = wanted[index];
+    if (plan === undefined) throw new RangeError(`there is no attack ${index}`);
     const { name, liar, lies, does } = plan;
     const course = await courseOf(plan, trial, rehearsal, options);
     const lie = lies === undefined ? {} : { lies };
     const judgement = judge({ trial, course, honest: rehearsal.ends, liar, ...lie });
-    reports.push({ name, does: `${liar} ${does}`, ...judgement });
-  }
-  if (reports.length > 0) return reports;
+    return { name, does: `${liar} ${does}`, ...judgement };
+  };
+  if (wanted.length > 0) return { count: wanted.length, run };
   throw new ProtocolError({
     code: "InvalidInput",
     what: `no attack has '${options.only ?? ""}' in its name`,

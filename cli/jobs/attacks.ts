@@ -1,0 +1,34 @@
+/** The attacks of `aura attack`, as a batch. */
+import { prepareAttacks } from "../../runtime/simulator/attack/attack.ts";
+import type { AttackOptions, AttackReport } from "../../runtime/simulator/attack/attack.ts";
+import { loadTrial } from "../load.ts";
+import type { TrialSource } from "../load.ts";
+import { runnable } from "../passed.ts";
+import type { ProgressLine } from "../progress.ts";
+import type { Batch } from "./batch.ts";
+import { runJobs } from "./jobs.ts";
+
+interface AttackSetup {
+  readonly trial: TrialSource;
+  readonly options: AttackOptions;
+}
+
+export async function batchOf({ trial, options }: AttackSetup): Promise<Batch<AttackReport>> {
+  return prepareAttacks(runnable(await loadTrial(trial.path, trial.cwd, trial)), options);
+}
+
+export async function runAttacks(
+  setup: AttackSetup,
+  jobs: number | undefined,
+  progress: ProgressLine,
+): Promise<readonly AttackReport[]> {
+  const batch = await batchOf(setup);
+  const reports: AttackReport[] = [];
+  await runJobs(batch, (report) => reports.push(report), {
+    source: { module: import.meta.url, setup },
+    jobs,
+    done: (count) => progress.count(count, batch.count, "attacks"),
+    warn: (text) => progress.warn(text),
+  });
+  return reports;
+}

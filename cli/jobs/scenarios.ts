@@ -1,0 +1,66 @@
+/** The runs of `aura simulate`, as a batch. */
+import { runScenario, runTwice, swarm } from "../../runtime/simulator/index.ts";
+import type { Report, RunScenario, Scenario, Series } from "../../runtime/simulator/index.ts";
+import type { SwarmLimits, Trial } from "../../runtime/simulator/index.ts";
+import { SeriesTally, summaryOf } from "../../runtime/simulator/runs/series.ts";
+import type { RunSummary } from "../../runtime/simulator/runs/series.ts";
+import { loadTrial } from "../load.ts";
+import type { TrialSource } from "../load.ts";
+import { runnable } from "../passed.ts";
+import type { ProgressLine } from "../progress.ts";
+import { expecting, scenarioAt } from "../scenario.ts";
+import type { ScenarioFile } from "../scenario.ts";
+import type { Batch } from "./batch.ts";
+import { runJobs } from "./jobs.ts";
+
+export interface SeriesSetup {
+  readonly trial: TrialSource;
+  /** Runs each scenario twice. */
+  readonly check: boolean;
+  readonly file: ScenarioFile | undefined;
+  /** The only scenario to run. */
+  readonly replay: Scenario | undefined;
+  /** Used without a file or a replay. */
+  readonly random: { readonly runs: number; readonly seed: number; readonly limits: SwarmLimits };
+}
+
+export interface ScenarioBatch extends Batch<RunSummary> {
+  readonly trial: Trial;
+  readonly runOne: RunScenario;
+  reportAt(index: number): Promise<Report>;
+}
+
+export async function batchOf(setup: SeriesSetup): Promise<ScenarioBatch> {
+  const { check, file, replay, random } = setup;
+  const trial = runnable(await loadTrial(setup.trial.path, setup.trial.cwd, setup.trial));
+  const plain: RunScenario = check ? runTwice(trial) : (scenario) => runScenario(trial, scenario);
+  const runOne = file === undefined ? plain : expecting(file.expect, plain);
+  const reportAt = (index: number): Promise<Report> =>
+    runOne(replay ?? (file ? scenarioAt(file, index) : swarm(random.seed + index, random.limits)));
+  const count = replay === undefined ? (file ?? random).runs : 1;
+  const run = async (index: number) => summaryOf(trial, await reportAt(index));
+  return { trial, runOne, reportAt, count, run };
+}
+
+export async function runScenarios(
+  batch: ScenarioBatch,
+  setup: SeriesSetup,
+  jobs: number | undefined,
+  progress: ProgressLine,
+): Promise<Series> {
+  const { trial, count } = batch;
+  const tally = new SeriesTally(trial);
+  const run = async (index: number): Promise<RunSummary & { readonly report?: Report }> => {
+    const report = await batch.reportAt(index);
+    return { ...summaryOf(trial, report), report };
+  };
+  await runJobs({ count, run }, (result) => tally.add(result, result.report), {
+    source: { module: import.meta.url, setup },
+    jobs,
+    // A report holds errors and the user's results, which cannot leave a worker.
+    mustRepeat: (summary) => tally.needsReport(summary),
+    done: (done) => progress.count(done, count, "runs"),
+    warn: (text) => progress.warn(text),
+  });
+  return tally.series();
+}

@@ -1,0 +1,47 @@
+/** A worker thread of `--jobs`. It reports only items that end normally: the main thread repeats the others. */
+import { workerData } from "node:worker_threads";
+import { soon } from "../../runtime/time/wall-clock.ts";
+import { claim } from "./batch.ts";
+import type { Batch, Output, WorkerData, WorkerMessage } from "./batch.ts";
+
+interface BatchModule {
+  batchOf(setup: unknown): Promise<Batch<unknown>>;
+}
+
+const { module, setup, count, counters, port }: WorkerData = workerData;
+const post = (message: WorkerMessage<unknown>): void => port.postMessage(message);
+let output: Output[] = [];
+
+for (const stream of ["stdout", "stderr"] as const) {
+  process[stream].write = (chunk: string | Uint8Array, ...rest: readonly unknown[]): boolean => {
+    output.push([stream, chunk]);
+    const written = rest.at(-1);
+    if (typeof written === "function") soon(() => void written());
+    return true;
+  };
+}
+
+async function load(): Promise<Batch<unknown> | undefined> {
+  try {
+    const loaded: BatchModule = await import(module);
+    const batch = await loaded.batchOf(setup);
+    if (batch.count === count) return batch;
+    post({ cannotLoad: `it found ${batch.count} items instead of ${count}` });
+  } catch (error) {
+    post({ cannotLoad: error instanceof Error ? error.message : String(error) });
+  }
+  return undefined;
+}
+
+async function work(batch: Batch<unknown>): Promise<void> {
+  for (let index = claim(counters, count); index !== undefined; index = claim(counters, count)) {
+    output = [];
+    const result = await batch.run(index);
+    // An unhandled rejection must end the worker before the item counts as finished.
+    await new Promise<void>((resolve) => soon(resolve));
+    post({ index, result, output });
+  }
+}
+
+const batch = await load();
+if (batch !== undefined) await work(batch);
