@@ -95,7 +95,7 @@ interface Delayed {
   readonly isDelayed?: true;
 }
 
-export interface Absence extends Delayed {
+interface Absence extends Delayed {
   readonly onTimeout?: "absent";
 }
 

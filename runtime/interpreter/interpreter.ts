@@ -63,8 +63,11 @@ function draftOf(state: InterpreterState): Draft {
  * @throws ProtocolError `InvalidState` if the script has ended or the answer is not to its
  *   instruction: a driver's mistake, never a peer's
  */
-export function proceed(before: InterpreterState, result: InstructionResult): Step {
-  const state = draftOf(before);
+export function proceed(state: InterpreterState, result: InstructionResult): Step {
+  return answer(draftOf(state), result);
+}
+
+function answer(state: Draft, result: InstructionResult): Step {
   const { pending } = state;
   if (pending === undefined || isEnding(pending)) {
     throw misused(state, `'${result.kind}' was answered after the script ended`);

@@ -8,7 +8,6 @@ import { addressedStep } from "../event/addressed.ts";
 import { membersOf } from "../event/session.ts";
 import { amountsOf } from "./amount.ts";
 import type {
-  Absence,
   Action,
   Alternative,
   Facts,
@@ -31,6 +30,10 @@ type Asking = Exclude<ScriptNode, { readonly instruction: "Loop" | "Again" | "Fo
 type Waiting = Extract<ScriptNode, { readonly instruction: "AwaitEvent" | "AwaitThreshold" }>;
 type Check = Extract<ScriptNode, { readonly instruction: "CheckForEvent" }>;
 type Branch = Extract<ScriptNode, { readonly instruction: "Branch" }>;
+type Absence = Pick<
+  Extract<Instruction, { readonly kind: "AwaitEvent" }>,
+  "onTimeout" | "isDelayed"
+>;
 type Computing = Extract<ScriptNode, { readonly instruction: "Compute" }>;
 
 /** `undefined` if the node selects other members, and leaves this one nothing to do. */
