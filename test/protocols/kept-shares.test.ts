@@ -64,6 +64,18 @@ it("what there is no room for takes none of the others with it", async () => {
   expect(await kept.present("trial", goingBy(old))).toEqual(old);
 });
 
+it("a package stays one object between loads, and its secret is read again", async () => {
+  const secrets = memorySecrets();
+  const kept = new KeptShares(secrets);
+  await kept.save(old);
+  const load = async () => found(await kept.present("trial", goingBy(old)));
+  const [first, second] = [await load(), await load()];
+  expect(second.publicPackage).toBe(first.publicPackage);
+  expect(second.secret).not.toBe(first.secret);
+  await secrets.erase("key-shares");
+  expect(await kept.present("trial", goingBy(old))).toBeUndefined();
+});
+
 it("damaged shares are said to be so", async () => {
   const secrets = memorySecrets();
   await secrets.save("key-shares", new Uint8Array([1]));
