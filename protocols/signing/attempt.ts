@@ -1,8 +1,10 @@
 /** An attempt: who is pinned, and as which share of which key. */
 import { edwardsOf } from "../../runtime/crypto/edwards.ts";
-import type { FrostCommitment, FrostPublic } from "../../runtime/crypto/frost.ts";
+import { frostMemo } from "../../runtime/crypto/frost.ts";
+import type { FrostCommitment, FrostMemo, FrostPublic } from "../../runtime/crypto/frost.ts";
 import { groupEventBytes } from "../../runtime/event/group-signed.ts";
 import type { GroupEvent } from "../../runtime/event/group-signed.ts";
+import { sessionMemo } from "../session-memo.ts";
 import { heldKey, memberNumber } from "../shared-key.ts";
 import type { PublicPackage } from "../shared-key.ts";
 import type { Attempting, Pinned, SigningContext } from "./context.ts";
@@ -32,6 +34,8 @@ export function signingPackage(shared: PublicPackage): FrostPublic {
   return made;
 }
 
+const memoOf = sessionMemo(frostMemo);
+
 /** What a session signs, and with which key: as this device holds it. */
 export interface Signing {
   readonly frostKey: FrostPublic;
@@ -39,6 +43,7 @@ export interface Signing {
   readonly message: Uint8Array;
   /** The number of a device's share, from 1; 0 where it has none. */
   readonly numberOf: (device: string) => number;
+  readonly memo: FrostMemo;
 }
 
 /** @throws ProtocolError `InvalidInput` where the session is about another key than this device's */
@@ -49,6 +54,7 @@ export function signingOf(context: SigningContext): Signing {
     frostKey: signingPackage(publicPackage),
     message: bytesOf(askedIn(context, account)),
     numberOf: (device) => memberNumber(publicPackage, device),
+    memo: memoOf(context),
   };
 }
 

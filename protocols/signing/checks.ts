@@ -18,13 +18,14 @@ import { maskShare, maskSignature } from "./sealed-statement.ts";
 /** The author has a share of the key, is not left out, and committed to points of prime order. */
 export function commitsWell({ commitment }: CommitNonces, context: Attempting & Authored): Verdict {
   const { author } = context;
-  if (signingOf(context).numberOf(author) === 0) {
+  const { numberOf, memo } = signingOf(context);
+  if (numberOf(author) === 0) {
     return rejected("NoShare", "its author has no share of the key");
   }
   if (leftOut(context).includes(author)) {
     return rejected("LeftOut", "its author did not do its part in an attempt before");
   }
-  if (isFrostCommitment(commitment)) return accepted;
+  if (isFrostCommitment(commitment, memo)) return accepted;
   return rejected("BadCommitment", "it is not two points of prime order");
 }
 
@@ -33,7 +34,7 @@ export function commitsWell({ commitment }: CommitNonces, context: Attempting & 
  * commitment is for itself to say, and it gives no share under another: a signer could have told two devices two.
  */
 export function pinsCommitters({ signers }: PinSigners, context: Attempting): Verdict {
-  const { numberOf } = signingOf(context);
+  const { numberOf, memo } = signingOf(context);
   const numbers = signers.map(({ device }) => numberOf(device));
   const isOrdered = numbers.every((n, i) => n > (numbers[i - 1] ?? 0));
   if (numbers.length !== context.params.threshold || !isOrdered) {
@@ -45,7 +46,7 @@ export function pinsCommitters({ signers }: PinSigners, context: Attempting): Ve
   if (signers.some(({ device }) => leftOut(context).includes(device))) {
     return rejected("BadAttempt", "it pins a signer that is left out");
   }
-  const isWell = signers.every(({ commitment }) => isFrostCommitment(commitment));
+  const isWell = signers.every(({ commitment }) => isFrostCommitment(commitment, memo));
   return isWell ? accepted : rejected("BadAttempt", "it pins what is no commitment");
 }
 
@@ -57,9 +58,9 @@ export function verifiesShare({ share }: ShareSignature, context: Pinned & Autho
     return rejected("NotPinned", "its author does not sign in this attempt");
   }
   const signing = signingOf(context);
-  const { frostKey, message, numberOf } = signing;
+  const { frostKey, message, numberOf, memo } = signing;
   const own = { identifier: numberOf(author), share: maskShare(context, author, share) };
-  const holds = verifyFrostShare(frostKey, commitmentsOf(context, signing), message, own);
+  const holds = verifyFrostShare(frostKey, commitmentsOf(context, signing), message, own, memo);
   return holds ? accepted : rejected("BadShare", "it is not its author's share of the signature");
 }
 

@@ -4,19 +4,29 @@
  * signs two different things gives the key share away, so whoever calls {@link frostShare} makes
  * sure that it never sees the same nonces again.
  *
- * The library's types stay in this file. Everything here is plain bytes and numbers.
+ * The steps are written over the library's points, because its own FROST decodes every point and checks its order again
+ * in each call. Tests compare the two.
  */
 
-import { ed25519, ed25519_FROST } from "@noble/curves/ed25519.js";
+import type { EdwardsPoint } from "@noble/curves/abstract/edwards.js";
+import { ed25519 } from "@noble/curves/ed25519.js";
+import { sha512 } from "@noble/hashes/sha2.js";
 
 import type { RandomBytes } from "../../dsl/action.ts";
 import { ProtocolError } from "../../dsl/errors.ts";
-import { concatBytes, equalBytes, labelled, toHex } from "./hash.ts";
-import { boundedCache } from "./signature.ts";
+import { getOrMake } from "../get-or-make.ts";
+import { concatBytes, equalBytes, toHex, utf8ToBytes } from "./hash.ts";
+import { multiplesOf, publicSum } from "./multiples.ts";
+import type { Multiples } from "./multiples.ts";
+import { isScalar, scalarFrom, scalars } from "./ristretto.ts";
+import { weightIn } from "./secret-sharing.ts";
+import { boundedCache, signatures } from "./signature.ts";
+import type { BoundedCache } from "./signature.ts";
 
-const { Identifier } = ed25519_FROST;
 const { Point } = ed25519;
 
+/** RFC 9591, section 6.1. */
+const CONTEXT = "FROST-ED25519-SHA512-v1";
 const ELEMENT_BYTES = 32;
 const COMMITMENT_BYTES = 2 * ELEMENT_BYTES;
 
@@ -59,25 +69,60 @@ export interface DrawnNonces {
   readonly commitment: Uint8Array;
 }
 
-/** Draws nonces for one signature: RFC 9591, section 5.1. */
-export function frostCommit({ identifier, secret }: FrostSecret, random: RandomBytes): DrawnNonces {
-  const { nonces, commitments } = ed25519_FROST.commit(
-    { identifier: Identifier.fromNumber(identifier), signingShare: Uint8Array.from(secret) },
-    (length = 32) => Uint8Array.from(random(length)),
-  );
-  const drawn = concatBytes(nonces.hiding, nonces.binding);
-  nonces.hiding.fill(0);
-  nonces.binding.fill(0);
-  return { nonces: drawn, commitment: concatBytes(commitments.hiding, commitments.binding) };
+/** A commitment's points, both of prime order. */
+interface Decoded {
+  readonly hiding: EdwardsPoint;
+  readonly binding: Multiples<EdwardsPoint>;
 }
 
-/** What was found of commitments and shares: each takes milliseconds, and is asked for again and again. */
-const judged = boundedCache<boolean>(256);
+/** One signer's part in an attempt. */
+interface Part {
+  readonly bindingFactor: bigint;
+  /** Its summand of the group commitment. */
+  readonly commitmentShare: EdwardsPoint;
+  /** The challenge times its Lagrange coefficient. */
+  readonly keyFactor: bigint;
+}
+
+/** What follows from a key, a list of commitments and a message. */
+interface Attempt {
+  readonly groupCommitment: Uint8Array;
+  readonly parts: ReadonlyMap<number, Part>;
+  readonly verdicts: BoundedCache<boolean>;
+}
+
+/** What one device has computed from the public values of one session. Passing it changes no result. */
+export interface FrostMemo {
+  readonly commitments: BoundedCache<Decoded | false>;
+  readonly attempts: BoundedCache<Attempt>;
+}
+
+/** Room for two attempts among 64 signers. */
+const MEMO_ENTRIES = 256;
+
+export function frostMemo(): FrostMemo {
+  return { commitments: boundedCache(MEMO_ENTRIES), attempts: boundedCache(4) };
+}
+
+/** Draws nonces for one signature: RFC 9591, section 5.1. */
+export function frostCommit({ secret }: FrostSecret, random: RandomBytes): DrawnNonces {
+  const share = scalars.toBytes(scalars.fromBytes(secret));
+  const drawn = [random(32), random(32)].map((fresh) => scalarFrom(hash("nonce", fresh, share)));
+  share.fill(0);
+  const parts = drawn.map((nonce) => scalars.toBytes(nonce));
+  const nonces = concatBytes(...parts);
+  for (const part of parts) part.fill(0);
+  return { nonces, commitment: commitmentTo(drawn) };
+}
+
+/** Saves the order checks of a commitment that {@link frostCommit} returned on this device. */
+export function noteOwnCommitment(commitment: Uint8Array, memo: FrostMemo): void {
+  memo.commitments.getOrMake(toHex(commitment), () => decode(commitment));
+}
 
 /** Whether bytes are a commitment: two canonical points of prime order, neither the identity. */
-export function isFrostCommitment(bytes: Uint8Array): boolean {
-  if (bytes.length !== COMMITMENT_BYTES) return false;
-  return judged.getOrMake(toHex(bytes), () => halves(bytes).every(isPrimeOrder));
+export function isFrostCommitment(bytes: Uint8Array, memo: FrostMemo = frostMemo()): boolean {
+  return checked(bytes, memo) !== false;
 }
 
 /**
@@ -92,25 +137,24 @@ export function frostShare(
   nonces: Uint8Array,
   commitments: readonly FrostCommitment[],
   message: Uint8Array,
+  memo: FrostMemo = frostMemo(),
 ): Uint8Array {
-  const [hiding, binding] = halves(nonces);
   try {
-    requireSigners(shared, commitments);
-    return ed25519_FROST.signShare(
-      { identifier: Identifier.fromNumber(identifier), signingShare: Uint8Array.from(secret) },
-      publicOf(shared),
-      { hiding, binding },
-      listOf(commitments),
-      Uint8Array.from(message),
-    );
-  } catch (cause) {
-    if (cause instanceof ProtocolError) throw cause;
-    const what = "cannot compute a signature share with these nonces";
-    const todo = "pass unused nonces, and commitments that include this signer's";
-    throw invalid(what, todo, cause);
+    const part = attemptOf(shared, commitments, message, memo).parts.get(identifier);
+    const own = commitments.find((one) => one.identifier === identifier);
+    const drawn = halves(nonces).map((half) => (isScalar(half) ? scalars.fromBytes(half) : 0n));
+    const [hiding = 0n, binding = 0n] = drawn;
+    const isUsable = hiding !== 0n && binding !== 0n && isScalar(secret);
+    if (!part || !own || !isUsable || !equalBytes(own.commitment, commitmentTo(drawn))) {
+      throw invalid(
+        "cannot compute a signature share with these nonces",
+        "pass unused nonces, and commitments that include this signer's",
+      );
+    }
+    const nonce = scalars.add(hiding, scalars.mul(binding, part.bindingFactor));
+    const keyed = scalars.mul(part.keyFactor, scalars.fromBytes(secret));
+    return scalars.toBytes(scalars.add(nonce, keyed));
   } finally {
-    hiding.fill(0);
-    binding.fill(0);
     nonces.fill(0);
   }
 }
@@ -121,25 +165,18 @@ export function verifyFrostShare(
   commitments: readonly FrostCommitment[],
   message: Uint8Array,
   { identifier, share }: FrostShare,
+  memo: FrostMemo = frostMemo(),
 ): boolean {
-  const { groupKey, verifyingShares, threshold, size } = shared;
-  const signers = commitments.flatMap((one) => [String(one.identifier), one.commitment]);
-  const key = [groupKey, ...verifyingShares, [threshold, size, identifier].join(" ")];
-  const about = labelled("aura/frost/share/v1", ...key, message, share, ...signers);
-  // A device that asks is a signer too, and both of its roles check.
-  return judged.getOrMake(toHex(about), () => {
-    try {
-      requireSigners(shared, commitments);
-      return ed25519_FROST.verifyShare(
-        publicOf(shared),
-        listOf(commitments),
-        Uint8Array.from(message),
-        Identifier.fromNumber(identifier),
-        Uint8Array.from(share),
-      );
-    } catch {
-      return false;
-    }
+  if (!isScalar(share) || !isSigningSet(shared, commitments, memo)) return false;
+  const { parts, verdicts } = attemptOf(shared, commitments, message, memo);
+  const part = parts.get(identifier);
+  const key = shared.verifyingShares[identifier - 1];
+  if (part === undefined || key === undefined) return false;
+  return verdicts.getOrMake(`${identifier} ${toHex(key)} ${toHex(share)}`, () => {
+    const multiples = getOrMake(verifyingShares, key, () => decodeKey(key));
+    if (multiples === false) return false;
+    const expected = publicSum(Point.ZERO, [[multiples, part.keyFactor]]).add(part.commitmentShare);
+    return Point.BASE.multiplyUnsafe(scalars.fromBytes(share)).equals(expected);
   });
 }
 
@@ -154,27 +191,24 @@ export function frostAggregate(
   commitments: readonly FrostCommitment[],
   message: Uint8Array,
   shares: readonly FrostShare[],
+  memo: FrostMemo = frostMemo(),
 ): Uint8Array {
-  requireSigners(shared, commitments);
-  const byId = shares.map(
-    ({ identifier, share }) => [Identifier.fromNumber(identifier), Uint8Array.from(share)] as const,
-  );
-  try {
-    return ed25519_FROST.aggregate(
-      publicOf(shared),
-      listOf(commitments),
-      Uint8Array.from(message),
-      Object.fromEntries(byId),
-    );
-  } catch (cause) {
-    const what = "the shares do not aggregate to a valid signature";
-    throw invalid(what, "verify each share first, and pass one of each signer", cause);
+  const { groupCommitment, parts } = attemptOf(shared, commitments, message, memo);
+  const given = new Map(shares.map(({ identifier, share }) => [identifier, share]));
+  if (given.size === parts.size && [...given].every(([n, z]) => parts.has(n) && isScalar(z))) {
+    const sum = [...given.values()].reduce((z, one) => scalars.add(z, scalars.fromBytes(one)), 0n);
+    const signature = concatBytes(groupCommitment, scalars.toBytes(sum));
+    if (signatures.verify(shared.groupKey, message, signature)) return signature;
   }
+  throw invalid(
+    "the shares do not aggregate to a valid signature",
+    "verify each share first, and pass one of each signer",
+  );
 }
 
 /**
- * The signature of a key that a single device can use. The library signs for two and more: so the device signs as two,
- * whose shares are the same, as on a polynomial that is constant.
+ * The signature of a key that a single device can use. FROST takes two signers or more, so the device signs as
+ * two, whose shares are the same, as on a polynomial that is constant.
  *
  * @param secret the key, which is what each of its members holds
  * @throws ProtocolError `InvalidInput` where it is not that of `groupKey`
@@ -190,64 +224,121 @@ export function signAlone(
     identifier,
     ...frostCommit({ identifier, secret }, random),
   }));
+  const memo = frostMemo();
+  for (const { commitment } of drawn) noteOwnCommitment(commitment, memo);
   const shares = drawn.map(({ identifier, nonces }) => ({
     identifier,
-    share: frostShare(both, { identifier, secret }, nonces, drawn, message),
+    share: frostShare(both, { identifier, secret }, nonces, drawn, message, memo),
   }));
-  return frostAggregate(both, drawn, message, shares);
+  return frostAggregate(both, drawn, message, shares, memo);
 }
 
-/** The library takes the commitments of numbers that have no share of the key. */
-function requireSigners(shared: FrostPublic, commitments: readonly FrostCommitment[]): void {
-  const numbers = new Set(commitments.map(({ identifier }) => identifier));
-  const isOne = (n: number): boolean => Number.isInteger(n) && n >= 1 && n <= shared.size;
-  const isWell =
-    numbers.size === commitments.length &&
-    numbers.size >= shared.threshold &&
-    [...numbers].every(isOne) &&
-    commitments.every(({ commitment }) => isFrostCommitment(commitment));
-  if (isWell) return;
-  throw invalid(
-    `${commitments.length} commitments are not a valid signing set for a ${shared.threshold}-of-${shared.size} key`,
-    "pass well-formed commitments of distinct signers of the key, at least its threshold",
-  );
-}
-
-function listOf(commitments: readonly FrostCommitment[]) {
-  return commitments
-    .toSorted((a, b) => a.identifier - b.identifier)
-    .map(({ identifier, commitment }) => {
-      const [hiding, binding] = halves(commitment);
-      return { identifier: Identifier.fromNumber(identifier), hiding, binding };
+/** @throws ProtocolError `InvalidInput` unless the commitments are a signing set of the key */
+function attemptOf(
+  shared: FrostPublic,
+  commitments: readonly FrostCommitment[],
+  message: Uint8Array,
+  memo: FrostMemo,
+): Attempt {
+  if (!isSigningSet(shared, commitments, memo)) {
+    throw invalid(
+      `${commitments.length} commitments are not a valid signing set for a ${shared.threshold}-of-${shared.size} key`,
+      "pass well-formed commitments of distinct signers of the key, at least its threshold",
+    );
+  }
+  // RFC 9591, sections 4.3 to 4.6.
+  const { groupKey } = shared;
+  const sorted = commitments.toSorted((a, b) => a.identifier - b.identifier);
+  const list = sorted.flatMap(({ identifier, commitment }) => [idBytes(identifier), commitment]);
+  const prefix = concatBytes(groupKey, hash("msg", message), hash("com", ...list));
+  return memo.attempts.getOrMake(toHex(prefix), () => {
+    const bound = sorted.flatMap(({ identifier, commitment }) => {
+      const points = checked(commitment, memo);
+      if (points === false) return [];
+      const bindingFactor = scalarFrom(hash("rho", prefix, idBytes(identifier)));
+      const binding = publicSum(Point.ZERO, [[points.binding, bindingFactor]]);
+      return [{ identifier, bindingFactor, commitmentShare: points.hiding.add(binding) }];
     });
+    const sum = bound.reduce((all, { commitmentShare }) => all.add(commitmentShare), Point.ZERO);
+    const groupCommitment = sum.toBytes();
+    const challenge = scalarFrom(sha512(concatBytes(groupCommitment, groupKey, message)));
+    const signers = sorted.map(({ identifier }) => identifier);
+    const parts = bound.map(({ identifier, ...part }) => {
+      const keyFactor = scalars.mul(challenge, weightIn(signers, identifier));
+      return [identifier, { ...part, keyFactor }] as const;
+    });
+    return { groupCommitment, parts: new Map(parts), verdicts: boundedCache(MEMO_ENTRIES) };
+  });
 }
 
-function publicOf({ threshold, size, groupKey, verifyingShares }: FrostPublic) {
-  const byId = verifyingShares.map(
-    (share, i) => [Identifier.fromNumber(i + 1), Uint8Array.from(share)] as const,
+function isSigningSet(
+  { threshold, size }: FrostPublic,
+  commitments: readonly FrostCommitment[],
+  memo: FrostMemo,
+): boolean {
+  const numbers = new Set(commitments.map(({ identifier }) => identifier));
+  return (
+    numbers.size === commitments.length &&
+    numbers.size >= Math.max(2, threshold) &&
+    [...numbers].every((n) => Number.isInteger(n) && n >= 1 && n <= size) &&
+    commitments.every(({ commitment }) => isFrostCommitment(commitment, memo))
   );
-  return {
-    signers: { min: threshold, max: size },
-    // Signing looks at the first alone: the key.
-    commitments: [Uint8Array.from(groupKey)],
-    verifyingShares: Object.fromEntries(byId),
-  };
 }
 
-function halves(bytes: Uint8Array) {
-  const own = Uint8Array.from(bytes);
-  return [own.slice(0, ELEMENT_BYTES), own.slice(ELEMENT_BYTES)] as const;
+function checked(commitment: Uint8Array, memo: FrostMemo): Decoded | false {
+  if (commitment.length !== COMMITMENT_BYTES) return false;
+  return memo.commitments.getOrMake(toHex(commitment), () => {
+    const points = decode(commitment);
+    return points && points.hiding.isTorsionFree() && isTorsionFree(points.binding) && points;
+  });
 }
 
-function isPrimeOrder(bytes: Uint8Array): boolean {
+function decode(commitment: Uint8Array): Decoded | false {
+  const [hiding, binding] = halves(commitment).map(pointOf);
+  return hiding && binding ? { hiding, binding: multiplesOf(binding) } : false;
+}
+
+/** Kept for as long as the key's package. */
+const verifyingShares = new WeakMap<Uint8Array, Multiples<EdwardsPoint> | false>();
+
+function decodeKey(bytes: Uint8Array): Multiples<EdwardsPoint> | false {
+  const point = pointOf(bytes);
+  const multiples = point && multiplesOf(point);
+  return multiples !== undefined && isTorsionFree(multiples) && multiples;
+}
+
+/** `undefined` for the identity, and for bytes that are not the canonical encoding of a point. */
+function pointOf(bytes: Uint8Array): EdwardsPoint | undefined {
   try {
-    const point = Point.fromBytes(Uint8Array.from(bytes));
-    return !point.is0() && point.isTorsionFree() && equalBytes(point.toBytes(), bytes);
+    const point = Point.fromBytes(bytes);
+    return point.is0() ? undefined : point;
   } catch {
-    return false;
+    return undefined;
   }
 }
 
-function invalid(what: string, todo: string, cause?: unknown): ProtocolError {
-  return new ProtocolError({ code: "InvalidInput", what, todo, cause });
+function isTorsionFree(multiples: Multiples<EdwardsPoint>): boolean {
+  return publicSum(Point.ZERO, [[multiples, Point.Fn.ORDER]]).is0();
+}
+
+function commitmentTo(nonces: readonly bigint[]): Uint8Array {
+  return concatBytes(...nonces.map((nonce) => Point.BASE.multiply(nonce).toBytes()));
+}
+
+function hash(label: "rho" | "nonce" | "msg" | "com", ...parts: readonly Uint8Array[]): Uint8Array {
+  const state = sha512.create().update(utf8ToBytes(CONTEXT + label));
+  for (const part of parts) state.update(part);
+  return state.digest();
+}
+
+function idBytes(identifier: number): Uint8Array {
+  return scalars.toBytes(BigInt(identifier));
+}
+
+function halves(bytes: Uint8Array): readonly Uint8Array[] {
+  return [bytes.subarray(0, ELEMENT_BYTES), bytes.subarray(ELEMENT_BYTES)];
+}
+
+function invalid(what: string, todo: string): ProtocolError {
+  return new ProtocolError({ code: "InvalidInput", what, todo });
 }

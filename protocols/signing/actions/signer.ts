@@ -2,7 +2,7 @@
 import type { Awaitable } from "../../../dsl/action.ts";
 import { ProtocolError, rejected } from "../../../dsl/index.ts";
 import type { Verdict } from "../../../dsl/index.ts";
-import { frostShare } from "../../../runtime/crypto/frost.ts";
+import { frostShare, noteOwnCommitment } from "../../../runtime/crypto/frost.ts";
 import type { FrostSecret } from "../../../runtime/crypto/frost.ts";
 import { askingIn, requireApproval } from "../../approval.ts";
 import { heldKey } from "../../shared-key.ts";
@@ -45,7 +45,9 @@ export function commit(context: Attempting): CommitNonces {
       where: { device: self },
     });
   }
-  return { commitment: device.nonces.commit(session, turn, secretOf(context)) };
+  const commitment = device.nonces.commit(session, turn, secretOf(context));
+  noteOwnCommitment(commitment, signingOf(context).memo);
+  return { commitment };
 }
 
 /**
@@ -66,9 +68,9 @@ export async function share(context: Pinned): Promise<ShareSignature> {
   const nonces = await device.nonces.spend(session, turn, own.commitment);
   if (nonces === undefined) return none;
   const signing = signingOf(context);
-  const { frostKey, message } = signing;
+  const { frostKey, message, memo } = signing;
   const commitments = commitmentsOf(context, signing);
-  const made = frostShare(frostKey, secretOf(context), nonces, commitments, message);
+  const made = frostShare(frostKey, secretOf(context), nonces, commitments, message, memo);
   return { share: maskShare(context, self, made) };
 }
 
