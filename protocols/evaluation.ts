@@ -6,19 +6,17 @@
 import { ProtocolError } from "../dsl/index.ts";
 import type { RandomBytes } from "../dsl/index.ts";
 import { deriveEntropy } from "../runtime/crypto/entropy.ts";
-import { isElement, scalars, sumOfProducts, times } from "../runtime/crypto/ristretto.ts";
-import { voprf } from "../runtime/crypto/voprf.ts";
+import {
+  elementMemo,
+  isElement,
+  scalars,
+  sumOfProducts,
+  times,
+} from "../runtime/crypto/ristretto.ts";
+import type { ElementMemo } from "../runtime/crypto/ristretto.ts";
 import { weightIn } from "../runtime/crypto/secret-sharing.ts";
-
-const ONE = scalars.toBytes(scalars.ONE);
-
-/** What one share makes of several elements, and the proof that it was that share. */
-export interface Evaluation {
-  /** Each element times the share. */
-  readonly elements: readonly Uint8Array[];
-  /** 64 bytes: equality of discrete logarithms (RFC 9497, section 2.2). */
-  readonly proof: Uint8Array;
-}
+import { blindEvaluate, verifyProof } from "../runtime/crypto/voprf.ts";
+import type { Evaluation } from "../runtime/crypto/voprf.ts";
 
 /** An element with the number of the share that made it. */
 export interface PartialValue {
@@ -42,12 +40,11 @@ export function evaluate(
   verifyingShare: Uint8Array,
   blinded: readonly Uint8Array[],
   random: RandomBytes,
+  memo: ElementMemo = elementMemo(),
 ): Evaluation {
   const path = ["aura/evaluation/proof/v1", verifyingShare, ...blinded, random(32)];
   const nonce = deriveEntropy(share, ...path);
-  const draw = (length = 32): Uint8Array<ArrayBuffer> => Uint8Array.from(nonce(length));
-  const { evaluated, proof } = voprf.blindEvaluateBatch(share, verifyingShare, blinded, draw);
-  return { elements: evaluated, proof };
+  return blindEvaluate(share, verifyingShare, blinded, nonce, memo);
 }
 
 /**
@@ -57,19 +54,11 @@ export function evaluate(
 export function verifyEvaluation(
   verifyingShare: Uint8Array,
   blinded: readonly Uint8Array[],
-  { elements, proof }: Evaluation,
+  evaluation: Evaluation,
+  memo: ElementMemo = elementMemo(),
 ): boolean {
-  if (blinded.length !== elements.length || blinded.length === 0) return false;
-  // The library verifies on the way to an output, which is of no use here: any input will do.
-  const items = elements.map((evaluated, i) => ({
-    input: new Uint8Array(0),
-    blind: ONE,
-    evaluated,
-    blinded: blinded[i] ?? new Uint8Array(0),
-  }));
   try {
-    voprf.finalizeBatch(items, verifyingShare, proof);
-    return true;
+    return blinded.length > 0 && verifyProof(verifyingShare, blinded, evaluation, memo);
   } catch {
     return false;
   }
@@ -90,16 +79,25 @@ export function combine(
 ): Uint8Array {
   const quorum = values.toSorted((a, b) => a.identifier - b.identifier).slice(0, threshold);
   const identifiers = quorum.map(({ identifier }) => identifier);
+  const scale = commonDenominator(identifiers);
   const joined =
     quorum.length === threshold &&
     sumOfProducts(
       quorum.map(({ element }) => element),
-      identifiers.map((identifier) => weightIn(identifiers, identifier)),
+      identifiers.map((identifier) => scalars.mul(scale, weightIn(identifiers, identifier))),
     );
-  if (joined !== false && isElement(joined)) return times(joined, scalars.div(scalars.ONE, blind));
+  if (joined !== false && isElement(joined))
+    return times(joined, scalars.div(scalars.ONE, scalars.mul(blind, scale)));
   throw new ProtocolError({
     code: "InvalidInput",
     what: `${values.length} values do not join under a threshold of ${threshold}`,
     todo: "Pass verified evaluations from a threshold of distinct shares",
   });
+}
+
+/** Scaled by this, the Lagrange coefficients of a small quorum are small integers, which are fast to multiply by. */
+function commonDenominator(identifiers: readonly number[]): bigint {
+  return identifiers
+    .flatMap((one, at) => identifiers.slice(0, at).map((other) => BigInt(one - other)))
+    .reduce((product, difference) => scalars.mul(product, difference), scalars.ONE);
 }

@@ -1,10 +1,12 @@
 /** The session's input, which each device that is to have the key blinds for itself. */
-import { labelled } from "../../runtime/crypto/hash.ts";
+import { labelled, toHex } from "../../runtime/crypto/hash.ts";
 import { scalars } from "../../runtime/crypto/ristretto.ts";
 import { blind, isBlinded, ownBlind } from "../blinding.ts";
+import type { Blinded } from "../blinding.ts";
 import { heldKey } from "../shared-key.ts";
 import type { DkdContext } from "./context.ts";
 import type { BlindedInput, DescribeDkdSession } from "./events.ts";
+import { memoOf } from "./memo.ts";
 import { inputElement } from "./prf.ts";
 
 /** The name of the input that this device has blinded. */
@@ -14,7 +16,10 @@ export function ownName(context: Pick<DkdContext, "entropy">): Uint8Array {
 
 /** Blinds the session's input, and proves that it is that. */
 export function blindInput(context: DkdContext, about: DescribeDkdSession): BlindedInput {
-  return { name: ownName(context), ...blind(inputOf(context, about), about.mask, context) };
+  const input = inputOf(context, about);
+  const blinded = blind(input, about.mask, context);
+  memoOf(context).proofs.getOrMake(proofKey(input, about.mask, context.self, blinded), () => true);
+  return { name: ownName(context), ...blinded };
 }
 
 /**
@@ -28,10 +33,22 @@ export function isSessionInput(
   blinded: BlindedInput,
 ): boolean {
   const { session } = context;
-  return isBlinded(blinded, inputOf(context, about), about.mask, { session, author });
+  const { elements, proofs } = memoOf(context);
+  const input = inputOf(context, about);
+  return proofs.getOrMake(proofKey(input, about.mask, author, blinded), () =>
+    isBlinded(blinded, input, about.mask, { session, author }, elements),
+  );
+}
+
+function proofKey(input: Uint8Array, mask: Uint8Array, author: string, blinded: Blinded): string {
+  return toHex(
+    labelled("aura/dkd/memo/blind", input, mask, author, blinded.element, blinded.proof),
+  );
 }
 
 function inputOf(context: DkdContext, { application, context: what }: DescribeDkdSession) {
   const { account, groupKey } = heldKey(context).publicPackage;
-  return inputElement({ account, groupKey, application, context: what });
+  return memoOf(context).inputs.getOrMake(JSON.stringify([application, what]), () =>
+    inputElement({ account, groupKey, application, context: what }),
+  );
 }

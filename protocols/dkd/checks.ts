@@ -8,6 +8,7 @@ import { heldKey, verifyingShareOf } from "../shared-key.ts";
 import { isSessionInput, ownName } from "./blinded-input.ts";
 import type { Committed, DerivedKey, Initiated } from "./context.ts";
 import type { DescribeDkdSession, FinalizeDkdSession, RevealDkdPoint } from "./events.ts";
+import { memoOf, revealKey } from "./memo.ts";
 import { checkValueOf } from "./prf.ts";
 
 /** The coordinator asks for what it has blinded: so it told all participants the same. */
@@ -26,9 +27,11 @@ export function usesShare(
   const verifyingShare = verifyingShareOf(publicPackage, context.author);
   const blinded = evaluations.map((each) => each.blinded);
   const elements = evaluations.map(({ element }) => element);
-  if (!verifyEvaluation(verifyingShare, blinded, { elements, proof })) {
-    return rejected("BadProof", "its author did not use its share of the key");
-  }
+  const memo = memoOf(context);
+  const holds = memo.proofs.getOrMake(revealKey(context.author, { evaluations, proof }), () =>
+    verifyEvaluation(verifyingShare, blinded, { elements, proof }, memo.elements),
+  );
+  if (!holds) return rejected("BadProof", "its author did not use its share of the key");
   const name = ownName(context);
   const isOwn = (each: { readonly name: Uint8Array }): boolean => equalBytes(each.name, name);
   const own = [context.Initiate, ...context.Commit.map(({ payload }) => payload)].find(isOwn);

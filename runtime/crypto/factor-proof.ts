@@ -6,7 +6,8 @@ import { sha512 } from "@noble/hashes/sha2.js";
 import type { RandomBytes } from "../../dsl/action.ts";
 import { deriveEntropy } from "./entropy.ts";
 import { concatBytes, lengthPrefixed } from "./hash.ts";
-import { isElement, isScalar, scalarFrom, scalars, sumOfProducts, times } from "./ristretto.ts";
+import { elementMemo, isScalar, scalarFrom, scalars, sumIn, times } from "./ristretto.ts";
+import type { ElementMemo } from "./ristretto.ts";
 
 /** That `product` is a factor times `base`, said for one occasion. */
 export interface FactorStatement {
@@ -38,14 +39,21 @@ export function proveFactor(
 }
 
 /** Whether a proof holds. Malformed bytes and the identity do not. */
-export function provesFactor(statement: FactorStatement, proof: Uint8Array): boolean {
+export function provesFactor(
+  statement: FactorStatement,
+  proof: Uint8Array,
+  memo: ElementMemo = elementMemo(),
+): boolean {
   const { base, product } = statement;
   const [challenge, response] = [proof.slice(0, 32), proof.slice(32)];
-  if (!isElement(base) || !isElement(product)) return false;
   if (!isScalar(challenge) || !isScalar(response)) return false;
   const c = scalars.fromBytes(challenge);
   const factors = [scalars.fromBytes(response), scalars.sub(scalars.ZERO, c)];
-  return challengeOf(statement, sumOfProducts([base, product], factors)) === c;
+  try {
+    return challengeOf(statement, sumIn(memo, [base, product], factors).toBytes()) === c;
+  } catch {
+    return false;
+  }
 }
 
 function challengeOf({ base, product, occasion }: FactorStatement, nonce: Uint8Array): bigint {

@@ -2,8 +2,14 @@
  * The group ristretto255 (RFC 9496), elements as their bytes: under plain signatures as in `hash.ts`.
  */
 import { mulAddUnsafe } from "@noble/curves/abstract/curve.js";
+import type { CurvePoint, CurvePointCons } from "@noble/curves/abstract/curve.js";
 import { ristretto255, ristretto255_hasher } from "@noble/curves/ed25519.js";
 import { bytesToNumberLE } from "@noble/curves/utils.js";
+import { toHex } from "./hash.ts";
+import { multiplesOf, publicSum } from "./multiples.ts";
+import type { Multiples } from "./multiples.ts";
+import { boundedCache } from "./signature.ts";
+import type { BoundedCache } from "./signature.ts";
 
 const { Point } = ristretto255;
 
@@ -49,10 +55,34 @@ export function hashToElement(input: Uint8Array, domain: Uint8Array): Uint8Array
   return ristretto255_hasher.hashToCurve(input, { DST: domain }).toBytes();
 }
 
+/** A decoded element. */
+export interface Element extends CurvePoint<bigint, Element> {}
+
+/** Elements that one device multiplies by several public scalars in one session. Passing it changes no result. */
+export type ElementMemo = BoundedCache<Multiples<Element>>;
+
+/** Has room for the inputs of 64 devices. */
+export function elementMemo(): ElementMemo {
+  return boundedCache(256);
+}
+
+/** @throws unless the bytes are the canonical encoding of an element other than the identity */
+export function elementOf(bytes: Uint8Array): Element {
+  const point = Point.fromBytes(bytes);
+  if (point.is0()) throw new RangeError("the element is the identity");
+  return point;
+}
+
+/** @throws as {@link elementOf} */
+export function multiplesIn(memo: ElementMemo, element: Uint8Array): Multiples<Element> {
+  return memo.getOrMake(toHex(element), () => multiplesOf(elementOf(element)));
+}
+
 /** Whether bytes are the canonical encoding of an element other than the identity. */
 export function isElement(bytes: Uint8Array): boolean {
   try {
-    return !Point.fromBytes(bytes).is0();
+    elementOf(bytes);
+    return true;
   } catch {
     return false;
   }
@@ -64,14 +94,35 @@ export function times(element: Uint8Array, scalar: bigint): Uint8Array {
   return point.multiply(scalar).toBytes();
 }
 
-/** The sum of the elements, each times its scalar. Takes a time that tells of them. */
+/** The sum of the elements, each times its scalar. Variable time: for public scalars only. */
 export function sumOfProducts(
   elements: readonly Uint8Array[],
   factors: readonly bigint[],
 ): Uint8Array {
-  return mulAddUnsafe(
+  const points = elements.map((bytes) => Point.fromBytes(bytes));
+  return sumOfPoints(points, factors).toBytes();
+}
+
+/** {@link sumOfProducts} of decoded elements. A small negative factor is as fast as a small positive one. */
+export function sumOfPoints(points: readonly Element[], factors: readonly bigint[]): Element {
+  const isNegative = factors.map((factor) => 2n * factor > Point.Fn.ORDER);
+  return mulAddUnsafe<Element, CurvePointCons<Element>>(
     Point,
-    elements.map((bytes) => Point.fromBytes(bytes)),
-    [...factors],
-  ).toBytes();
+    points.map((point, at) => (isNegative[at] === true ? point.negate() : point)),
+    factors.map((factor, at) => (isNegative[at] === true ? Point.Fn.neg(factor) : factor)),
+  );
+}
+
+/**
+ * {@link sumOfProducts} of elements that recur.
+ *
+ * @throws as {@link elementOf}
+ */
+export function sumIn(
+  memo: ElementMemo,
+  elements: readonly Uint8Array[],
+  factors: readonly bigint[],
+): Element {
+  const terms = elements.map((each, at) => [multiplesIn(memo, each), factors[at] ?? 0n] as const);
+  return publicSum<Element>(Point.ZERO, terms);
 }

@@ -1,10 +1,13 @@
 /** What each participant says and decides. */
+import { equalBytes } from "../../../runtime/crypto/hash.ts";
+import { baseElement, scalars, times } from "../../../runtime/crypto/ristretto.ts";
 import { askingIn, requireApproval } from "../../approval.ts";
 import { evaluate } from "../../evaluation.ts";
 import { heldKey, verifyingShareOf } from "../../shared-key.ts";
 import { blindInput, isSessionInput } from "../blinded-input.ts";
 import type { Committed, Described } from "../context.ts";
 import type { BlindedInput, RevealDkdPoint } from "../events.ts";
+import { memoOf, revealKey } from "../memo.ts";
 
 /** Blinds the session's input, to have the key, too. */
 export function commit(context: Described): BlindedInput {
@@ -42,11 +45,18 @@ export function reveal(
   const { secret, publicPackage } = heldKey(context);
   const verifyingShare = verifyingShareOf(publicPackage, self);
   const blinded = Approve.map(({ element }) => element);
-  const { elements, proof } = evaluate(secret, verifyingShare, blinded, entropy("evaluate"));
+  const memo = memoOf(context);
+  const random = entropy("evaluate");
+  const { elements, proof } = evaluate(secret, verifyingShare, blinded, random, memo.elements);
   const evaluations = Approve.map(({ name, element }, i) => ({
     name,
     blinded: element,
     element: elements[i] ?? new Uint8Array(),
   }));
+  // This device's own proof holds unless its stored share is damaged, and that is the cheaper check.
+  const isOwnShare = (): boolean =>
+    equalBytes(times(baseElement, scalars.fromBytes(secret)), verifyingShare);
+  if (blinded.length > 0)
+    memo.proofs.getOrMake(revealKey(self, { evaluations, proof }), isOwnShare);
   return { evaluations, proof };
 }
