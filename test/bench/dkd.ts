@@ -1,30 +1,36 @@
-/** What a derivation costs above its cryptography: the bare threshold PRF, and a session on three replicas. */
+/** The CPU time of a derivation by three devices, beside that of the threshold PRF in `@noble/curves` alone. */
+import { mulAddUnsafe } from "@noble/curves/abstract/curve.js";
+import { ristretto255, ristretto255_oprf } from "@noble/curves/ed25519.js";
 import { openFleet } from "../../examples/13-derive/fleet.ts";
 import type { Fleet } from "../../examples/13-derive/fleet.ts";
 import { accepted } from "../../dsl/index.ts";
-import { inputElement } from "../../protocols/dkd/prf.ts";
-import { combine, evaluate, verifyEvaluation } from "../../protocols/evaluation.ts";
 import { aboutKey, dkdProtocol, genesisProtocol } from "../../protocols/index.ts";
 import type { KeyShare } from "../../protocols/index.ts";
-import { scalarFrom, times } from "../../runtime/crypto/ristretto.ts";
 import { deviceOf, drawDeviceSecrets, systemEntropy, wallClock } from "../../runtime/index.ts";
-import { medianMs, row } from "./timing.ts";
+import { compareCpu } from "./compare-cpu.ts";
+import { withHomes } from "./homes.ts";
+import { row } from "./timing.ts";
 
 const threshold = 2;
-const rounds = 5;
+const request = { application: "bench", context: "bench" };
 
 /** Prints a row for each way to derive one key among three devices, any two of which suffice. */
 export async function benchDkd(print: (line: string) => void): Promise<void> {
+  const alone = thresholdPrf();
   const replicas = await openReplicas();
   try {
     const shares = await genesis(replicas);
-    const bare = await medianMs(rounds, () => derivePlain(shares));
-    print(row("threshold PRF alone, one process", bare, bare));
-    const derive = () => deriveOn(replicas, shares);
-    print(row("session, three replicas", await medianMs(rounds, derive), bare));
+    const { ours, baseline } = await compareCpu(() => deriveOn(replicas, shares), alone);
+    print(row("threshold PRF alone, one process", baseline, baseline));
+    print(row("session, three replicas", ours, baseline));
   } finally {
     replicas.close();
   }
+  await withHomes("dkd", async (home) => {
+    const { ours, baseline } = await compareCpu(() => home.derive(request), alone);
+    print(row("threshold PRF alone, one process", baseline, baseline));
+    print(row("derive, three Homes and a relay", ours, baseline));
+  });
 }
 
 function openReplicas(): Promise<Fleet> {
@@ -43,18 +49,24 @@ async function genesis({ account, devices, run }: Fleet): Promise<readonly KeySh
   return shares;
 }
 
-/** What the devices of a session compute for one of them, once: blind, evaluate, verify, combine. */
-function derivePlain(shares: readonly KeyShare[]): Uint8Array {
-  const input = { account: "bench", groupKey: new Uint8Array(32), application: "bench" };
-  const blind = scalarFrom(systemEntropy(64));
-  const blinded = [times(inputElement({ ...input, context: "bench" }), blind)];
-  const values = shares.slice(0, threshold).flatMap(({ secret, publicPackage }, index) => {
-    const verifyingShare = publicPackage.verifyingShares[index] ?? new Uint8Array(0);
-    const evaluation = evaluate(secret, verifyingShare, blinded, systemEntropy);
-    if (!verifyEvaluation(verifyingShare, blinded, evaluation)) throw new Error("does not verify");
-    return evaluation.elements.map((element) => ({ identifier: index + 1, element }));
-  });
-  return combine(values, threshold, blind);
+/** One key for one client: it blinds, two shares evaluate with proofs, and it verifies, combines and unblinds. */
+function thresholdPrf(): () => Uint8Array {
+  const { Point } = ristretto255;
+  const { oprf, voprf } = ristretto255_oprf;
+  // Any two keys are the shares 1 and 2 of a 2-of-3 key.
+  const shares = [voprf.generateKeyPair(), voprf.generateKeyPair()];
+  const lagrange = [2n, Point.Fn.neg(1n)];
+  const input = new TextEncoder().encode("bench");
+  return () => {
+    const { blind, blinded } = voprf.blind(input);
+    const values = shares.map(({ secretKey, publicKey }) => {
+      const { evaluated, proof } = voprf.blindEvaluate(secretKey, publicKey, blinded);
+      // The library verifies a proof only here.
+      voprf.finalize(input, blind, evaluated, blinded, publicKey, proof);
+      return Point.fromBytes(evaluated);
+    });
+    return oprf.finalize(input, blind, mulAddUnsafe(Point, values, lagrange).toBytes());
+  };
 }
 
 async function deriveOn(fleet: Fleet, shares: readonly KeyShare[]): Promise<void> {
@@ -68,6 +80,6 @@ async function deriveOn(fleet: Fleet, shares: readonly KeyShare[]): Promise<void
   await fleet.run(dkdProtocol, about, (index) => ({
     key: shares[index] ?? share,
     approve: () => accepted,
-    request: { application: "bench", context: "bench" },
+    request,
   }));
 }

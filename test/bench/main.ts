@@ -13,6 +13,7 @@ import { benchMonitor } from "./monitor.ts";
 import { benchNetwork } from "./network.ts";
 import { benchProtocols } from "./protocols.ts";
 import { benchRelay } from "./relay.ts";
+import { benchSign } from "./sign.ts";
 import { benchSignatures } from "./signatures.ts";
 import { benchSimulator } from "./simulator.ts";
 import { benchStrategies } from "./strategies.ts";
@@ -33,6 +34,7 @@ const benches: Readonly<Record<string, (print: (line: string) => void) => void |
   protocols: benchProtocols,
   relay: benchRelay,
   serve: benchServe,
+  sign: benchSign,
   signatures: benchSignatures,
   simulator: benchSimulator,
   strategies: benchStrategies,
