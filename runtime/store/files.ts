@@ -9,6 +9,8 @@ export interface Files {
   makeFolder(path: string): void;
   /** Names of the files in a folder. */
   list(folder: string): readonly string[];
+  /** Whether `list` has the file, at a cost that does not grow with its folder. */
+  has?(path: string): boolean;
   read(path: string): Uint8Array;
   /** As `read(path).subarray(from, to)`, without reading the rest. */
   readRange?(path: string, from: number, to: number): Uint8Array;
@@ -87,10 +89,14 @@ export function createWhole(
 
 function writeAside(files: FileAccess, folder: string, name: string, bytes: Uint8Array): string {
   const path = `${folder}/${name}`;
-  if (files.list(folder).includes(name)) files.remove(path);
+  if (hasFile(files, folder, name)) files.remove(path);
   files.create(path, bytes);
   files.sync(path);
   return path;
+}
+
+export function hasFile(files: FileAccess, folder: string, name: string): boolean {
+  return files.has?.(`${folder}/${name}`) ?? files.list(folder).includes(name);
 }
 
 /** Ends the names of files that were not finished. */

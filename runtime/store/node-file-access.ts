@@ -11,6 +11,7 @@ export const nodeFileAccess: FileAccess = Object.freeze({
       .readdirSync(folder, { withFileTypes: true })
       .filter((entry) => entry.isFile())
       .map(({ name }) => name),
+  has: (path: string) => fs().lstatSync(path, { throwIfNoEntry: false })?.isFile() === true,
   read: (path: string) => new Uint8Array(fs().readFileSync(path)),
   readRange,
   create: (path: string, bytes: Uint8Array) =>
@@ -20,7 +21,7 @@ export const nodeFileAccess: FileAccess = Object.freeze({
   syncFolder,
   rename: (from: string, to: string) => fs().renameSync(from, to),
   link,
-  remove: (path: string) => fs().rmSync(path),
+  remove: (path: string) => fs().unlinkSync(path),
 });
 
 function readRange(path: string, from: number, to: number): Uint8Array {

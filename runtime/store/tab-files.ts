@@ -69,6 +69,10 @@ class TabFiles implements Files {
       .filter((name) => !name.includes("/"));
   }
 
+  has(path: string): boolean {
+    return this.#files.has(path);
+  }
+
   read(path: string): Uint8Array {
     return concatBytes(...this.#parts(path));
   }
