@@ -3,6 +3,8 @@ import { refuseNewerSealed } from "../../runtime/crypto/vault.ts";
 import { refuseNewerMessage } from "../../runtime/value/newer-message.ts";
 import type { FileAccess } from "../../runtime/store/files.ts";
 import { refuseNewerFolder } from "../../runtime/store/folder-format.ts";
+import { hasNewerRecord } from "../../runtime/store/record.ts";
+import { newerFormat } from "../../runtime/format.ts";
 import { SEALED } from "./vault-key.ts";
 
 /** The newest layout of `vault.key`. */
@@ -14,8 +16,13 @@ export function refuseNewerKeyStore(files: FileAccess, folder: string): void {
   for (const name of files.list(folder)) {
     const path = `${folder}/${name}`;
     if (name === "vault.key") refuseNewerMessage(path, tryRead(files, path), KEY_FILE_VERSION);
-    else if (name.endsWith(SEALED)) refuseNewerSealed(path, tryRead(files, path));
+    else if (name.endsWith(SEALED)) refuseNewerSecret(path, tryRead(files, path));
   }
+}
+
+function refuseNewerSecret(path: string, bytes: Uint8Array): void {
+  refuseNewerSealed(path, bytes);
+  if (hasNewerRecord(bytes)) throw newerFormat(path);
 }
 
 /** Another process may have just erased the file. One that is unreadable is reported when it is loaded. */

@@ -4,14 +4,17 @@
  * the rest is worth nothing to a thief.
  */
 import { ProtocolError } from "../../dsl/errors.ts";
-import { toHex } from "../../runtime/crypto/hash.ts";
+import { toHex, utf8ToBytes } from "../../runtime/crypto/hash.ts";
 import { openAtRest, sealAtRest } from "../../runtime/crypto/vault.ts";
 import { decode, encode } from "../../runtime/value/cbor.ts";
 import type { CborValue } from "../../runtime/value/cbor.ts";
+import { textLogs } from "../../runtime/event/erasable.ts";
 import type { ErasableSecrets } from "../../runtime/event/erasable.ts";
-import { TEMPORARY, createWhole, writeWhole } from "../../runtime/store/files.ts";
+import { TEMPORARY, createWhole, hasFile, writeWhole } from "../../runtime/store/files.ts";
 import type { FileAccess } from "../../runtime/store/files.ts";
 import { nodeFileAccess } from "../../runtime/store/node-file-access.ts";
+import { beginsRecord } from "../../runtime/store/record.ts";
+import { openLog, sealLogRecord } from "./sealed-log.ts";
 import { stored } from "./storage.ts";
 import {
   SEALED,
@@ -38,6 +41,14 @@ export interface KeyStoreOptions extends Protected {
 const NAME = /^[A-Za-z0-9][A-Za-z0-9_-]{0,99}$/;
 const limits = Object.freeze({ maxBytes: 1 << 20, maxDepth: 16 });
 
+type Write = typeof writeWhole | typeof createWhole;
+
+/** The size of a text that grows: in characters, and in records of its file. */
+interface LogEnd {
+  readonly length: number;
+  readonly records: number;
+}
+
 /**
  * Stores a device's secrets in a folder, encrypted. Its methods throw a ProtocolError `Storage` if the disk fails or
  * the passphrase or key file is wrong.
@@ -49,6 +60,11 @@ export class KeyStore {
   /** Whether a change of key may be unfinished: at first, and after `setPassphrase`. */
   #isChangingKey = true;
   #isFormatChecked = false;
+  /** By name, the logs whose last write by this store succeeded. Any other may end in a torn record. */
+  readonly #logEnds = new Map<string, LogEnd>();
+  #isReserved = false;
+  /** While the folder is reserved: it exists, and has no temporary file. */
+  #isTidy = false;
 
   /**
    * Touches no file: the encryption key is created at the first write.
@@ -64,7 +80,7 @@ export class KeyStore {
   has(name: string): boolean {
     const { folder } = this.#options;
     const file = fileOf(name);
-    return this.#do(`${folder} cannot be read`, () => this.#files.list(folder).includes(file));
+    return this.#do(`${folder} cannot be read`, () => hasFile(this.#files, folder, file));
   }
 
   /**
@@ -101,8 +117,11 @@ export class KeyStore {
     }
     const key = this.#vaultKey();
     const bytes = this.#do(`${path} cannot be read`, () => this.#files.read(path));
+    // A process that was killed may have appended a record without flushing it.
+    if (beginsRecord(bytes) && !this.#logEnds.has(name))
+      this.#do(`${path} cannot be flushed`, () => this.#files.sync(path));
     try {
-      return decode(openAtRest(bytes, key, aadOf(name)), limits);
+      return decode(plainOf(name, bytes, key), limits);
     } catch (error) {
       if (!(error instanceof ProtocolError)) throw error;
       const { what, todo } = error;
@@ -112,8 +131,19 @@ export class KeyStore {
 
   /** Deletes the value under `name`, if any, and temporary files of it that a crash has left. */
   erase(name: string): void {
-    const file = fileOf(name);
-    this.#remove(name, (each) => each === file || isLeftOf(file, each));
+    this.#logEnds.delete(name);
+    this.#remove(name, this.has(name) ? [fileOf(name)] : []);
+  }
+
+  /**
+   * Declares that no other process writes to the folder, which then need not be searched for what their crashes leave.
+   *
+   * @returns how to end that
+   * @internal
+   */
+  reserve(): () => void {
+    this.#isReserved = true;
+    return () => void (this.#isReserved = this.#isTidy = false);
   }
 
   /**
@@ -133,12 +163,12 @@ export class KeyStore {
     const before = this.#vaultKey();
     const { key, record } = newVaultKey(passphrase ?? undefined, random);
     const reseal = (file: string): [string, Uint8Array] => {
-      const aad = aadOf(file.slice(0, -SEALED.length));
-      return [
-        file,
-        sealAtRest(openAtRest(files.read(`${folder}/${file}`), before, aad), key, aad, random),
-      ];
+      const name = file.slice(0, -SEALED.length);
+      const plain = plainOf(name, files.read(`${folder}/${file}`), before);
+      return [file, sealAtRest(plain, key, aadOf(name), random)];
     };
+    this.#logEnds.clear();
+    this.#isTidy = false;
     this.#do(`the passphrase of ${folder} was not changed`, () => {
       // Files such as macOS's `._device.sealed` are not the store's.
       const own = files
@@ -157,40 +187,80 @@ export class KeyStore {
     );
   }
 
-  #remove(name: string, isGoing: (file: string) => boolean): void {
-    const { folder } = this.#options;
+  /** Removes these files, and the temporary files of `name`. */
+  #remove(name: string, others: readonly string[] = []): void {
+    const [{ folder }, file] = [this.#options, fileOf(name)];
     this.#do(`cannot erase ${name} from ${folder}`, () => {
-      const found = this.#files.list(folder).filter(isGoing);
+      const found = [
+        ...others,
+        ...this.#temporaryFiles().filter((each) => each.startsWith(`${file}.`)),
+      ];
       for (const each of found) this.#files.remove(`${folder}/${each}`);
       if (found.length > 0) this.#files.syncFolder(folder);
     });
   }
 
+  #temporaryFiles(): readonly string[] {
+    if (this.#isTidy) return [];
+    const found = this.#files.list(this.#options.folder).filter((file) => file.endsWith(TEMPORARY));
+    this.#isTidy = this.#isReserved && found.length === 0;
+    return found;
+  }
+
   /** Storage for secrets that must be erased later, such as those of one session. */
   get erasable(): ErasableSecrets {
-    return {
+    const secrets: ErasableSecrets = {
       load: (name) => {
         const secret = this.has(name) ? this.load(name) : undefined;
         if (secret === undefined || secret instanceof Uint8Array) return secret;
         throw new TypeError(`${name} is not a session secret`);
       },
       save: (name, secret) => {
-        const file = fileOf(name);
         // What a crash has left is a secret too, and would outlast all that come after it. Only one process writes it.
-        this.#remove(name, (each) => isLeftOf(file, each));
+        this.#remove(name);
         this.save(name, secret);
       },
       erase: (name) => this.erase(name),
     };
+    textLogs.set(secrets.save, {
+      append: (...parts) => this.#append(...parts),
+      has: (name) => this.has(name),
+    });
+    return secrets;
   }
 
-  #write(write: typeof writeWhole | typeof createWhole, name: string, value: CborValue): void {
+  #append(name: string, before: string, added: string, isSynced: boolean): void {
     const { folder, random } = this.#options;
-    const [file, plain] = [fileOf(name), encode(value)];
+    const [path, end] = [`${folder}/${fileOf(name)}`, this.#logEnds.get(name)];
+    let records = end?.length === before.length ? end.records : 0;
+    const seal = (text: string): Uint8Array =>
+      sealLogRecord({ name, key: this.#vaultKey() }, records++, utf8ToBytes(text), random);
+    this.#logEnds.delete(name);
+    if (records === 0) {
+      this.#remove(name);
+      this.#writeFile(writeWhole, name, seal(before + added));
+    } else
+      this.#do(`cannot save ${name} in ${folder}`, () => {
+        if (added !== "") this.#files.append(path, seal(added));
+        if (isSynced) this.#files.sync(path);
+      });
+    this.#logEnds.set(name, { length: before.length + added.length, records });
+  }
+
+  #write(write: Write, name: string, value: CborValue): void {
+    // A wrong name is refused before a key is created.
+    fileOf(name);
+    const plain = encode(value);
     // What could not be read again is not saved.
     decode(plain, limits);
-    const sealed = sealAtRest(plain, this.#vaultKey(), aadOf(name), random);
-    const writer = `.${toHex(random(8))}`;
+    const sealed = sealAtRest(plain, this.#vaultKey(), aadOf(name), this.#options.random);
+    this.#writeFile(write, name, sealed);
+  }
+
+  #writeFile(write: Write, name: string, sealed: Uint8Array): void {
+    const { folder, random } = this.#options;
+    const [file, writer] = [fileOf(name), `.${toHex(random(8))}`];
+    this.#logEnds.delete(name);
     this.#do(`cannot save ${name} in ${folder}`, () =>
       write(this.#files, folder, file, sealed, writer),
     );
@@ -205,12 +275,17 @@ export class KeyStore {
 
   #do<T>(what: string, use: () => T): T {
     return stored(what, () => {
-      this.#files.makeFolder(this.#options.folder);
+      if (!this.#isTidy) this.#files.makeFolder(this.#options.folder);
       if (!this.#isFormatChecked) refuseNewerKeyStore(this.#files, this.#options.folder);
       this.#isFormatChecked = true;
       if (this.#isChangingKey) finishKeyChange(this.#files, this.#options.folder);
       this.#isChangingKey = false;
-      return use();
+      try {
+        return use();
+      } catch (error) {
+        this.#isTidy = false;
+        throw error;
+      }
     });
   }
 }
@@ -223,9 +298,11 @@ function fileOf(name: string): string {
   return `${name}${SEALED}`;
 }
 
-/** Whether a write of the file that was not finished has left this one. */
-function isLeftOf(file: string, each: string): boolean {
-  return each.startsWith(`${file}.`) && each.endsWith(TEMPORARY);
+/** The encoded value in a file of either layout. */
+function plainOf(name: string, bytes: Uint8Array, key: Uint8Array): Uint8Array {
+  return beginsRecord(bytes)
+    ? encode(openLog({ name, key }, bytes))
+    : openAtRest(bytes, key, aadOf(name));
 }
 
 function aadOf(name: string): Uint8Array {

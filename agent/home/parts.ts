@@ -92,7 +92,8 @@ export async function openStorage(
       onError,
     },
   );
-  closers.unshift(close);
+  // The ledger's lock keeps other processes out of the whole folder.
+  closers.unshift(store.reserve(), close);
   reportDamage(`${folder}/ledger`, report, onError);
   reportMissingLedger(files, folder, report, onError);
   const expected = {

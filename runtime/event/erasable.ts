@@ -16,6 +16,20 @@ export interface ErasableSecrets {
   discard?(name: string): Awaitable<void>;
 }
 
+/** What a store can offer for texts that only grow. `load` and `erase` apply to them too. */
+export interface TextLogs {
+  /**
+   * As saving `before + added`, where `before` is the stored text or begins a new one.
+   *
+   * @param isSynced if false, a power cut can lose `added` until the next call, which must pass true
+   */
+  append(name: string, before: string, added: string, isSynced: boolean): void;
+  has(name: string): boolean;
+}
+
+/** By the store's `save`, so that a wrapper that replaces `save` still sees every write. */
+export const textLogs: WeakMap<ErasableSecrets["save"], TextLogs> = new WeakMap();
+
 /** In memory: they end with the process, and so do the device's parts of the sessions that it was in. */
 export function memorySecrets(): ErasableSecrets {
   const secrets = new Map<string, Uint8Array>();

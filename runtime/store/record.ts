@@ -38,7 +38,7 @@ export interface RecordReading {
 const MAGIC = Uint8Array.of(0x61, 0x75, 0x72, 0xa1);
 const CHECK_BYTES = 16;
 /** Magic, kind, length, checksum. */
-const HEADER_BYTES = 4 + 1 + 4 + CHECK_BYTES;
+export const HEADER_BYTES: number = 4 + 1 + 4 + CHECK_BYTES;
 const MAX_PAYLOAD_BYTES = 64 * 1024 * 1024;
 
 export function encodeRecord(kind: RecordKind, payload: Uint8Array): Uint8Array {

@@ -156,7 +156,8 @@ export class Actions {
     const answer = yield* this.#call(step, call, state === "written", earlier !== undefined);
     if (earlier !== undefined || answer === undefined) return earlier;
     if (!isJournalled(step)) return answer;
-    if (writes === undefined) return yield* this.#record(step, key, answer.value);
+    if (writes === undefined)
+      return yield* this.#record(step, key, answer.value, once === true && isCommon !== true);
     effects.undoer?.answered(key, answer.value);
     // The wire form, which fixes the defaults that the schema chose.
     const wire = yield* encodePayload({ ...writes, label: step.label }, answer.value, this.#env);
@@ -251,7 +252,12 @@ export class Actions {
     return watchReads(context, new Set([...labels, ...derived]), () => derived.add(label));
   }
 
-  *#record({ label, once }: Compute, key: string, value: unknown): Task<Answer> {
+  *#record(
+    { label, once }: Compute,
+    key: string,
+    value: unknown,
+    mayDefer?: boolean,
+  ): Task<Answer> {
     const { journal } = this.#env.secret;
     const snapshot = snapshotOf(value);
     const isPlain = typeof snapshot === "string";
@@ -268,7 +274,7 @@ export class Actions {
       : OPAQUE + toHex(labelled("aura/journal/opaque/v1", canonicalText(value)));
     const before = journal.recovered(key);
     journal.record(key, entry);
-    yield* journal.flush();
+    yield* journal.flush(mayDefer);
     if (before === undefined || before === entry) return { value };
     return { value, diverged: isPlain ? "it was not plain data" : snapshot.message };
   }

@@ -1,10 +1,11 @@
 /**
  * A role's journal: what it computed and saw, so that it continues from the same facts after a restart. It is stored
- * with the device's erasable secrets, as numbered pages of JSON lines. A flush rewrites only the last page.
+ * with the device's erasable secrets, as numbered pages of JSON lines. A flush extends or rewrites the last page.
  * After a compaction (`run/compact-journal.ts`), page 0 has only a header, which names the page where the entries begin.
  */
 import * as v from "valibot";
 import { ProtocolError } from "../../../dsl/errors.ts";
+import { textLogs } from "../../event/erasable.ts";
 import type { ErasableSecrets } from "../../event/erasable.ts";
 import { FORMAT, refuseNewer } from "../../format.ts";
 import { isPromise, settled, stored } from "../../task.ts";
@@ -12,6 +13,8 @@ import type { Task } from "../../task.ts";
 
 /** A page with this many characters is full. */
 const PAGE_LENGTH = 4 * 1024;
+/** The same where the store appends, unless the journal is compacted, which frees whole pages. */
+const LOG_PAGE_LENGTH = 64 * 1024;
 /** Longer entries are split, so that a page fits a key store's record at six bytes a character. */
 const PART_LENGTH = 128 * 1024;
 
@@ -43,6 +46,7 @@ export class Journal {
   readonly #unsaved: string[] = [];
   #page = { index: 0, text: HEADER };
   #saving: Promise<void> | undefined;
+  #isUnsynced = false;
   /** The entries begin at page `first`. A crash may have left the pages from `stale` up to there. */
   #start = { first: 0, stale: 1 };
 
@@ -94,12 +98,18 @@ export class Journal {
     }
   }
 
-  *flush(): Task<void> {
-    while (this.#unsaved.length > 0) {
+  /** @param mayDefer the entries survive the process, but a power cut perhaps only after the next flush */
+  *flush(mayDefer = false): Task<void> {
+    while (this.#unsaved.length > 0 || (this.#isUnsynced && !mayDefer)) {
       // Parallel blocks share the journal, and take turns.
-      this.#saving ??= this.#savePage();
+      this.#saving ??= this.#savePage(mayDefer);
       yield* stored(this.#saving);
     }
+  }
+
+  /** Whether a flush has deferred its sync. `run/deferred-sync.ts` decides how long that may last. */
+  get isUnsynced(): boolean {
+    return this.#isUnsynced;
   }
 
   /** What `run/compact-journal.ts` works on. */
@@ -119,17 +129,25 @@ export class Journal {
     yield* settled(this.#store.erase(this.#pageName(0)));
   }
 
-  #savePage(): Promise<void> | undefined {
-    const isFull = this.#page.text.length >= PAGE_LENGTH;
+  #savePage(mayDefer: boolean): Promise<void> | undefined {
+    const logs = textLogs.get(this.#store.save);
+    const length = logs && !this.#recorded ? LOG_PAGE_LENGTH : PAGE_LENGTH;
+    const isFull = this.#page.text.length >= length && !this.#isUnsynced;
     const page = isFull ? { index: this.#page.index + 1, text: HEADER } : { ...this.#page };
-    let count = 0;
-    for (; count < this.#unsaved.length && page.text.length < PAGE_LENGTH; count += 1)
-      page.text += `\n${this.#unsaved[count]}`;
+    const [name, before] = [this.#pageName(page.index), page.text];
+    let [count, added] = [0, ""];
+    for (; count < this.#unsaved.length && before.length + added.length < length; count += 1)
+      added += `\n${this.#unsaved[count]}`;
+    page.text += added;
+    const isDeferred = mayDefer && length === LOG_PAGE_LENGTH && !this.#isUnsynced;
     const commit = (): undefined => {
+      this.#isUnsynced = isDeferred;
       this.#page = page;
       this.#unsaved.splice(0, count);
     };
-    const saved = this.#store.save(this.#pageName(page.index), encoder.encode(page.text));
+    const saved = logs
+      ? logs.append(name, before, added, !isDeferred)
+      : this.#store.save(name, encoder.encode(page.text));
     if (!isPromise(saved)) return commit();
     return saved.then(commit).finally(() => (this.#saving = undefined));
   }
@@ -150,7 +168,7 @@ export class Journal {
 /** Whether a record that is about to be erased exists. A damaged one counts, and must not stop the erasure. */
 export function* isStored(store: ErasableSecrets, name: string): Task<boolean> {
   try {
-    return (yield* settled(store.load(name))) !== undefined;
+    return textLogs.get(store.save)?.has(name) ?? (yield* settled(store.load(name))) !== undefined;
   } catch (error) {
     if (!(error instanceof ProtocolError) || error.code !== "Storage") throw error;
     yield* settled(store.erase(name));

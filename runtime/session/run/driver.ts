@@ -24,6 +24,7 @@ import type { RoleSecret } from "../journal/secret.ts";
 import { isSealed } from "../sealing/offers.ts";
 import { missingSealingKey } from "../sealing/one-time-keys.ts";
 import { announce } from "../send/write.ts";
+import { sharesSync, syncAtPause, syncBefore } from "./deferred-sync.ts";
 import { clockMismatch } from "./epoch-length.ts";
 import { abortAtExpiry } from "./expiry.ts";
 import { guard } from "./guards.ts";
@@ -133,14 +134,18 @@ function* runSteps(base: Stages, first: Step): Task<Step & { readonly instructio
   const code = hasStream(base.env.script) ? yield* settled(loadOnDemand()) : undefined;
   const stream = code && new code.StreamRun(base, [openStages, closeStages, sessionEnd]);
   const isOutermost = (base.env.session.segment ? base.caller : base)?.caller === undefined;
+  const { journal } = base.env.secret;
   for (let next = first; ;) {
+    if (journal.isUnsynced && (stream || !sharesSync(next))) next = yield* syncBefore(base, next);
     const step = stream === undefined ? next : yield* stream.prepare(next);
     const { state, instruction } = step;
     const stages = stream?.stages ?? base;
     if (isEnding(instruction)) return { state, instruction };
-    const guarded = yield* guard(stages, state, instruction);
+    const guarded = yield* syncAtPause(journal, guard(stages, state, instruction));
     const result =
-      "result" in guarded ? guarded.result : yield* runRequest(stages, guarded.request, state);
+      "result" in guarded
+        ? guarded.result
+        : yield* syncAtPause(journal, runRequest(stages, guarded.request, state));
     stages.views.record(step);
     const fact = isOutermost ? learnt(step, result) : undefined;
     if (fact) stages.options.progress?.learn(nodeOf(state.frames)?.label ?? "", fact.value);

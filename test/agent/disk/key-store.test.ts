@@ -1,10 +1,11 @@
 import { mkdtempSync, readFileSync, readdirSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { afterEach, beforeEach, describe, expect, test } from "vitest";
+import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
 import { seededEntropy } from "../../../runtime/crypto/entropy.ts";
 import { KeyStore } from "../../../agent/index.ts";
 import { drawDeviceSecrets } from "../../../runtime/index.ts";
+import { nodeFileAccess } from "../../../runtime/store/node-file-access.ts";
 import { failure } from "../../runtime/ledger/fixtures.ts";
 
 let folder = "";
@@ -107,6 +108,35 @@ describe("a key store", () => {
     store.erase("device");
     store.erase("device");
     expect(readdirSync(folder).toSorted()).toEqual(["share.sealed", "vault.key"]);
+  });
+
+  test("erases what a crash has left before the folder was reserved, or after that ended", () => {
+    const store = open();
+    store.save("device", secret);
+    const leaveAndErase = (): string[] => {
+      writeFileSync(join(folder, "share.sealed.1234.tmp"), "half");
+      store.erase("device");
+      store.erase("share");
+      store.erase("share");
+      return readdirSync(folder);
+    };
+    const release = store.reserve();
+    expect(leaveAndErase()).toEqual(["vault.key"]);
+    release();
+    expect(leaveAndErase()).toEqual(["vault.key"]);
+  });
+
+  test("does not list a reserved folder again", () => {
+    const list = vi.fn((path: string) => nodeFileAccess.list(path));
+    const store = new KeyStore({ folder, random: seededEntropy("a") }, { ...nodeFileAccess, list });
+    const { erasable } = store;
+    store.reserve();
+    void erasable.save("first", secret.key);
+    list.mockClear();
+    void erasable.save("second", secret.key);
+    expect(erasable.load("second")).toEqual(secret.key);
+    void erasable.erase("second");
+    expect([erasable.load("second"), list.mock.calls]).toEqual([undefined, []]);
   });
 
   test("takes no name that leads out of its folder", () => {
