@@ -6,6 +6,7 @@
 import { benchAgeing } from "./ageing/index.ts";
 import { benchDkd } from "./dkd.ts";
 import { benchDocuments } from "./documents/index.ts";
+import { benchDurable } from "./durable/index.ts";
 import { benchEditor } from "./editor.ts";
 import { benchLedger } from "./ledger.ts";
 import { benchMessage } from "./message.ts";
@@ -26,6 +27,7 @@ const benches: Readonly<Record<string, (print: (line: string) => void) => void |
   ageing: benchAgeing,
   dkd: benchDkd,
   documents: benchDocuments,
+  durable: benchDurable,
   editor: benchEditor,
   ledger: benchLedger,
   message: benchMessage,

@@ -82,10 +82,16 @@ export class Postgres {
       writeFileSync(file, pem, { mode: 0o600 });
       return `--ssl_${kind}_file=${this.own(file)}`;
     });
+    await this.serveLoopback(port, "--ssl=on", ...files);
+  }
+
+  /** Restarts it on a loopback port, and returns the URL of its first database there. */
+  async serveLoopback(port: number, ...settings: readonly string[]): Promise<string> {
     await this.crash();
     this.#port = port;
-    this.#settings = ["-h", "127.0.0.1", "-p", String(port), "--ssl=on", ...files];
+    this.#settings = ["-h", "127.0.0.1", "-p", String(port), ...settings];
     await this.start();
+    return `postgres://aura@127.0.0.1:${port}/postgres`;
   }
 
   async start(): Promise<void> {
