@@ -1,5 +1,6 @@
 /** A device's entry to sessions: it starts them, answers invitations and publishes sealing keys. */
 import { ProtocolError } from "../../../dsl/errors.ts";
+import { present } from "../../../dsl/present.ts";
 import type { PromptsIn, ValuesIn } from "../../../dsl/prompt.ts";
 import type { GivenParams, Protocol } from "../../../dsl/protocol.ts";
 import type { Participants } from "../../../dsl/role.ts";
@@ -13,7 +14,9 @@ import { advertiseFormat } from "../../ledger/format-support.ts";
 import type { Ledger } from "../../ledger/ledger.ts";
 import { accountSays } from "../../membership/account-says.ts";
 import type { ScriptsByRole } from "../../monitor/local-types.ts";
+import { openSession } from "../../origin/new-session.ts";
 import { drive } from "../../task.ts";
+import { deadlineOf } from "../../time/durations.ts";
 import type { TimeSource } from "../../time/time-source.ts";
 import { waitUntil } from "../../time/wait-until.ts";
 import type { Effects, TrackedRole } from "../journal/effects.ts";
@@ -21,14 +24,21 @@ import { eraseAborted } from "../journal/erase.ts";
 import { tellError } from "../journal/orphan.ts";
 import { storedInputsOf } from "../journal/secret.ts";
 import { Cancellation } from "../run/cancel.ts";
-import { offeredBy } from "../sealing/offers.ts";
+import { epochLengthFor } from "../run/epoch-length.ts";
+import { offeredBy, sealingKeysFor } from "../sealing/offers.ts";
 import { accountSteps } from "../run/account-steps.ts";
 import { offerKey } from "../sealing/one-time-keys.ts";
 import { Drafts } from "../send/draft-approval.ts";
 import type { DraftVerdict } from "../send/draft-approval.ts";
 import type { Group } from "../send/group.ts";
 import { acknowledgeAbort } from "./acknowledge.ts";
-import { requireParams } from "./arguments.ts";
+import {
+  openingParams,
+  requirePace,
+  requireParams,
+  requireProtocol,
+  requireRoles,
+} from "./arguments.ts";
 import { declineUnknownVersion } from "./decline.ts";
 import { Invitations } from "./invitations.ts";
 import type { Invitation } from "./invitations.ts";
@@ -157,7 +167,28 @@ export class DeviceAgent {
     protocol: Protocol<Params, Who, Inputs, Result, Input, Actions>,
     starting: NoInfer<Starting<GivenParams<Params, Input>, Who, Inputs, Result, Actions>>,
   ): PromptingRun<Result, PromptsIn<Actions>, ValuesIn<Actions>> {
-    return this.#runner.start<Params, Who, Inputs, Result, Input, Actions>(protocol, starting);
+    const { params = {}, participants, pace } = starting;
+    const expires = deadlineOf("expires", starting.expires, this.#options.time);
+    const { ledger, device } = this.#options;
+    const { name, digest } = protocol;
+    requireProtocol(protocol);
+    requireRoles(protocol, participants);
+    requirePace(protocol, pace);
+    const session = openSession({
+      roster: { account: ledger.account, constitution: ledger.state.constitution },
+      params: openingParams(protocol, params),
+      script: { ...Object.values(protocol.scripts)[0], protocol: name, digest },
+      participants,
+      nonce: device.random(16),
+      ...present({ expires, pace }),
+      epochMs: epochLengthFor(Object.values(protocol.scripts), this.#options.time),
+      sealingKeys: sealingKeysFor(Object.values(protocol.scripts), participants, ledger),
+      groupKey: accountSteps.groupKeyFor(
+        Object.values(protocol.scripts),
+        ledger.state.constitution,
+      ),
+    });
+    return this.#runner.play<Params, Who, Inputs, Result, Actions>(protocol, session, starting);
   }
 
   /**

@@ -1,11 +1,10 @@
-/** Opens sessions and runs one device's roles in them. A web client, which gets no invitations, needs only this. */
+/** Runs one device's roles in sessions. A web client, which neither starts sessions nor gets invitations, needs only this. */
 import type { Awaitable } from "../../../dsl/action.ts";
 import type { Duration } from "../../../dsl/duration.ts";
 import { ProtocolError } from "../../../dsl/errors.ts";
-import { present } from "../../../dsl/present.ts";
 import type { PassingSome } from "../../../dsl/passing.ts";
 import type { Prompt, PromptsIn, Values, ValuesIn } from "../../../dsl/prompt.ts";
-import type { GivenParams, Protocol } from "../../../dsl/protocol.ts";
+import type { Protocol } from "../../../dsl/protocol.ts";
 import type { Script } from "../../../dsl/projection/script.ts";
 import type { Participants } from "../../../dsl/role.ts";
 import type { Device } from "../../event/device.ts";
@@ -13,10 +12,8 @@ import { rolesPlayedBy } from "../../event/session.ts";
 import type { Session } from "../../event/session.ts";
 import type { Ledger } from "../../ledger/ledger.ts";
 import type { ScriptsByRole } from "../../monitor/local-types.ts";
-import { openSession } from "../../origin/new-session.ts";
 import { drive } from "../../task.ts";
 import type { Pause } from "../../task.ts";
-import { deadlineOf } from "../../time/durations.ts";
 import type { TimeSource } from "../../time/time-source.ts";
 import type { Backlog } from "../../wait/backlog.ts";
 import { Effects } from "../journal/effects.ts";
@@ -28,14 +25,11 @@ import type { FollowedRun } from "../observe/progress.ts";
 import type { AccountSteps } from "../run/account-steps.ts";
 import { Cancellation } from "../run/cancel.ts";
 import { eraseRoleSecrets, roleTask } from "../run/driver.ts";
-import { epochLengthFor } from "../run/epoch-length.ts";
 import type { Outcome } from "../run/outcome-type.ts";
 import { requireRunnable } from "../run/preconditions.ts";
-import { sealingKeysFor } from "../sealing/offers.ts";
 import type { Drafts } from "../send/draft-approval.ts";
 import type { Group } from "../send/group.ts";
 import { announce } from "../send/write.ts";
-import { openingParams, requirePace, requireProtocol, requireRoles } from "./arguments.ts";
 import { bindRoles, ownActions, unattended } from "./passed-actions.ts";
 import type { Versioned } from "./passed-actions.ts";
 
@@ -148,34 +142,6 @@ export class SessionRunner {
     [this.#account, this.#drafts] = [account, drafts];
     this.effects = new Effects(options);
     this.#options = options;
-  }
-
-  start<Params, Who extends Participants, Inputs, Result, Input = unknown, Actions = unknown>(
-    protocol: Protocol<Params, Who, Inputs, Result, Input, Actions>,
-    starting: NoInfer<Starting<GivenParams<Params, Input>, Who, Inputs, Result, Actions>>,
-  ): PromptingRun<Result, PromptsIn<Actions>, ValuesIn<Actions>> {
-    const { params = {}, participants, pace } = starting;
-    const expires = deadlineOf("expires", starting.expires, this.#options.time);
-    const { ledger, device } = this.#options;
-    const { name, digest } = protocol;
-    requireProtocol(protocol);
-    requireRoles(protocol, participants);
-    requirePace(protocol, pace);
-    const session = openSession({
-      roster: { account: ledger.account, constitution: ledger.state.constitution },
-      params: openingParams(protocol, params),
-      script: { ...Object.values(protocol.scripts)[0], protocol: name, digest },
-      participants,
-      nonce: device.random(16),
-      ...present({ expires, pace }),
-      epochMs: epochLengthFor(Object.values(protocol.scripts), this.#options.time),
-      sealingKeys: sealingKeysFor(Object.values(protocol.scripts), participants, ledger),
-      groupKey: this.#account?.groupKeyFor(
-        Object.values(protocol.scripts),
-        ledger.state.constitution,
-      ),
-    });
-    return this.play<Params, Who, Inputs, Result, Actions>(protocol, session, starting);
   }
 
   /** Runs the roles that this device plays concurrently, and erases their secrets once all have ended. */
