@@ -1,5 +1,5 @@
 /** A device's part in removing a lost one. `runtime/membership/loss.ts` has the rules. */
-import { amended } from "../../runtime/account/constitution.ts";
+import { amended } from "../../runtime/account/amendment.ts";
 import type { Constitution } from "../../runtime/account/constitution.ts";
 import { FORMAT_SESSION } from "../../runtime/ledger/format-support.ts";
 import {

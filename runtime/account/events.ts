@@ -6,11 +6,11 @@
  */
 import * as v from "valibot";
 import { accountEvents } from "../../dsl/event.ts";
-import { SEALING_KEY_BYTES } from "../crypto/hpke.ts";
 import type { EventAuthorization } from "../event/envelope.ts";
 import { MAX_COUNT, SESSION_ID } from "../event/envelope.ts";
 import { constitutionOf } from "./constitution.ts";
 import { bytes32, constitutionDocument, count, hexHash, memberId } from "./constitution-schema.ts";
+import { sealingOffer } from "./sealing-offer.ts";
 import { MAX_LISTED_FORMER, type SuccessorPayload } from "./successor.ts";
 
 /** Most epochs that a lock or a reservation is given for. */
@@ -117,13 +117,7 @@ const accountPayloads: {
     digest: bytes32,
     expires: count,
   }),
-  OfferSealingKey: v.strictObject({
-    serial: count,
-    key: v.custom<Uint8Array>(
-      (value) => value instanceof Uint8Array && value.length === SEALING_KEY_BYTES,
-      "no sealing key",
-    ),
-  }),
+  OfferSealingKey: sealingOffer,
   GrantOperationLock: v.strictObject({
     operation,
     holder: memberId,

@@ -2,22 +2,23 @@
  * The account's state: a function of the set of admitted events, the same on every replica whatever the
  * order of arrival. An event changes the part that it is about, and nothing else is looked at.
  */
-import { equalBytes, labelled, toHex } from "../crypto/hash.ts";
+import { equalBytes } from "../crypto/hash.ts";
 import { getOrMake } from "../get-or-make.ts";
-import { encode } from "../value/cbor.ts";
 import type { SignedEvent } from "../event/envelope.ts";
 import { Authority } from "./authority.ts";
 import type { AccountRoster } from "./authority.ts";
 import { Ballots } from "./ballots.ts";
 import type { Ballot } from "./ballots.ts";
-import { plainConstitution, quorumOf } from "./constitution.ts";
+import { plainConstitution } from "./constitution.ts";
 import type { Constitution, Member } from "./constitution.ts";
 import { type Counter, CounterBook } from "./counters.ts";
+import { EpochClock } from "./epoch-clock.ts";
 import type { AccountFact, AccountPayload } from "./events.ts";
 import { LockBook, type OperationLock } from "./locks.ts";
 import { OrderedFold } from "./ordered-fold.ts";
 import type { Ordered } from "./ordered-fold.ts";
 import { SessionBook, type SessionState } from "./sessions.ts";
+import { stateHash } from "./state-hash.ts";
 import { successorIn } from "./successor.ts";
 
 /** The ledger's record of a presence ticket: a short-lived bearer token of one device. */
@@ -119,11 +120,7 @@ export class AccountState implements AccountView {
   }
 
   get epoch(): number {
-    const { devices } = this.constitution;
-    return this.#clock.epoch(
-      devices.map(({ id }) => id),
-      quorumOf(devices.length),
-    );
+    return this.#clock.epoch(this.constitution);
   }
 
   get snapshot(): AccountPayload<"CommitSnapshot"> | undefined {
@@ -249,13 +246,7 @@ export class AccountState implements AccountView {
       ),
     ];
     this.#hashes.delete("epochs");
-    const lines = parts.map(([name, value]) => {
-      const hash = getOrMake(this.#hashes, name, () =>
-        toHex(labelled("aura/part/v1", encode(value()))),
-      );
-      return `${name} ${hash}`;
-    });
-    return labelled("aura/state/v1", lines.sort().join("\n"));
+    return stateHash(parts, this.#hashes);
   }
 
   #close(hash: string, { closed }: AccountPayload<"CommitSnapshot">, isHere: boolean): void {
@@ -377,38 +368,4 @@ function dropIfEmpty<Book extends { readonly size: number }>(
   key: string,
 ): void {
   if (books.get(key)?.size === 0) books.delete(key);
-}
-
-/** How far the devices are: what the epochs say that they write into their events. */
-class EpochClock {
-  /** Author → epoch → how many events it wrote at it. */
-  readonly #written = new Map<string, Map<number, number>>();
-  readonly #latest = new Map<string, number>();
-
-  add({ author, epoch, authorization }: SignedEvent): void {
-    if (authorization.kind !== "device") return;
-    const epochs = this.#written.get(author) ?? new Map<number, number>();
-    this.#written.set(author, epochs.set(epoch, (epochs.get(epoch) ?? 0) + 1));
-    this.#latest.set(author, Math.max(this.#latest.get(author) ?? 0, epoch));
-  }
-
-  remove({ author, epoch, authorization }: SignedEvent): void {
-    const epochs = this.#written.get(author);
-    if (authorization.kind !== "device" || epochs === undefined) return;
-    const left = (epochs.get(epoch) ?? 0) - 1;
-    if (left > 0) epochs.set(epoch, left);
-    else epochs.delete(epoch);
-    if (left > 0 || epoch !== this.#latest.get(author)) return;
-    const latest = [...epochs.keys()].reduce((a, b) => Math.max(a, b), 0);
-    this.#latest.set(author, latest);
-  }
-
-  /**
-   * The highest epoch that at least `quorum` of the devices have reached: fewer than that, malicious or with
-   * a wrong clock, cannot move it.
-   */
-  epoch(devices: readonly string[], quorum: number): number {
-    const latest = devices.map((id) => this.#latest.get(id) ?? 0);
-    return latest.sort((a, b) => b - a)[quorum - 1] ?? 0;
-  }
 }

@@ -1,5 +1,6 @@
 /** The devices of the suite, with their keys, and what they sign. Two of them have a vote. */
-import { amended, plainConstitution } from "../account/constitution.ts";
+import { amended } from "../account/amendment.ts";
+import { plainConstitution } from "../account/constitution.ts";
 import type { Constitution, ConstitutionChange, Member } from "../account/constitution.ts";
 import { authorizationOf, readFact, slotOf } from "../account/events.ts";
 import type { AccountEventName, AccountPayload } from "../account/events.ts";

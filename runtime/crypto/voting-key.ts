@@ -9,6 +9,7 @@ import { ProtocolError } from "../../dsl/errors.ts";
 import { joinBytes, labelled } from "./hash.ts";
 import { inclusionProof, isIncluded, merkleRoot } from "./merkle.ts";
 import { signatures } from "./signature.ts";
+import { CERTIFICATE, DEPTH, MAX_RENEWALS, MAX_TREE_PATH } from "./voting-path.ts";
 
 /** What the account says of a device's voting key. */
 export interface VotingKey {
@@ -35,14 +36,7 @@ export interface VotingSecret {
   readonly renewals?: Uint8Array;
 }
 
-const DEPTH = 10;
 const HEIGHTS = 2 ** DEPTH;
-/** The longest path without a certificate. */
-export const MAX_TREE_PATH = 16;
-/** In 32-byte words: the next root, the signature (two words), the certifying key and its path. */
-const CERTIFICATE = 4 + DEPTH;
-const MAX_RENEWALS = 31;
-export const MAX_PATH = MAX_RENEWALS * CERTIFICATE + DEPTH;
 const KEY_BYTES = 32;
 
 /**

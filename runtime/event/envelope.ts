@@ -5,7 +5,7 @@ import { boundedCache, signatures } from "../crypto/signature.ts";
 import type { SignatureKeyPair } from "../crypto/signature.ts";
 import { type CborFault, type CborLimits, encode, readCbor } from "../value/cbor.ts";
 import type { CborValue } from "../value/cbor.ts";
-import { MAX_PATH } from "../crypto/voting-key.ts";
+import { MAX_PATH } from "../crypto/voting-path.ts";
 import type { HeightKey } from "../crypto/voting-key.ts";
 
 /**

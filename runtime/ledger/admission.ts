@@ -4,7 +4,7 @@
  */
 
 import type { Authority } from "../account/authority.ts";
-import { successionFault } from "../account/constitution.ts";
+import { successionFault } from "../account/amendment.ts";
 import type { Constitution, FormerMember } from "../account/constitution.ts";
 import { authorizationOf, isAccountEvent, readFact, slotOf } from "../account/events.ts";
 import type { AccountFact } from "../account/events.ts";
@@ -12,6 +12,7 @@ import { isHeightKey } from "../crypto/voting-key.ts";
 import { type SignedEvent, isSignedBy } from "../event/envelope.ts";
 import { getOrMake } from "../get-or-make.ts";
 import type { QuarantineReason } from "./quarantine.ts";
+import { envelopeRefusal, memberRefusal, stepRefusal, unsigned } from "./refusals.ts";
 import { successorIn } from "../account/successor.ts";
 
 /** What became of bytes that were offered to the ledger. */
@@ -37,9 +38,6 @@ interface AuthorRefusal extends Refusal {
   readonly mayChange: boolean;
 }
 
-/** Most nonces of one author in one session. The account's own session has no limit. */
-const MAX_NONCE = 1 << 16;
-
 /**
  * What is wrong with the event whoever signed it; else what it says of the account, if it is about
  * that.
@@ -48,12 +46,10 @@ export function objectionTo(
   event: SignedEvent,
   account: string,
 ): Refusal | { readonly fact?: AccountFact } {
-  const { hash, author, nonce } = event;
-  if (event.account !== account) return { reason: "WrongAccount", detail: hash };
-  if (nonce >= MAX_NONCE && event.session !== account) {
-    return { reason: "TooManyEvents", detail: `nonce ${nonce} of ${author}` };
-  }
-  return isAccountEvent(event.type) ? accountFact(event, event.type) : stepObjection(event);
+  return (
+    envelopeRefusal(event, account) ??
+    (isAccountEvent(event.type) ? accountFact(event, event.type) : (stepRefusal(event) ?? {}))
+  );
 }
 
 function accountFact(
@@ -74,13 +70,6 @@ function accountFact(
   const [slot, turn] = slotOf(fact);
   if (slot === step && turn === iteration) return { fact };
   return { reason: "Misplaced", detail: `${type} in slot ${step} ${iteration}` };
-}
-
-function stepObjection({ account, session, type, authorization }: SignedEvent): Refusal | object {
-  if (session === account)
-    return { reason: "Misplaced", detail: `${type} is not an account event` };
-  if (authorization.kind !== "vote") return {};
-  return { reason: "NotAuthorized", detail: `${type} cannot be authorized by a vote` };
 }
 
 /**
@@ -110,13 +99,8 @@ export function authorRefusal(
   const past = former.find(({ id }) => id === author);
   const member = present ?? past;
   if (member === undefined) return { reason: "UnknownAuthor", detail: author, mayChange: true };
-  if (authorization.kind !== "vote") {
-    if (member.kind !== authorization.kind) {
-      const detail = `${author} is a ${member.kind}`;
-      return { reason: "NotAuthorized", detail, mayChange: true };
-    }
-    if (!isSignedBy(event, member.signingKey)) return { ...unsigned(event), mayChange: false };
-  }
+  const refusal = authorization.kind === "vote" ? undefined : memberRefusal(event, member);
+  if (refusal !== undefined) return { ...refusal, mayChange: refusal.reason !== "BadSignature" };
   if (past === undefined || counts(past, hash)) return undefined;
   return { reason: "NotAMember", detail: `${author} has left the account`, mayChange: true };
 }
@@ -139,10 +123,6 @@ function successorFault(fact: AccountFact | undefined, on: Constitution): Refusa
     successorIn(fact.payload, () => on),
   );
   return fault === undefined ? undefined : { reason: "BadPayload", detail: fault };
-}
-
-function unsigned({ hash, author }: SignedEvent): Refusal {
-  return { reason: "BadSignature", detail: `${hash} is not signed by ${author}` };
 }
 
 /** Most events that wait; the oldest make room. */

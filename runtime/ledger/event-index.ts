@@ -23,7 +23,7 @@ import { type ClosedSession, eventOfLeaf, keptOf, leafOf } from "./snapshot.ts";
 import type { Change } from "./topics.ts";
 import { type Before, Trails, rankedEnds, unknown } from "./trails.ts";
 import { History, type Link } from "./archive/history.ts";
-import { grouped } from "./archive/finished.ts";
+import { grouped } from "./grouped.ts";
 import type { Checkpoint } from "./archive/checkpoint.ts";
 import type { EventFilter } from "./filter.ts";
 import type { FormerMember } from "../account/constitution.ts";

@@ -1,24 +1,27 @@
 /**
  * A ledger in memory for a roster without voters. Nobody can join or leave it and no session can be closed, so an
- * event is admitted or refused for good. It behaves as a `MemoryLedger` with that roster, in far less code for a page.
+ * event is admitted or refused for good. It refuses account events, and otherwise behaves as a
+ * `MemoryLedger` with that roster, in far less code for a page.
  */
+import { accountEvents } from "../../dsl/event.ts";
 import type { AccountRoster } from "../account/authority.ts";
-import type { SessionState } from "../account/sessions.ts";
-import { AccountState } from "../account/state.ts";
+import { FixedState } from "../account/fixed-state.ts";
 import { EVENT_LIMITS, type SignedEvent, eventHash, readEvent } from "../event/envelope.ts";
 import { getOrMake } from "../get-or-make.ts";
-import { type Admission, type Candidate, authorRefusal, objectionTo } from "./admission.ts";
+import type { Admission, Refusal } from "./admission.ts";
 import { type EventFilter, checkFilter } from "./filter.ts";
 import type { Ledger } from "./ledger.ts";
-import { type WriteEvents, select, unstored } from "./memory.ts";
+import type { WriteEvents } from "./memory.ts";
 import { Quarantine, type QuarantineReason, type Quarantined } from "./quarantine.ts";
+import { envelopeRefusal, memberRefusal, stepRefusal } from "./refusals.ts";
 import { type Fork, SessionIndex, type Slot } from "./session-index.ts";
 import { type EventListener, EventTopics, type Scope } from "./topics.ts";
 import { Trails, rankedEnds } from "./trails.ts";
+import { unstored } from "./unstored.ts";
 
 export class FixedLedger implements Ledger {
   readonly account: string;
-  readonly state: AccountState;
+  readonly state: FixedState;
   /** Sessions that were dropped lately. Their events are refused. */
   expired: ReadonlySet<string> = new Set();
   /** Events were dropped, here or before a restart, so an author's chain has gaps. */
@@ -36,7 +39,7 @@ export class FixedLedger implements Ledger {
 
   constructor(roster: AccountRoster, store: WriteEvents) {
     this.account = roster.account;
-    this.state = new AccountState(roster);
+    this.state = new FixedState(roster);
     this.#store = store;
   }
 
@@ -46,7 +49,7 @@ export class FixedLedger implements Ledger {
 
   /** @throws ProtocolError `Storage` if the event cannot be stored, and then nothing has changed */
   append(bytes: Uint8Array): Admission {
-    const added: Candidate[] = [];
+    const added: SignedEvent[] = [];
     const admission = this.#admit(bytes, added);
     this.#commit(added);
     return admission;
@@ -54,7 +57,7 @@ export class FixedLedger implements Ledger {
 
   /** As {@link append}, for events that are stored together. */
   receive(events: readonly Uint8Array[]): void {
-    const added: Candidate[] = [];
+    const added: SignedEvent[] = [];
     for (const bytes of events) this.#admit(bytes, added);
     this.#commit(added);
   }
@@ -69,7 +72,7 @@ export class FixedLedger implements Ledger {
     for (const event of events) {
       this.#events.delete(event.hash);
       this.#sessions.delete(event.session);
-      this.#apply({ event }, false);
+      this.state.change(event, false);
     }
     this.#trails.relink();
   }
@@ -92,11 +95,7 @@ export class FixedLedger implements Ledger {
   }
 
   recentEvents(filter: EventFilter): readonly SignedEvent[] {
-    return select(this.#session(filter.session), filter);
-  }
-
-  recentSessions(): readonly SessionState[] {
-    return this.state.recentSessions();
+    return this.#session(filter.session).select(filter);
   }
 
   ordered(session: string, events: readonly SignedEvent[]): readonly SignedEvent[] {
@@ -161,7 +160,7 @@ export class FixedLedger implements Ledger {
     return this.#sessions.get(id) ?? new SessionIndex();
   }
 
-  #admit(bytes: Uint8Array, added: Candidate[]): Admission {
+  #admit(bytes: Uint8Array, added: SignedEvent[]): Admission {
     const refuse = (reason: QuarantineReason, detail: string): Admission => {
       this.#quarantine.add(reason, detail, bytes);
       return { status: "quarantined", reason };
@@ -173,39 +172,41 @@ export class FixedLedger implements Ledger {
     if (!reading.ok) return refuse(reading.fault, reading.detail);
     const { event } = reading;
     if (this.hasExpired(event.session)) return refuse("Closed", hash);
-    const objection = objectionTo(event, this.account);
-    if ("reason" in objection) return refuse(objection.reason, objection.detail);
-    const candidate = { event, ...objection };
-    const refusal = authorRefusal(candidate, this.state.authority, () => false);
+    const refusal = this.#refusal(event);
     if (refusal !== undefined) return refuse(refusal.reason, refusal.detail);
     this.#events.set(hash, event);
     this.#trails.add(event);
     getOrMake(this.#sessions, event.session, () => new SessionIndex()).add(event);
-    this.#apply(candidate, true);
-    added.push(candidate);
+    this.state.change(event, true);
+    added.push(event);
     return { status: "admitted", event };
   }
 
+  #refusal(event: SignedEvent): Refusal | undefined {
+    const { type, author } = event;
+    if (accountEvents.has(type))
+      return { reason: "NotAuthorized", detail: `${type} needs an account` };
+    const member = this.state.member(author);
+    return (
+      envelopeRefusal(event, this.account) ??
+      stepRefusal(event) ??
+      (member ? memberRefusal(event, member) : { reason: "UnknownAuthor", detail: author })
+    );
+  }
+
   /** Stores the events before any subscriber sees them, or else withdraws them. */
-  #commit(added: readonly Candidate[]): void {
-    const events = added.map(({ event }) => event);
+  #commit(events: readonly SignedEvent[]): void {
     try {
       if (events.length > 0) this.#store(events);
     } catch (cause) {
-      for (const candidate of added.toReversed()) {
-        const { event } = candidate;
+      for (const event of events.toReversed()) {
         this.#events.delete(event.hash);
         this.#trails.takeBack(event.author);
         this.#session(event.session).remove(event);
-        this.#apply(candidate, false);
+        this.state.change(event, false);
       }
       throw unstored(cause);
     }
     this.#topics.publish(events.map((event) => ({ kind: "admitted", event })));
-  }
-
-  #apply({ event, fact }: Candidate, isHere: boolean): void {
-    if (fact === undefined) this.state.changeSession(event, isHere);
-    else this.state.change(event, fact, isHere);
   }
 }

@@ -1,20 +1,20 @@
 /** A ledger in the memory of one process; what it is given to store events with keeps them beyond that. */
 
-import { ProtocolError } from "../../dsl/errors.ts";
 import type { AccountView } from "../account/state.ts";
 import { EVENT_LIMITS, type SignedEvent, readEvent } from "../event/envelope.ts";
 import type { AccountRoster } from "../account/authority.ts";
 import type { Constitution } from "../account/constitution.ts";
-import type { Fork, SessionIndex, Slot } from "./session-index.ts";
+import type { Fork, Slot } from "./session-index.ts";
 import type { UnclosedSession } from "./closing.ts";
 import type { Admission } from "./admission.ts";
 import { EventIndex } from "./event-index.ts";
-import { type EventFilter, checkFilter, matches } from "./filter.ts";
+import { type EventFilter, checkFilter } from "./filter.ts";
 import type { HashTree } from "./hash-tree.ts";
 import type { Ledger } from "./ledger.ts";
 import type { QuarantineReason, Quarantined } from "./quarantine.ts";
 import type { ClosedSession } from "./snapshot.ts";
 import { type Change, type EventListener, EventTopics, type Scope } from "./topics.ts";
+import { unstored } from "./unstored.ts";
 import type { History } from "./archive/history.ts";
 import type { SessionState } from "../account/sessions.ts";
 
@@ -154,12 +154,12 @@ export class MemoryLedger implements Ledger {
 
   events(filter: EventFilter): readonly SignedEvent[] {
     checkFilter(filter);
-    return select(this.index.sessionFor(filter), filter);
+    return this.index.sessionFor(filter).select(filter);
   }
 
   /** @internal */
   recentEvents(filter: EventFilter): readonly SignedEvent[] {
-    return select(this.index.session(filter.session), filter);
+    return this.index.session(filter.session).select(filter);
   }
 
   ordered(session: string, events: readonly SignedEvent[]): readonly SignedEvent[] {
@@ -329,19 +329,4 @@ export class MemoryLedger implements Ledger {
     const all = [...new Set(ids.concat(sentTo))];
     for (const { send } of unsent) send(events, all);
   }
-}
-
-export function select(session: SessionIndex, filter: EventFilter): readonly SignedEvent[] {
-  const found = session.candidates(filter).filter((event) => matches(filter, event));
-  return found.length < 2 ? found : session.ordered(found);
-}
-
-export function unstored(cause: unknown): ProtocolError {
-  if (cause instanceof ProtocolError && cause.code === "Storage") return cause;
-  return new ProtocolError({
-    code: "Storage",
-    what: `the event could not be stored (${cause instanceof Error ? cause.message : "unknown"})`,
-    todo: "free space or repair the disk, and append the event again",
-    cause,
-  });
 }

@@ -3,7 +3,7 @@ import { sessionOutcome } from "../account/outcome.ts";
 import type { SignedEvent } from "../event/envelope.ts";
 import { abortedStep, completedStep, readRecord } from "../event/record.ts";
 import { callerOf, castOf, membersOf } from "../event/session.ts";
-import { grouped } from "./archive/finished.ts";
+import { grouped } from "./grouped.ts";
 
 /** A device that the stream can do without is left behind after so many segments. */
 export const WINDOW = 16;

@@ -2,7 +2,7 @@
 import { getOrMake } from "../get-or-make.ts";
 import { CausalGraph } from "./causal-graph.ts";
 import type { SignedEvent } from "../event/envelope.ts";
-import type { EventFilter } from "./filter.ts";
+import { type EventFilter, matches } from "./filter.ts";
 import { equalBytes } from "../crypto/hash.ts";
 import { encode } from "../value/cbor.ts";
 import { standsApart } from "./trails.ts";
@@ -61,6 +61,12 @@ export class SessionIndex {
     log?.remove(event);
     if (log?.events.length === 0) this.#authors.delete(event.author);
     this.#madeTables?.remove(event);
+  }
+
+  /** The events that pass the filter: in causal order, then by hash. */
+  select(filter: EventFilter): Events {
+    const found = this.candidates(filter).filter((event) => matches(filter, event));
+    return found.length < 2 ? found : this.ordered(found);
   }
 
   /** A superset of the events that pass the filter, from the narrowest lists that there are. */

@@ -5,7 +5,8 @@
 import * as v from "valibot";
 import { ProtocolError } from "../../dsl/errors.ts";
 import type { AccountRoster } from "../account/authority.ts";
-import { amended, constitutionOf, plainConstitution, faultOf } from "../account/constitution.ts";
+import { amended } from "../account/amendment.ts";
+import { constitutionOf, plainConstitution, faultOf } from "../account/constitution.ts";
 import { constitutionDocument } from "../account/constitution-schema.ts";
 import type { ConstitutionChange, Member } from "../account/constitution.ts";
 import { labelled, toHex } from "../crypto/hash.ts";

@@ -3,7 +3,7 @@ import type { Duration } from "../../dsl/duration.ts";
 import { ProtocolError } from "../../dsl/errors.ts";
 import type { Awaitable, Verdict } from "../../dsl/action.ts";
 import { present } from "../../dsl/present.ts";
-import { amended } from "../account/constitution.ts";
+import { amended } from "../account/amendment.ts";
 import type { Constitution, ConstitutionChange } from "../account/constitution.ts";
 import type { Device } from "../event/device.ts";
 import type { VotingSecret } from "../crypto/voting-key.ts";

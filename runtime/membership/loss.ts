@@ -10,11 +10,12 @@
  */
 import type { AccountRoster } from "../account/authority.ts";
 import { MAX_ENDS } from "../account/constitution-schema.ts";
-import { amended } from "../account/constitution.ts";
+import { amended } from "../account/amendment.ts";
 import type { Constitution } from "../account/constitution.ts";
 import { labelled } from "../crypto/hash.ts";
 import { signatures } from "../crypto/signature.ts";
-import { MAX_PATH, heightKey, isHeightKey } from "../crypto/voting-key.ts";
+import { MAX_PATH } from "../crypto/voting-path.ts";
+import { heightKey, isHeightKey } from "../crypto/voting-key.ts";
 import type { HeightKey, VotingSecret } from "../crypto/voting-key.ts";
 import { EVENT_HASH, isSignedBy } from "../event/envelope.ts";
 import type { SignedEvent } from "../event/envelope.ts";

@@ -1,5 +1,5 @@
 /** What stands on the ledger of the question what comes after a constitution. */
-import { successionFault } from "../account/constitution.ts";
+import { successionFault } from "../account/amendment.ts";
 import type { Constitution, FormerMember, GroupKey, Member } from "../account/constitution.ts";
 import { isPayloadOf } from "../account/events.ts";
 import type { SignedEvent } from "../event/envelope.ts";

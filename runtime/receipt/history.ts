@@ -2,7 +2,7 @@
  * How an account came to have the devices of a session: from its first constitution, of which its id is the hash, on
  * by the votes of its devices. So whoever knows the account's id need not take anybody's word for their keys.
  */
-import { successionFault } from "../account/constitution.ts";
+import { successionFault } from "../account/amendment.ts";
 import type { Constitution } from "../account/constitution.ts";
 import type { AccountRoster } from "../account/authority.ts";
 import { endorsements, endorsingQuorum } from "../membership/endorsement.ts";

@@ -1,5 +1,6 @@
 /** Changes who belongs to the account of a stage, on which alice decides alone. */
-import { amended, plainConstitution } from "../../runtime/account/constitution.ts";
+import { amended } from "../../runtime/account/amendment.ts";
+import { plainConstitution } from "../../runtime/account/constitution.ts";
 import type { ConstitutionChange } from "../../runtime/account/constitution.ts";
 import type { MemoryLedger } from "../../runtime/index.ts";
 import { voteEvent } from "../../runtime/membership/propose.ts";

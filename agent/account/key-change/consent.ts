@@ -4,7 +4,7 @@ import type { Verdict } from "../../../dsl/index.ts";
 import { groupKeyOf } from "../../../protocols/common.ts";
 import type { Asking, Resharing } from "../../../protocols/index.ts";
 import type { KeyPlan } from "../../../protocols/key-change/context.ts";
-import { amended } from "../../../runtime/account/constitution.ts";
+import { amended } from "../../../runtime/account/amendment.ts";
 import { isOutdated } from "../../../protocols/key-change/checks.ts";
 import { show } from "../../../runtime/event/show.ts";
 import type { GroupKey, Proposal } from "../../../runtime/index.ts";

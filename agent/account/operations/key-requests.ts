@@ -1,5 +1,5 @@
 /** The calls that change keys. Each drafts a plan for the proposer. */
-import { amended } from "../../../runtime/account/constitution.ts";
+import { amended } from "../../../runtime/account/amendment.ts";
 import { devicesIn, isDeviceList } from "../calls.ts";
 import { KeyGeneration } from "./keygen.ts";
 import type { Rewrap } from "./rewrap.ts";

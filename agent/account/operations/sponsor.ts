@@ -3,7 +3,7 @@ import { ProtocolError } from "../../../dsl/index.ts";
 import { present } from "../../../dsl/present.ts";
 import { planRecovery, recoveryProtocol } from "../../../protocols/index.ts";
 import type { KeyShare } from "../../../protocols/index.ts";
-import { amended } from "../../../runtime/account/constitution.ts";
+import { amended } from "../../../runtime/account/amendment.ts";
 import { votedConstitutions } from "../../../runtime/membership/voted.ts";
 import { changedBack } from "../../../runtime/index.ts";
 import type { AccountRoster, SessionRun } from "../../../runtime/index.ts";

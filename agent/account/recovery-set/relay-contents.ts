@@ -2,7 +2,7 @@
 import { skipNotes } from "../../../protocols/ballot/high-marks.ts";
 import { FORMAT_SESSION } from "../../../runtime/ledger/format-support.ts";
 import type { Ledger, SignedEvent } from "../../../runtime/index.ts";
-import { grouped } from "../../../runtime/ledger/archive/finished.ts";
+import { grouped } from "../../../runtime/ledger/grouped.ts";
 import { copies } from "../../../runtime/ledger/kept-notes.ts";
 import { recentEvents } from "../../../runtime/ledger/live.ts";
 import { PACKAGES_SESSION } from "../packages.ts";

@@ -1,5 +1,5 @@
 /** Detects that surviving devices have left the constitution that a recovery builds on. Committing it would split the account. */
-import { amended } from "../../../runtime/account/constitution.ts";
+import { amended } from "../../../runtime/account/amendment.ts";
 import { successorIn } from "../../../runtime/account/successor.ts";
 import { isPayloadOf } from "../../../runtime/account/events.ts";
 import { getOrMake } from "../../../runtime/get-or-make.ts";

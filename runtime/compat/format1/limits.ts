@@ -1,6 +1,6 @@
 /** Lifetime limits of format 1. Its devices reject events beyond them, so nobody writes one until all have upgraded. */
 import type { SuccessorPayload } from "../../account/successor.ts";
-import { MAX_TREE_PATH } from "../../crypto/voting-key.ts";
+import { MAX_TREE_PATH } from "../../crypto/voting-path.ts";
 import { requireFormat } from "../../ledger/format-support.ts";
 import type { Ledger } from "../../ledger/ledger.ts";
 

@@ -8,9 +8,9 @@ import { type SessionState, isOver } from "../../account/sessions.ts";
 import type { AccountState } from "../../account/state.ts";
 import { CONTINUED } from "../../event/continued.ts";
 import { EVENT_HASH, MAX_COUNT, type SignedEvent } from "../../event/envelope.ts";
-import { getOrMake } from "../../get-or-make.ts";
 import { openedStep, readRecord } from "../../event/record.ts";
 import { callerOf } from "../../event/session.ts";
+import { grouped } from "../grouped.ts";
 import { manifestVotedFor } from "./expiry.ts";
 
 /** Events that leave memory together: a session, the votes and releases of one token, or a single event. */
@@ -186,13 +186,4 @@ function isOfAccount({ session, account }: SignedEvent): boolean {
 
 function newest(events: readonly SignedEvent[]): number {
   return events.reduce((latest, { epoch }) => Math.max(latest, epoch), 0);
-}
-
-export function grouped(
-  events: readonly SignedEvent[],
-  keyOf: (event: SignedEvent) => string,
-): ReadonlyMap<string, readonly SignedEvent[]> {
-  const groups = new Map<string, SignedEvent[]>();
-  for (const event of events) getOrMake(groups, keyOf(event), () => []).push(event);
-  return groups;
 }

@@ -5,12 +5,13 @@
 import { ProtocolError } from "../../../dsl/errors.ts";
 import type { Script } from "../../../dsl/projection/script.ts";
 import type { Participants } from "../../../dsl/role.ts";
+import { isSealingOffer } from "../../account/sealing-offer.ts";
 import { labelled, toHex } from "../../crypto/hash.ts";
 import { rolesPlayedBy } from "../../event/session.ts";
 import type { Session } from "../../event/session.ts";
 import { getOrMake } from "../../get-or-make.ts";
 import type { Ledger } from "../../ledger/ledger.ts";
-import { factsIn } from "../../membership/propose.ts";
+import { recentEvents } from "../../ledger/live.ts";
 import { nodesWithin } from "../../monitor/local-types.ts";
 import type { Task } from "../../task.ts";
 import { abortWatch } from "../../wait/aborts.ts";
@@ -43,9 +44,11 @@ export const fixedKeys: WeakMap<Ledger, ReadonlyMap<string, Offered>> = new Weak
 export function offeredBy(ledger: Ledger, device: string): readonly Offered[] {
   const fixed = fixedKeys.get(ledger)?.get(device);
   if (fixed !== undefined) return [fixed];
-  const offers = factsIn(ledger, "OfferSealingKey", device).map(({ payload }) => {
-    return { ...payload, name: nameOfKey(payload.key) };
-  });
+  const filter = { session: ledger.account, type: "OfferSealingKey", authors: [device] };
+  const offers = recentEvents(ledger, filter)
+    .map(({ payload }) => payload)
+    .filter(isSealingOffer)
+    .map((offer) => ({ ...offer, name: nameOfKey(offer.key) }));
   return offers.toSorted((a, b) => b.serial - a.serial || (a.name < b.name ? -1 : 1));
 }
 

@@ -2,7 +2,8 @@
 import { countersigning, groupKeyOf, signingPackage } from "../../../protocols/index.ts";
 import type { CountersigningOptions, KeyShare } from "../../../protocols/index.ts";
 import { dealTrialKey } from "../../../protocols/trial-dealer.ts";
-import { amended, plainConstitution } from "../../../runtime/account/constitution.ts";
+import { amended } from "../../../runtime/account/amendment.ts";
+import { plainConstitution } from "../../../runtime/account/constitution.ts";
 import { seededEntropy } from "../../../runtime/crypto/entropy.ts";
 import {
   DeviceAgent,

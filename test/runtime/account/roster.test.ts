@@ -1,11 +1,8 @@
 import { describe, expect, test } from "vitest";
 
 import { accountRoster } from "../../../runtime/account/authority.ts";
-import {
-  amended,
-  plainConstitution,
-  successionFault,
-} from "../../../runtime/account/constitution.ts";
+import { amended, successionFault } from "../../../runtime/account/amendment.ts";
+import { plainConstitution } from "../../../runtime/account/constitution.ts";
 import type { Constitution, GroupKey } from "../../../runtime/account/constitution.ts";
 import type { DeviceMember } from "../../../runtime/event/device.ts";
 import { failure, publicKeyOf } from "../ledger/fixtures.ts";

@@ -2,7 +2,9 @@
 import { expect, it } from "vitest";
 import { SessionOpened, openedStep } from "../../../runtime/event/record.ts";
 import { FixedLedger } from "../../../runtime/ledger/fixed.ts";
+import type { Ledger } from "../../../runtime/ledger/ledger.ts";
 import { MemoryLedger } from "../../../runtime/ledger/memory.ts";
+import { factEvent } from "../../../runtime/membership/propose.ts";
 import { rosterOf } from "../../../runtime/parties/roster.ts";
 import { forge } from "../forge.ts";
 import { Said, sessionOf } from "../scripts.ts";
@@ -21,14 +23,17 @@ const offered = [
   said(bob, "yes"),
   said(stranger, "yes"),
   said({ ...stranger, id: "bob" }, "no"),
+  forge(bob, { ...session, account: "0".repeat(64) }, "Say", Said, { text: "elsewhere" }).bytes,
+  forge(bob, { ...session, id: roster.account }, "Say", Said, { text: "misplaced" }).bytes,
+  forge(bob, session, "Say", Said, { text: "too many" }, { nonce: 2 ** 16 }).bytes,
   Uint8Array.of(1, 2, 3),
 ];
 
 /** All that can be observed after each append, when the store fails at the `failing`th write. */
-function trace(Ledger: typeof FixedLedger | typeof MemoryLedger, failing: number) {
+function trace(Kind: typeof FixedLedger | typeof MemoryLedger, failing: number) {
   const log: unknown[] = [];
   let writes = 0;
-  const ledger = new Ledger(roster, (events) => {
+  const ledger: Ledger = new Kind(roster, (events) => {
     if ((writes += 1) === failing) throw new Error("the disk is full");
     log.push({ stored: events.map(({ hash }) => hash) });
   });
@@ -45,6 +50,11 @@ function trace(Ledger: typeof FixedLedger | typeof MemoryLedger, failing: number
       ledger.heads(session.id),
       ledger.forks(session.id),
       ledger.state.session(session.id),
+      ledger.state.sessions(),
+      ledger.state.epoch,
+      ledger.state.hash(),
+      ledger.state.roster,
+      [ledger.state.counter(session.id), ledger.state.nextToken("dkd"), ledger.state.lock("dkd")],
       ledger.quarantined(),
       ["alice", "bob"].map((id) => [ledger.ends(id), ledger.nextNonce(id, session.id)]),
     );
@@ -56,4 +66,12 @@ it.each([0, 1, 2, 3, 4])("behaves as a MemoryLedger when write %i fails", (faili
   const fixed = trace(FixedLedger, failing);
   expect(fixed.size).toBe(4);
   expect(fixed).toEqual(trace(MemoryLedger, failing));
+});
+
+it("refuses account events", () => {
+  const ledger = new FixedLedger(roster, () => undefined);
+  const payload = { operation: "dkd", token: 1 };
+  const { bytes } = factEvent(ledger, alice, "ReleaseOperationLock", payload, 0);
+  expect(new MemoryLedger(roster).append(bytes).status).toBe("admitted");
+  expect(ledger.append(bytes)).toEqual({ status: "quarantined", reason: "NotAuthorized" });
 });

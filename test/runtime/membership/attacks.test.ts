@@ -1,6 +1,7 @@
 /** Attacks on an account that went through before its devices voted. Random ones are in `lives.test.ts`. */
 import { expect, test } from "vitest";
-import { amended, plainConstitution } from "../../../runtime/account/constitution.ts";
+import { amended } from "../../../runtime/account/amendment.ts";
+import { plainConstitution } from "../../../runtime/account/constitution.ts";
 import type { Constitution } from "../../../runtime/account/constitution.ts";
 import { heightKey } from "../../../runtime/crypto/voting-key.ts";
 import type { ErasableSecrets } from "../../../runtime/event/erasable.ts";

@@ -1,7 +1,8 @@
 /** Who can take part in a session: whoever belongs to the account when it starts. */
 import { expect, it } from "vitest";
 import { auction } from "../../fixtures/protocols/auction/generated/auction.protocol.ts";
-import { amended, plainConstitution } from "../../../runtime/account/constitution.ts";
+import { amended } from "../../../runtime/account/amendment.ts";
+import { plainConstitution } from "../../../runtime/account/constitution.ts";
 import { DeviceAgent } from "../../../runtime/index.ts";
 import { voteEvent } from "../../../runtime/membership/propose.ts";
 import { publicSide } from "../../../runtime/event/device.ts";

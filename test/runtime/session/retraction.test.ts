@@ -2,7 +2,8 @@
 import { beforeEach, describe, expect, it } from "vitest";
 import type { AnyEvent } from "../../../dsl/event.ts";
 import type { Contribution } from "../../../dsl/action.ts";
-import { amended, plainConstitution } from "../../../runtime/account/constitution.ts";
+import { amended } from "../../../runtime/account/amendment.ts";
+import { plainConstitution } from "../../../runtime/account/constitution.ts";
 import type { Session } from "../../../runtime/index.ts";
 import type { EventBody } from "../../../runtime/event/envelope.ts";
 import { voteEvent } from "../../../runtime/membership/propose.ts";

@@ -1,6 +1,7 @@
 /** An account's everyday history, written to a ledger without an archive: the reference for those that have one. */
 import { accountRoster } from "../../../runtime/account/authority.ts";
-import { amended, plainConstitution } from "../../../runtime/account/constitution.ts";
+import { amended } from "../../../runtime/account/amendment.ts";
+import { plainConstitution } from "../../../runtime/account/constitution.ts";
 import type { AccountEventName, AccountPayload } from "../../../runtime/account/events.ts";
 import { seededEntropy } from "../../../runtime/crypto/entropy.ts";
 import { toHex } from "../../../runtime/crypto/hash.ts";

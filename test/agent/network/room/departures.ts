@@ -1,5 +1,6 @@
 /** An account of five devices with a vote, frank who has none, and the guardian grace. */
-import { amended, plainConstitution } from "../../../../runtime/account/constitution.ts";
+import { amended } from "../../../../runtime/account/amendment.ts";
+import { plainConstitution } from "../../../../runtime/account/constitution.ts";
 import { votingKeyOf } from "../../../../runtime/crypto/voting-key.ts";
 import { DeviceAgent, MemoryLedger, accountRoster, publicSide } from "../../../../runtime/index.ts";
 import type { Member } from "../../../../runtime/index.ts";

@@ -1,0 +1,20 @@
+/** The payload of `OfferSealingKey`. It is apart from the other account events, which a web client does not load. */
+import * as v from "valibot";
+import { SEALING_KEY_BYTES } from "../crypto/hpke.ts";
+import { count } from "./constitution-schema.ts";
+import type { AccountPayload } from "./events.ts";
+
+export const sealingOffer: v.GenericSchema<
+  unknown,
+  AccountPayload<"OfferSealingKey">
+> = v.strictObject({
+  serial: count,
+  key: v.custom<Uint8Array>(
+    (value) => value instanceof Uint8Array && value.length === SEALING_KEY_BYTES,
+    "no sealing key",
+  ),
+});
+
+export function isSealingOffer(payload: unknown): payload is AccountPayload<"OfferSealingKey"> {
+  return v.is(sealingOffer, payload);
+}
