@@ -12,7 +12,6 @@ import { benchLedger } from "./ledger.ts";
 import { benchMessage } from "./message.ts";
 import { benchMonitor } from "./monitor.ts";
 import { benchNetwork } from "./network.ts";
-import { benchProtocols } from "./protocols.ts";
 import { benchRelay } from "./relay.ts";
 import { benchSign } from "./sign.ts";
 import { benchSignatures } from "./signatures.ts";
@@ -33,7 +32,6 @@ const benches: Readonly<Record<string, (print: (line: string) => void) => void |
   message: benchMessage,
   monitor: benchMonitor,
   network: benchNetwork,
-  protocols: benchProtocols,
   relay: benchRelay,
   serve: benchServe,
   sign: benchSign,
