@@ -69,6 +69,16 @@ const { BASE } = ristretto255.Point;
 const elsewhere = BASE.multiply(7n).toBytes();
 const notCanonical = new Uint8Array(32).fill(255);
 
+it("a device with a damaged share does not count its own evaluation", async () => {
+  const { stage, session } = scene();
+  const key = { ...found(shares[1]), secret: found(shares[4]).secret };
+  const bob = derive(stage, session, shares, "bob", { inputs: { key } });
+  const approve = () => revealOf(stage, session, "bob").then(() => accepted);
+  await run({ stage, session }, undefined, { inputs: { approve } });
+  expect(keyOf(await bob)).toEqual(reference);
+  expect(outcomeOf(await bob).blamed).toMatchObject([{ device: "bob", reason: "BadProof" }]);
+});
+
 describe("a participant that cheats is blamed by all, and the others get the key", () => {
   it.each<[string, string, string, Changes]>([
     ["another element", "Reveal", "BadProof", revealing(() => ({ element: elsewhere }))],
