@@ -16,6 +16,7 @@ import { benchRelay } from "./relay.ts";
 import { benchSign } from "./sign.ts";
 import { benchSignatures } from "./signatures.ts";
 import { benchSimulator } from "./simulator.ts";
+import { benchStart } from "./start.ts";
 import { benchStrategies } from "./strategies.ts";
 import { benchStream } from "./stream.ts";
 import { checkTypeBudgets } from "./type-budgets.ts";
@@ -37,6 +38,7 @@ const benches: Readonly<Record<string, (print: (line: string) => void) => void |
   sign: benchSign,
   signatures: benchSignatures,
   simulator: benchSimulator,
+  start: benchStart,
   strategies: benchStrategies,
   stream: benchStream,
   types: benchTypes,

@@ -3,10 +3,9 @@
  * built checkout that `BENCH_RELEASE` names, with one job. Each series runs in a new process.
  */
 import { execFileSync } from "node:child_process";
-import { existsSync } from "node:fs";
 import { availableParallelism } from "node:os";
-import { join, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
+import { ownFolder, releaseFolder } from "./checkouts.ts";
 import type { PollSetup } from "./simulated-polls.ts";
 
 const workloads = [
@@ -15,13 +14,12 @@ const workloads = [
 ] as const;
 
 export function benchSimulator(print: (line: string) => void): void {
-  const own = fileURLToPath(new URL("../../..", import.meta.url));
-  const release = releaseFolder();
+  const release = releaseFolder(print);
   const cores = availableParallelism();
   const ways = [
     ...(release === undefined ? [] : [{ name: "BENCH_RELEASE, 1 job", root: release, jobs: 1 }]),
-    { name: "this checkout, 1 job", root: own, jobs: 1 },
-    { name: `this checkout, ${cores} jobs`, root: own, jobs: cores },
+    { name: "this checkout, 1 job", root: ownFolder, jobs: 1 },
+    { name: `this checkout, ${cores} jobs`, root: ownFolder, jobs: cores },
   ];
   for (const { title, ...workload } of workloads) {
     print(`${title} (${workload.count} polls)`);
@@ -34,15 +32,6 @@ export function benchSimulator(print: (line: string) => void): void {
       );
     }
   }
-  if (release === undefined)
-    print("To compare with another version, set BENCH_RELEASE to the folder of a built checkout.");
-}
-
-function releaseFolder(): string | undefined {
-  const folder = process.env["BENCH_RELEASE"];
-  if (folder === undefined || folder === "") return undefined;
-  if (existsSync(join(folder, "dist/test/runtime/simulator/poll.js"))) return resolve(folder);
-  throw new Error(`BENCH_RELEASE=${folder} is not a built checkout: run npm ci in it.`);
 }
 
 function pollsPerSecond(setup: PollSetup, jobs: number): number {
