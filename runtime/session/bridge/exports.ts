@@ -39,7 +39,6 @@ export { tellError } from "../journal/orphan.ts";
 export { nestedSecret } from "../journal/secret.ts";
 export { UNSETTLED } from "../journal/undo.ts";
 export { quorumWatch } from "../receive/quorum.ts";
-export { standingOf } from "../receive/votes.ts";
 export { sessionDuration } from "../role/duration.ts";
 export { placeOf } from "../role/role-env.ts";
 export { REQUEST, tallyStep, writeNote } from "../send/tally.ts";

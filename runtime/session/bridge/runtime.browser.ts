@@ -62,7 +62,6 @@ export let sessionOn: typeof runtime.sessionOn;
 export let settled: typeof runtime.settled;
 export let sideBySide: typeof runtime.sideBySide;
 export let snapshotOf: typeof runtime.snapshotOf;
-export let standingOf: typeof runtime.standingOf;
 export let startAgain: typeof runtime.startAgain;
 export let stored: typeof runtime.stored;
 export let storedInputs: typeof runtime.storedInputs;
@@ -152,7 +151,6 @@ function provideStages(given: (typeof values)[1]): void {
     resumedInputs,
     sessionDuration,
     sessionOn,
-    standingOf,
     storedInputs,
     tallyStep,
     tellError,

@@ -71,7 +71,6 @@ export const values = [
     runtime.resumedInputs,
     runtime.sessionDuration,
     runtime.sessionOn,
-    runtime.standingOf,
     runtime.storedInputs,
     runtime.tallyStep,
     runtime.tellError,

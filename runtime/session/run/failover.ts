@@ -9,7 +9,6 @@ import {
   membersOf,
   nowOf,
   quorumWatch,
-  standingOf,
   voteStep,
   waitFor,
 } from "../bridge/runtime.ts";
@@ -18,6 +17,7 @@ import type { SignedEvent } from "../../event/envelope.ts";
 import type { Instruction } from "../../interpreter/instruction.ts";
 import type { Task } from "../../task.ts";
 import type { QuorumWait } from "../receive/quorum.ts";
+import { standingOf } from "../receive/votes.ts";
 import type { Standing } from "../receive/votes.ts";
 import type { Stages } from "./stages.ts";
 

@@ -9,11 +9,11 @@ import {
   majorityOf,
   mayReadComputed,
   membersOf,
-  standingOf,
   tallyStep,
   voteStep,
   writeNote,
 } from "../bridge/runtime.ts";
+import { standingOf } from "../receive/votes.ts";
 import type { ScriptNode } from "../../../dsl/projection/script.ts";
 import type { SignedEvent } from "../../event/envelope.ts";
 import type { Finishing } from "../finish/complete.ts";
