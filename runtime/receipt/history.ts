@@ -106,6 +106,11 @@ export function changesOf({ roster, votes }: History): readonly AccountChange[] 
   return changes;
 }
 
+/** The only change of an account that still has its first constitution. */
+export function beginningOf(first: Constitution): AccountChange {
+  return { height: first.height, says: saysOf(first, undefined), votedBy: [] };
+}
+
 /** The last constitution to which votes lead all the way from the account's first. Anybody can make up those after it. */
 export function lastProved(
   { earlier, constitution }: AccountRoster,

@@ -1,8 +1,11 @@
 /** The receipt of a session that a ledger has. */
 import { ProtocolError } from "../../dsl/errors.ts";
+import type { Participants } from "../../dsl/role.ts";
+import type { SignedEvent } from "../event/envelope.ts";
+import type { FixedLedger } from "../ledger/fixed.ts";
 import type { Ledger } from "../ledger/ledger.ts";
-import { historyOf } from "./history.ts";
-import { devicesIn, receiptOf } from "./receipt.ts";
+import { beginningOf, historyOf } from "./history.ts";
+import { devicesIn, receiptOf, receiptWith } from "./receipt.ts";
 import type { Receipt } from "./receipt.ts";
 
 /**
@@ -13,6 +16,21 @@ import type { Receipt } from "./receipt.ts";
  * @throws ProtocolError `InvalidInput` where the ledger has no such session, or has it no more
  */
 export function makeReceipt(ledger: Ledger, session: string): Receipt {
+  const { participants, events } = recorded(ledger, session);
+  return receiptOf({ ...historyOf(ledger, devicesIn(participants, events)), events });
+}
+
+/** As {@link makeReceipt}, without the code that checks changes of membership. */
+export function makeFixedReceipt(ledger: FixedLedger, session: string): Receipt {
+  const { roster } = ledger.state;
+  const { events } = recorded(ledger, session);
+  return receiptWith({ roster, votes: [], events }, [beginningOf(roster.constitution)]);
+}
+
+function recorded(
+  ledger: Ledger,
+  session: string,
+): { readonly participants: Participants; readonly events: readonly SignedEvent[] } {
   if (ledger.hasExpired?.(session) === true)
     throw noReceipt(
       "it was deleted under the account's retention",
@@ -23,8 +41,7 @@ export function makeReceipt(ledger: Ledger, session: string): Receipt {
     throw noReceipt("this ledger lacks its opening event", "Name another session");
   if (ledger.closed(session) !== undefined)
     throw noReceipt("its events were removed by compaction", "Ask a device that has them");
-  const events = ledger.events({ session });
-  return receiptOf({ ...historyOf(ledger, devicesIn(state.participants, events)), events });
+  return { participants: state.participants, events: ledger.events({ session }) };
 }
 
 function noReceipt(why: string, todo: string): ProtocolError {

@@ -97,10 +97,18 @@ export interface Proof extends History {
  *
  * @throws ProtocolError `NotAdmitted` for the first thing that does not hold
  */
-export function receiptOf({ roster, votes, events }: Proof): Receipt {
-  const { account, constitution } = roster;
-  const history = changesOf({ roster, votes });
+export function receiptOf(proof: Proof): Receipt {
+  const history = changesOf(proof);
   if (typeof history === "string") throw doesNotHold(history);
+  return receiptWith(proof, history);
+}
+
+/** As {@link receiptOf}, for a proof whose votes are known to give this history. */
+export function receiptWith(
+  { roster, votes, events }: Proof,
+  history: readonly AccountChange[],
+): Receipt {
+  const { account, constitution } = roster;
   const index = indexOf(events);
   const ordered = index.ordered(events);
   const numbers = new Map(ordered.map(({ hash }, at) => [hash, at + 1]));

@@ -123,8 +123,8 @@ export class ClientSession {
     const party = this.#roles?.party;
     if (party?.session === undefined) return undefined;
     await this.#until(() => false);
-    const { makeReceipt } = await import("./client-receipt.ts");
-    return makeReceipt(party.ledger, party.session.id);
+    const { makeFixedReceipt } = await import("./client-receipt.ts");
+    return makeFixedReceipt(party.ledger, party.session.id);
   }
 
   async #handshake(): Promise<void> {

@@ -6,6 +6,7 @@ import type { Ledger } from "../../../runtime/ledger/ledger.ts";
 import { MemoryLedger } from "../../../runtime/ledger/memory.ts";
 import { factEvent } from "../../../runtime/membership/propose.ts";
 import { rosterOf } from "../../../runtime/parties/roster.ts";
+import { makeFixedReceipt, makeReceipt } from "../../../runtime/receipt/make.ts";
 import { forge } from "../forge.ts";
 import { Said, sessionOf } from "../scripts.ts";
 import { makeDevice } from "../stage.ts";
@@ -74,4 +75,11 @@ it("refuses account events", () => {
   const { bytes } = factEvent(ledger, alice, "ReleaseOperationLock", payload, 0);
   expect(new MemoryLedger(roster).append(bytes).status).toBe("admitted");
   expect(ledger.append(bytes)).toEqual({ status: "quarantined", reason: "NotAuthorized" });
+});
+
+it("gives the receipt that any other ledger gives", () => {
+  const [fixed, memory] = [new FixedLedger(roster, () => undefined), new MemoryLedger(roster)];
+  for (const bytes of offered) for (const ledger of [fixed, memory]) ledger.append(bytes);
+  expect(makeFixedReceipt(fixed, session.id)).toEqual(makeReceipt(memory, session.id));
+  expect(() => makeFixedReceipt(fixed, "0".repeat(64))).toThrow("lacks its opening event");
 });
