@@ -4,6 +4,7 @@
  * the budgets to what was measured.
  */
 import { benchAgeing } from "./ageing/index.ts";
+import { benchBundle } from "./bundle.ts";
 import { benchDkd } from "./dkd.ts";
 import { benchDocuments } from "./documents/index.ts";
 import { benchDurable } from "./durable/index.ts";
@@ -25,6 +26,7 @@ import { benchServe } from "./serve.ts";
 
 const benches: Readonly<Record<string, (print: (line: string) => void) => void | Promise<void>>> = {
   ageing: benchAgeing,
+  bundle: benchBundle,
   dkd: benchDkd,
   documents: benchDocuments,
   durable: benchDurable,

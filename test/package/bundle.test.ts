@@ -2,11 +2,11 @@
 import { execFileSync } from "node:child_process";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { join, relative } from "node:path";
-import { gzipSync } from "node:zlib";
+import { join } from "node:path";
 import { build } from "esbuild";
 import type { Plugin } from "esbuild";
 import { describe, expect, it, onTestFinished } from "vitest";
+import { checkoutClient, firstLoad } from "../bench/first-load.ts";
 import { root } from "../tidy/source.ts";
 
 interface Bundle {
@@ -39,31 +39,10 @@ async function bundle(path: string): Promise<Bundle> {
   };
 }
 
-/** Compressed bytes that a page loads before `entry` runs. */
-async function firstLoad(entry: string, plugins: Plugin[] = []): Promise<number> {
-  const { metafile, outputFiles } = await build({
-    absWorkingDir: root,
-    entryPoints: { entry },
-    outdir: root,
-    bundle: true,
-    splitting: true,
-    minify: true,
-    write: false,
-    metafile: true,
-    format: "esm",
-    platform: "browser",
-    plugins,
-  });
-  const loaded = new Set<string>();
-  const load = (file: string): void => {
-    if (loaded.has(file)) return;
-    loaded.add(file);
-    for (const { path, kind } of metafile.outputs[file]?.imports ?? [])
-      if (kind === "import-statement") load(path);
-  };
-  load("entry.js");
-  const files = outputFiles.filter(({ path }) => loaded.has(relative(root, path)));
-  return files.reduce((sum, { contents }) => sum + gzipSync(contents).length, 0);
+/** Compressed bytes that a page with a device loads first. */
+async function deviceBytes(plugins: Plugin[] = []): Promise<number> {
+  return (await firstLoad(root, { entryPoints: { stdin: "dist/agent/index.js" }, plugins }))
+    .gzipped;
 }
 
 /** Plays the saga with a fare that is sold out, and prints the cancelled bookings. */
@@ -149,7 +128,7 @@ describe("a bundle", () => {
   });
 
   it("of a device with its relay client fits 250 kB, without Automerge", async () => {
-    const bytes = await firstLoad("dist/agent/index.js");
+    const bytes = await deviceBytes();
     console.info(`bundle: a device takes ${bytes} bytes, compressed`);
     expect(bytes).toBeGreaterThan(100_000);
     expect(bytes).toBeLessThan(250_000);
@@ -162,10 +141,18 @@ describe("a bundle", () => {
       name: "with-suite",
       setup: (bundler) => bundler.onResolve({ filter: /\/hpke-load\.js$/ }, () => ({ path })),
     };
-    const bytes = await firstLoad("dist/agent/index.js", [withSuite]);
+    const bytes = await deviceBytes([withSuite]);
     console.info(`bundle: with the suite, ${bytes} bytes`);
-    expect(bytes).toBeGreaterThan((await firstLoad("dist/agent/index.js")) + 10_000);
+    expect(bytes).toBeGreaterThan((await deviceBytes()) + 10_000);
     expect(bytes).toBeLessThan(260_000);
+  });
+
+  it("of the checkout client has no code that only an account needs", async () => {
+    const { sources } = await checkoutClient(root);
+    expect(sources.has("dist/runtime/ledger/fixed.js")).toBe(true);
+    const ofAccounts =
+      /\/(account\/(state|events|amendment)|admission|voting-key)\.js$|\/membership\//;
+    expect([...sources.keys()].filter((file) => ofAccounts.test(file))).toEqual([]);
   });
 
   it("of what is for Node does not", async () => {
