@@ -12,31 +12,44 @@ export function frameOf(body: ScriptBody): Frames {
 
 /** The current node; `undefined` at the end of the innermost list. */
 export function nodeOf(frames: Frames): ScriptNode | undefined {
-  const top = frames.at(-1);
+  const top = topOf(frames);
   return top?.body[top.index];
 }
 
 /** Past the current node. */
 export function advance(frames: Frames): Frames {
-  const top = frames.at(-1);
+  const top = topOf(frames);
   return top === undefined
     ? frames
-    : frames.map((frame) => (frame === top ? frameAt(top.body, top.index + 1, top.loop) : frame));
+    : stacked(frames, frames.length - 1, frameAt(top.body, top.index + 1, top.loop));
+}
+
+/** Frames are frozen, and V8 runs array methods and spreads on a frozen array many times slower than an index. */
+export function topOf(frames: Frames): StackFrame | undefined {
+  return frames[frames.length - 1];
+}
+
+/** The first `depth` frames, and `top` above them. */
+function stacked(frames: Frames, depth: number, top: StackFrame): Frames {
+  const stack = Array<StackFrame>(depth + 1);
+  for (let at = 0; at < depth; at += 1) stack[at] = frames[at] ?? top;
+  stack[depth] = top;
+  return stack;
 }
 
 /** The node after the current one, in the same list. */
 export function nodeAfter(frames: Frames): ScriptNode | undefined {
-  const top = frames.at(-1);
+  const top = topOf(frames);
   return top?.body[top.index + 1];
 }
 
 function frameAt(body: ScriptBody, index: number, loop?: string): StackFrame {
-  return Object.freeze(loop === undefined ? { body, index } : { body, index, loop });
+  return loop === undefined ? { body, index } : { body, index, loop };
 }
 
 /** Into a list of the current node. */
 export function enter(frames: Frames, body: ScriptBody, loop?: string): Frames {
-  return [...frames, frameAt(body, 0, loop)];
+  return stacked(frames, frames.length, frameAt(body, 0, loop));
 }
 
 /** Out of the innermost list, and past the node that it belongs to. */
@@ -46,9 +59,10 @@ export function leave(frames: Frames): Frames {
 
 /** At the start of a loop again; `undefined` where none of this label is around. */
 export function backTo(frames: Frames, label: string): Frames | undefined {
-  const at = frames.findLastIndex(({ loop }) => loop === label);
+  let at = frames.length - 1;
+  while (at >= 0 && frames[at]?.loop !== label) at -= 1;
   const frame = frames[at];
-  return frame && [...frames.slice(0, at), frameAt(frame.body, 0, label)];
+  return frame && stacked(frames, at, frameAt(frame.body, 0, label));
 }
 
 export function isSamePlace(a: Frames, b: Frames): boolean {

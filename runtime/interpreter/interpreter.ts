@@ -305,7 +305,7 @@ function learn(state: Draft, node: ScriptNode, result: InstructionResult): Draft
       ? joined.facts
       : withField(joined.facts, node.label ?? "", detached(fact.value)),
   );
-  state.performed = Object.freeze(counted(joined.performed, node, pending));
+  state.performed = counted(joined.performed, node, pending);
   state.frames = advance(state.frames);
   state.sent = 0;
   state.selected = undefined;

@@ -24,26 +24,21 @@ export function arrivalAt(state: InterpreterState, step: string): Arrival {
   const { script, latest, facts } = state;
   const last = latest?.step;
   const turns = latest?.turns ?? none;
-  const recursions = around(script, step);
-  if (recursions.length === 0) return { facts, turns: none, latest };
-  const now: Turn[] = [];
+  const loops = around(script, step);
+  if (loops.length === 0) return { facts, turns: none, latest };
   let known = facts;
   let isNew = false;
-  for (const recursion of recursions) {
+  const now = loops.map(({ recursion, steps, ends, isBeginning }): Turn => {
     const before = turns.find(({ loop }) => loop === recursion.label);
-    const wasIn = last !== undefined && recursion.steps.includes(last);
-    if (isNew || !wasIn || before === undefined) {
-      now.push(turnOf(recursion, 0, {}));
-    } else if (recursion.ends.includes(last) && recursion.begins.includes(step)) {
-      // The recursions in it begin anew, and what the old turn made known ends with it.
-      isNew = true;
-      now.push(turnOf(recursion, before.turn + 1, facts));
-      if (againOf(recursion) === undefined) known = without(known, recursion.steps);
-    } else {
-      now.push(before);
-    }
-  }
-  return { facts: known, turns: now, latest: Object.freeze({ step, turns: Object.freeze(now) }) };
+    if (isNew || last === undefined || !steps.has(last) || before === undefined)
+      return turnOf(recursion, 0, {});
+    if (!isBeginning || !ends.has(last)) return before;
+    // The recursions in it begin anew, and what the old turn made known ends with it.
+    isNew = true;
+    if (againOf(recursion) === undefined) known = without(known, steps);
+    return turnOf(recursion, before.turn + 1, facts);
+  });
+  return { facts: known, turns: now, latest: { step, turns: now } };
 }
 
 /**
@@ -87,18 +82,16 @@ function only(facts: Facts, labels: readonly string[]): Facts {
 
 /** A turn of a recursion; `before` is what was known in the one before it. */
 function turnOf({ label, atMost, last, ends }: Recursion, turn: number, before: Facts): Turn {
-  return Object.freeze({
-    loop: label,
-    turn,
-    ...(atMost !== undefined && { atMost }),
-    ...(atMost !== undefined && last && { last: only(before, last) }),
-    ...(ends.length === 0 && { isOnce: true }),
-  });
+  const made: { -readonly [Field in keyof Turn]: Turn[Field] } = { loop: label, turn };
+  if (atMost !== undefined) made.atMost = atMost;
+  if (atMost !== undefined && last) made.last = only(before, last);
+  if (ends.length === 0) made.isOnce = true;
+  return made;
 }
 
 /** Which turn of the innermost recursion this is; 0 outside of recursions, and where the role cannot count. */
 export function turnIn({ turns }: Pick<InterpreterState, "turns">): number {
-  const innermost = turns.at(-1);
+  const innermost = turns[turns.length - 1];
   return innermost?.atMost === undefined ? 0 : innermost.turn;
 }
 
@@ -125,21 +118,40 @@ function isCount(amount: AnyAmount): amount is number {
   return Number.isSafeInteger(amount);
 }
 
-function without(facts: Facts, labels: readonly string[]): Facts {
+function without(facts: Facts, labels: ReadonlySet<string>): Facts {
   const kept: Record<string, unknown> = {};
   for (const label of Object.keys(facts))
-    if (!labels.includes(label)) setField(kept, label, facts[label]);
+    if (!labels.has(label)) setField(kept, label, facts[label]);
   return Object.freeze(kept);
 }
 
-const found = new WeakMap<Script, Map<string, readonly Recursion[]>>();
+/** A recursion around one step. */
+interface Enclosing {
+  readonly recursion: Recursion;
+  readonly steps: ReadonlySet<string>;
+  readonly ends: ReadonlySet<string>;
+  /** Whether an iteration can begin with the step. */
+  readonly isBeginning: boolean;
+}
+
+const found = new WeakMap<Script, Map<string, readonly Enclosing[]>>();
+const sets = new WeakMap<readonly string[], ReadonlySet<string>>();
 
 /** The recursions around a step, the outermost first. */
-function around(script: Script, step: string): readonly Recursion[] {
-  const byStep = getOrMake(found, script, () => new Map<string, readonly Recursion[]>());
-  const known = byStep.get(step);
-  if (known !== undefined) return known;
-  const recursions = script.recursions?.filter(({ steps }) => steps.includes(step)) ?? [];
-  byStep.set(step, recursions);
-  return recursions;
+function around(script: Script, step: string): readonly Enclosing[] {
+  return found.get(script)?.get(step) ?? findAround(script, step);
+}
+
+function findAround(script: Script, step: string): readonly Enclosing[] {
+  const setOf = (labels: readonly string[]) => getOrMake(sets, labels, () => new Set(labels));
+  const loops = (script.recursions ?? [])
+    .filter(({ steps }) => setOf(steps).has(step))
+    .map((recursion) => ({
+      recursion,
+      steps: setOf(recursion.steps),
+      ends: setOf(recursion.ends),
+      isBeginning: recursion.begins.includes(step),
+    }));
+  getOrMake(found, script, () => new Map<string, readonly Enclosing[]>()).set(step, loops);
+  return loops;
 }

@@ -3,7 +3,7 @@
  * interpreter itself is asked, so that the monitor and the runtime cannot disagree on a script.
  */
 import type { ScriptBody, Stream } from "../../dsl/projection/script.ts";
-import { nodeOf } from "../interpreter/frames.ts";
+import { nodeOf, topOf } from "../interpreter/frames.ts";
 import type {
   Instruction,
   InstructionResult,
@@ -222,32 +222,36 @@ export function written(
   isIt: (instruction: WriteInstruction, since: number) => boolean,
   epoch: number,
 ): readonly LocalState[] {
-  const writing = states.filter(
-    ({ kind, step }) => kind === "forked" || step.instruction.kind === "WriteToLedger",
-  );
-  return writing.flatMap((here): readonly LocalState[] => {
-    const { step, since, passed } = here;
+  const all: LocalState[] = [];
+  for (const here of states) {
     if (here.kind === "forked") {
-      return here.blocks.flatMap((block, index) => {
-        const after = written(block, isIt, epoch);
-        if (after.length === 0) return [];
-        const first = after.find((each) => each.passed !== undefined)?.passed ?? passed;
-        const isFree = after.some((each) => each.passed === undefined);
-        return [
-          {
-            ...here,
-            ...(!isFree && first && { passed: first }),
-            blocks: here.blocks.with(index, after),
-          },
-        ];
-      });
+      all.push(...writtenInBlocks(here, isIt, epoch));
+      continue;
     }
+    const { step, since, passed } = here;
     const { instruction, state } = step;
-    if (instruction.kind !== "WriteToLedger" || !isIt(instruction, since)) return [];
+    if (instruction.kind !== "WriteToLedger" || !isIt(instruction, since)) continue;
     const next = localState(proceed(state, { kind: "Written", payload: undefined }), epoch, passed);
     const after = next.step.instruction;
     const isOwn = after.kind === "AwaitThreshold" && after.wanted.label === instruction.label;
-    return [isOwn && next.kind === "single" ? { cameAt: since, ...next } : next];
+    all.push(isOwn && next.kind === "single" ? { cameAt: since, ...next } : next);
+  }
+  // A copy has no spare capacity, and the monitor keeps one for each event.
+  return all.slice();
+}
+
+function writtenInBlocks(
+  here: Forked,
+  isIt: Parameters<typeof written>[1],
+  epoch: number,
+): readonly LocalState[] {
+  return here.blocks.flatMap((block, index) => {
+    const after = written(block, isIt, epoch);
+    if (after.length === 0) return [];
+    const first = after.find((each) => each.passed !== undefined)?.passed ?? here.passed;
+    const isFree = after.some((each) => each.passed === undefined);
+    const blocks = here.blocks.with(index, after);
+    return [{ ...here, ...(!isFree && first && { passed: first }), blocks }];
   });
 }
 
@@ -302,7 +306,7 @@ class DistinctStates {
 
   /** Whether there was none like it, or a later one. */
   add(here: LocalState): boolean {
-    const frame = here.step.state.frames.at(-1);
+    const frame = topOf(here.step.state.frames);
     const { kind } = here.step.instruction;
     const place = this.#places.find(
       (each) =>
