@@ -24,8 +24,13 @@ export interface TimeSource {
   at(epoch: number, callback: () => void, order?: DueOrder): () => void;
 }
 
+/** For frozen clocks that can give {@link nowOf} in one reading. */
+export const exactReadings = new WeakMap<TimeSource, () => number>();
+
 /** The time in epochs, with the elapsed part of the current one. */
 export function nowOf(time: TimeSource): number {
+  const read = exactReadings.get(time);
+  if (read !== undefined) return read();
   const epoch = time.epoch();
   const fraction = time.fraction?.() ?? 0;
   // An epoch can begin between the readings.

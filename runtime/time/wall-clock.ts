@@ -1,6 +1,7 @@
 /** Real time. With the system entropy, the only place where the runtime touches the outside. */
 
 import { ProtocolError } from "../../dsl/errors.ts";
+import { exactReadings } from "./time-source.ts";
 import type { DueOrder, TimeSource } from "./time-source.ts";
 
 export interface WallClockOptions {
@@ -60,7 +61,9 @@ export function wallClock({ epochMs }: WallClockOptions): TimeSource {
     arm(target * epochMs - now());
     return () => clearTimeout(timer);
   };
-  return Object.freeze({ epochMs, epoch, fraction: () => (now() / epochMs) % 1, at });
+  const clock = Object.freeze({ epochMs, epoch, fraction: () => (now() / epochMs) % 1, at });
+  exactReadings.set(clock, () => now() / epochMs);
+  return clock;
 }
 
 /** Runs a task in a turn of the event loop of its own, in order of the calls: timers come between. */

@@ -1,6 +1,7 @@
 import { execFileSync } from "node:child_process";
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
 
+import { nowOf } from "../../../runtime/time/time-source.ts";
 import { soon, wallClock } from "../../../runtime/time/wall-clock.ts";
 import { failure } from "../ledger/fixtures.ts";
 
@@ -19,6 +20,12 @@ describe("the wall clock", () => {
     expect(clock.epoch()).toBe(1_000);
     vi.advanceTimersByTime(1);
     expect(clock.epoch()).toBe(1_001);
+  });
+
+  test("gives the same time in one reading as a copy of it does in several", () => {
+    const clock = wallClock({ epochMs: 1_000 });
+    vi.advanceTimersByTime(1_250);
+    expect([nowOf(clock), nowOf({ ...clock })]).toEqual([1_001.25, 1_001.25]);
   });
 
   test("calls back when the epoch is reached, once", () => {
