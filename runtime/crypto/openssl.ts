@@ -1,6 +1,6 @@
 /** Ed25519 by Node's OpenSSL, without the checks that `signature.ts` adds. Browser bundles leave it out (see package.json). */
 import { nodeModule } from "../node-module.ts";
-import { fromHex, labelled, toHex } from "./hash.ts";
+import { fromHex, labelled } from "./hash.ts";
 import type { SignatureScheme, boundedCache } from "./signature.ts";
 
 /** DER before the 32 bytes of a key, private and public (RFC 8410). */
@@ -9,6 +9,16 @@ const SPKI_PREFIX = fromHex("302a300506032b6570032100");
 
 /** Importing a key costs as much as verifying with it. */
 const CACHED_KEYS = 1024;
+
+/** V8 keeps a small array on its heap, and would allocate a buffer for each one that goes to OpenSSL. */
+const DIGEST = new Uint8Array(new ArrayBuffer(32));
+const SIGNATURE = new Uint8Array(new ArrayBuffer(64));
+
+function via(buffer: Uint8Array, bytes: Uint8Array): Uint8Array {
+  if (!(bytes instanceof Uint8Array) || bytes.length !== buffer.length) return bytes;
+  buffer.set(bytes);
+  return buffer;
+}
 
 /** `undefined` where the host has no Node cryptography. Its `verify` throws for a key that is not a point of the curve. */
 export function opensslEd25519(makeCache: typeof boundedCache): SignatureScheme | undefined {
@@ -19,7 +29,7 @@ export function opensslEd25519(makeCache: typeof boundedCache): SignatureScheme 
   const privateKeys = makeCache<KeyObject>(CACHED_KEYS);
 
   const publicKeyOf = (bytes: Uint8Array): KeyObject =>
-    publicKeys.getOrMake(toHex(bytes), () =>
+    publicKeys.getOrMake(keyOf(bytes), () =>
       crypto.createPublicKey({ key: der(SPKI_PREFIX, bytes), format: "der", type: "spki" }),
     );
   const imported = (seed: Uint8Array): KeyObject => {
@@ -38,7 +48,7 @@ export function opensslEd25519(makeCache: typeof boundedCache): SignatureScheme 
   };
   // Named by a hash: a map key that is a string could not be wiped.
   const privateKeyOf = (seed: Uint8Array): KeyObject =>
-    privateKeys.getOrMake(toHex(labelled("aura/signature/cache/v1", seed)), () => imported(seed));
+    privateKeys.getOrMake(keyOf(labelled("aura/signature/cache/v1", seed)), () => imported(seed));
 
   return {
     keyPair: (seed) => {
@@ -50,10 +60,15 @@ export function opensslEd25519(makeCache: typeof boundedCache): SignatureScheme 
       };
     },
     sign: (secretKey, message) =>
-      new Uint8Array(crypto.sign(null, message, privateKeyOf(secretKey))),
+      new Uint8Array(crypto.sign(null, via(DIGEST, message), privateKeyOf(secretKey))),
     verify: (publicKey, message, signature) =>
-      crypto.verify(null, message, publicKeyOf(publicKey), signature),
+      crypto.verify(null, via(DIGEST, message), publicKeyOf(publicKey), via(SIGNATURE, signature)),
   };
+}
+
+/** A character for each of 32 bytes: a flat string, which hexadecimal text is not. */
+function keyOf(bytes: Uint8Array): string {
+  return String(Reflect.apply(String.fromCharCode, undefined, bytes));
 }
 
 function der(prefix: Uint8Array, key: Uint8Array): Buffer {

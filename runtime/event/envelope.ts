@@ -3,7 +3,7 @@ import { ProtocolError } from "../../dsl/errors.ts";
 import { equalBytes, labelled, sha256Hex } from "../crypto/hash.ts";
 import { boundedCache, signatures } from "../crypto/signature.ts";
 import type { SignatureKeyPair } from "../crypto/signature.ts";
-import { type CborFault, type CborLimits, encode, readCbor } from "../value/cbor.ts";
+import { type CborFault, type CborLimits, encode, readCbor, withEncoding } from "../value/cbor.ts";
 import type { CborValue } from "../value/cbor.ts";
 import { MAX_PATH } from "../crypto/voting-path.ts";
 import type { HeightKey } from "../crypto/voting-key.ts";
@@ -101,9 +101,10 @@ export function signEvent(
   secretKey: Uint8Array,
   keys?: SignatureKeyPair,
 ): SignedEvent {
-  const unsigned = encode(canonical(body));
-  const message = messageOf(unsigned);
-  const event = seal(body, unsigned, keys?.tag?.(message) ?? signatures.sign(secretKey, message));
+  const event = withEncoding(canonical(body), (unsigned) => {
+    const message = messageOf(unsigned);
+    return seal(body, unsigned, keys?.tag?.(message) ?? signatures.sign(secretKey, message));
+  });
   made.set(event.bytes, { event, signer: keys && new Uint8Array(keys.publicKey) });
   return event;
 }
@@ -237,7 +238,8 @@ const NAME = /^[A-Za-z][A-Za-z0-9_.#-]{0,63}$/;
 const PATH = /^[A-Za-z][A-Za-z0-9_.#-]{0,127}(?:\/[A-Za-z][A-Za-z0-9_.#-]{0,127}){0,15}$/;
 
 const MAX_TEXTS = 4096;
-const texts = new Map<string, string>();
+/** One copy for all events that have the text, with the pattern that it matched: of most fields there are few. */
+const texts = new Map<unknown, { readonly text: string; readonly pattern: RegExp }>();
 
 const DEVICE: EventAuthorization = Object.freeze({ kind: "device" });
 const GUARDIAN: EventAuthorization = Object.freeze({ kind: "guardian" });
@@ -250,52 +252,62 @@ const GUARDIAN: EventAuthorization = Object.freeze({ kind: "guardian" });
  */
 function eventOf(value: CborValue, hash: string, bytes: Uint8Array): EventReading {
   if (!isRecord(value)) return refused("event", "not a map");
-  const { version, account, session, step, iteration, author } = value;
-  const { nonce, previous, parents, epoch, type, payload, authorization, signature } = value;
+  const { version, iteration, nonce, previous, parents, epoch } = value;
+  const { payload, authorization, signature } = value;
   if (version !== 1) return refused("version", "not 1", faultOf(version));
-  if (!isText(account, SESSION_ID)) return refused("account", NO_ID);
-  if (!isText(session, SESSION_ID)) return refused("session", NO_ID);
-  if (!isText(step, PATH)) return refused("step", "not a step path");
+  const account = shared(value["account"], SESSION_ID);
+  if (account === undefined) return refused("account", NO_ID);
+  const session = shared(value["session"], SESSION_ID);
+  if (session === undefined) return refused("session", NO_ID);
+  const step = shared(value["step"], PATH);
+  if (step === undefined) return refused("step", "not a step path");
   if (!isCount(iteration)) return refused("iteration", NO_COUNT);
-  if (!isText(author, DEVICE_ID)) return refused("author", "not a device id");
+  const author = shared(value["author"], DEVICE_ID);
+  if (author === undefined) return refused("author", "not a device id");
   if (!isCount(nonce)) return refused("nonce", NO_COUNT);
   if (previous !== undefined && !isText(previous, EVENT_HASH)) return refused("previous", NO_HASH);
   if (!areParents(parents)) return refused("parents", NO_PARENTS);
   if (!isCount(epoch)) return refused("epoch", NO_COUNT);
-  if (!isText(type, NAME)) return refused("type", "not an event name");
+  const type = shared(value["type"], NAME);
+  if (type === undefined) return refused("type", "not an event name");
   if (payload === undefined) return refused("payload", "missing");
   const authorized = authorizationOf(authorization);
   if (authorized === undefined) return refused("authorization", "unknown kind");
   if (!isSignature(signature)) return refused("signature", "no 64 bytes");
   if (Object.keys(value).length > FIELDS - (previous === undefined ? 1 : 0))
     return refused("event", "unexpected field");
-  const event = Object.freeze({
+  const event: { -readonly [Field in keyof SignedEvent]: SignedEvent[Field] } = {
     version,
-    account: shared(account),
-    session: shared(session),
-    step: shared(step),
+    account,
+    session,
+    step,
     iteration,
-    author: shared(author),
+    author,
     nonce,
-    ...(previous !== undefined && { previous }),
+    previous: previous ?? "",
     parents,
     epoch,
-    type: shared(type),
+    type,
     payload,
     authorization: authorized,
     hash,
     bytes,
-  });
-  return { ok: true, event };
+  };
+  if (previous !== undefined) return { ok: true, event: Object.freeze(event) };
+  // An author's first event. A spread in the literal would slow all the others.
+  const { previous: _, ...first } = event;
+  return { ok: true, event: Object.freeze(first) };
 }
 
-/** One copy for all events that have the text: of most fields there are few. */
-function shared(text: string): string {
-  const copy = texts.get(text);
-  if (copy !== undefined) return copy;
+/** The shared copy of the value, if it is text that matches the pattern. */
+function shared(value: CborValue | undefined, pattern: RegExp): string | undefined {
+  const known = texts.get(value);
+  if (known?.pattern === pattern) return known.text;
+  if (!isText(value, pattern)) return undefined;
+  if (known !== undefined) return known.text;
   if (texts.size >= MAX_TEXTS) texts.clear();
-  texts.set(text, text);
-  return text;
+  texts.set(value, { text: value, pattern });
+  return value;
 }
 
 /** Of a number that is not this version's. */

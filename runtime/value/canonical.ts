@@ -8,7 +8,25 @@ const MAX_VISITS = 10_000;
 const MAX_DEPTH = 200;
 
 export function sameValue(a: unknown, b: unknown): boolean {
-  return a === b || canonicalText(a) === canonicalText(b);
+  return a === b || isSameFlatRecord(a, b) || canonicalText(a) === canonicalText(b);
+}
+
+/** The usual payload, which needs no text. */
+function isSameFlatRecord(a: unknown, b: unknown): boolean {
+  if (!isPlainObject(a) || !isPlainObject(b) || isSecret(a) || isSecret(b)) return false;
+  const [keys, others] = [Object.keys(a), Object.keys(b)];
+  return (
+    keys.length === others.length &&
+    keys.every((key, at) => {
+      const field = ownField(a, key);
+      return typeof field !== "object" && key === others[at] && field === ownField(b, key);
+    })
+  );
+}
+
+/** Getters are not run. */
+function ownField(value: object, key: string): unknown {
+  return Object.getOwnPropertyDescriptor(value, key)?.value;
 }
 
 /**
@@ -69,8 +87,7 @@ function containerText(value: object, ancestors: object[], budget: Budget | unde
   const fields = Object.keys(value)
     .sort()
     .flatMap((key) => {
-      // Getters are not run.
-      const field: unknown = Object.getOwnPropertyDescriptor(value, key)?.value;
+      const field = ownField(value, key);
       if (field === undefined) return [];
       return `${/^\w+$/.test(key) ? key : JSON.stringify(key)}: ${inner(field)}`;
     });

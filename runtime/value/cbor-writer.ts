@@ -24,13 +24,16 @@ export class CborWriter {
   #bytes = new Uint8Array(BUFFER_BYTES);
   #length = 0;
 
-  /** Returns the encoding, and wipes the buffer for the next value: this one may be a secret. */
-  finish(): Uint8Array {
-    const bytes = this.#bytes.slice(0, this.#length);
+  /** A view of the buffer. */
+  written(): Uint8Array {
+    return this.#bytes.subarray(0, this.#length);
+  }
+
+  /** Wipes the buffer for the next value: this one may be a secret. */
+  reset(): void {
     if (this.#length > BUFFER_BYTES) this.#bytes = new Uint8Array(BUFFER_BYTES);
     else this.#bytes.fill(0, 0, this.#length);
     this.#length = 0;
-    return bytes;
   }
 
   /** @throws ProtocolError `InvalidInput` for a value outside the data model, or nested deeper than `depth` */
@@ -48,7 +51,10 @@ export class CborWriter {
       return;
     }
     if (!isPlainObject(value)) throw unfit("an object that is not a plain record");
-    const keys = Object.keys(value).sort(byWireOrder);
+    const keys = Object.keys(value);
+    // Sorting allocates much, even where nothing moves.
+    if (keys.some((key, at) => at > 0 && byWireOrder(keys[at - 1] ?? "", key) > 0))
+      keys.sort(byWireOrder);
     this.#head(MAP, keys.length);
     for (const key of keys) {
       this.#text(key);

@@ -39,13 +39,19 @@ let idle: CborWriter | undefined;
  * @throws ProtocolError `InvalidInput` for a value outside the data model, or nested too deep
  */
 export function encode(value: unknown): Uint8Array {
+  return withEncoding(value, (bytes) => bytes.slice());
+}
+
+/** As {@link encode}, without a copy: the bytes are wiped when `use` returns. */
+export function withEncoding<Result>(value: unknown, use: (bytes: Uint8Array) => Result): Result {
   // A getter in the value may encode something too.
   const writer = idle ?? new CborWriter();
   idle = undefined;
   writer.write(value, MAX_ENCODED_DEPTH);
-  const bytes = writer.finish();
+  const result = use(writer.written());
+  writer.reset();
   idle = writer;
-  return bytes;
+  return result;
 }
 
 /**

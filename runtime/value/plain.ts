@@ -69,7 +69,7 @@ export function isCopyOf(value: unknown, source: unknown): boolean {
   return (
     isAlike &&
     isContainer(value) &&
-    Object.entries(value).every(([key, part]) => isCopyOf(part, partOf(source, key)))
+    Object.keys(value).every((key) => isCopyOf(Reflect.get(value, key), partOf(source, key)))
   );
 }
 

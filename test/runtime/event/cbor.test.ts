@@ -243,3 +243,27 @@ describe("the reused writer", () => {
     expect(encode(value)).toEqual(encode({ a: 1, b: encode("inner") }));
   });
 });
+
+describe("the keys that the reader knows", () => {
+  const keys = ["step", "stem", "Step", "steps", "ste", "type", "stéé", "authorization", ""];
+  const pair = (a: string, b: string) => Uint8Array.of(0xa2, ...encode(a), 1, ...encode(b), 2);
+
+  test("are told from similar keys, and must ascend like them", () => {
+    for (const a of keys) {
+      for (const b of keys) {
+        const isAscending = Buffer.compare(encode(a), encode(b)) < 0;
+        expect(readCbor(pair(a, b), LIMITS)).toEqual(
+          isAscending
+            ? { ok: true, value: { [a]: 1, [b]: 2 } }
+            : { ok: false, fault: "NotCanonical", detail: "keys out of order" },
+        );
+      }
+    }
+  });
+
+  test("are not read past the end of the bytes", () => {
+    const whole = encode({ step: 1 });
+    for (let end = 0; end < whole.length; end += 1)
+      expect(readCbor(whole.subarray(0, end), LIMITS)).toMatchObject({ fault: "Malformed" });
+  });
+});

@@ -45,6 +45,11 @@ describe("a signed event", () => {
     expect(isSignedBy(event, publicKeyOf("alice"))).toBe(true);
   });
 
+  test("refuses as an author what it has just read as a step", () => {
+    expect(readEvent(wire({ step: "Carol", type: "Carol" }), EVENT_LIMITS).ok).toBe(true);
+    expect(faultOf(wire({ step: "Carol", author: "Carol" }))).toEqual(["Malformed", "author"]);
+  });
+
   test("signing is deterministic, and parents are a set", () => {
     const [a = "", b = "", c = ""] = hashes;
     const event = eventOf({ parents: [c, a, b, a] });
