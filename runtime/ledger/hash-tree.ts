@@ -57,7 +57,7 @@ export class HashTree {
   }
 
   add(hash: string): void {
-    if (!this.#holds(hash)) this.#root = added(this.#root, hash, 0);
+    this.#root = added(this.#root, hash, 0) ?? this.#root;
     this.#invalidate(hash);
   }
 
@@ -122,13 +122,18 @@ function leafOf(members: readonly string[]): Leaf {
   return { kind: "leaf", members: [...members] };
 }
 
-function added(tree: Subtree, hash: string, depth: number): Subtree {
+/** `undefined` if the hash is a member already. */
+function added(tree: Subtree, hash: string, depth: number): Subtree | undefined {
   if (tree.kind === "branch") {
     const digit = hash.charAt(depth);
+    const child = tree.children.get(digit);
+    const grown = added(child ?? leafOf([]), hash, depth + 1);
+    if (grown === undefined) return undefined;
     tree.size += 1;
-    tree.children.set(digit, added(tree.children.get(digit) ?? leafOf([]), hash, depth + 1));
+    if (grown !== child) tree.children.set(digit, grown);
     return tree;
   }
+  if (tree.members.includes(hash)) return undefined;
   tree.members.push(hash);
   if (tree.members.length <= MAX_LEAF) return tree;
   const branch: Branch = { kind: "branch", children: new Map(), size: 0 };

@@ -149,7 +149,10 @@ class SessionTables {
   add(event: SignedEvent): void {
     const { iteration, step, type } = event;
     const iterations = getOrMake(this.#steps, step, () => new Map<number, SignedEvent[]>());
-    getOrMake(iterations, iteration, () => []).push(event);
+    const turn = iterations.get(iteration);
+    // Most have one event, and a list that is pushed into makes room for 17.
+    if (turn === undefined) iterations.set(iteration, [event]);
+    else turn.push(event);
     getOrMake(this.#types, type, () => []).push(event);
     this.slots.add(event);
     this.graph.add(event);

@@ -273,22 +273,25 @@ class PeerReplicator implements Replicator {
 }
 
 /** What goes to all peers alike is encoded once. */
-const encoded = new WeakMap<
-  readonly SignedEvent[],
-  { readonly sentTo: readonly string[]; readonly frames: readonly Uint8Array[] }
->();
+let encoded:
+  | {
+      readonly events: readonly SignedEvent[];
+      readonly sentTo: readonly string[];
+      readonly frames: readonly Uint8Array[];
+    }
+  | undefined;
 
 function eventFrames(
   events: readonly SignedEvent[],
   sentTo: readonly string[],
 ): readonly Uint8Array[] {
-  const known = encoded.get(events);
-  if (known?.sentTo === sentTo) return known.frames;
+  if (encoded?.events === events && encoded.sentTo === sentTo) return encoded.frames;
   const all = events.map(({ bytes }) => bytes);
   const frames = batches(all, MAX_BATCH, MAX_BATCH_BYTES, ({ length }) => length).map((some) =>
     encodeFrame({ kind: "events", events: some, sentTo: sentTo.slice(0, MAX_SENT_TO) }),
   );
-  encoded.set(events, { sentTo, frames });
+  // A long list is an answer to one peer, and is not to stay in memory.
+  encoded = frames.length === 1 ? { events, sentTo, frames } : undefined;
   return frames;
 }
 

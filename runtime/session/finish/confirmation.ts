@@ -86,7 +86,8 @@ export class Confirmation {
   noteAgreed(events: readonly Contribution<unknown>[], deadline: number): void {
     const { ledger } = this.#env;
     const agreed = events
-      .flatMap(({ hash }) => ledger.get(hash) ?? [])
+      .map(({ hash }) => ledger.get(hash))
+      .filter((event) => event !== undefined)
       .map((event) => ({ event, deadline }));
     this.#agreed.push(...agreed);
     this.#isDue ||= this.#peers.some((peer) => this.#sharedWith(peer, agreed).length > 0);
@@ -133,8 +134,10 @@ export class Confirmation {
 
   /** The events that the peer also waits for, and that neither device wrote. */
   #sharedWith({ device, waits }: Peer, events: readonly AgreedEvent[]): readonly AgreedEvent[] {
-    const own = new Set([this.#env.device.id, device]);
-    return events.filter(({ event }) => !own.has(event.author) && waits.has(event.step));
+    const self = this.#env.device.id;
+    return events.filter(
+      ({ event: { author, step } }) => author !== self && author !== device && waits.has(step),
+    );
   }
 
   /** The device's events whose past is complete, in order. */

@@ -113,7 +113,8 @@ export class Notices {
 
   /** The blame so far, with evidence. */
   blamed(): readonly Blame[] {
-    return plainBlames(this.#hooks.collectors.blamed());
+    const blamed = this.#hooks.collectors.blamed();
+    return blamed.length === 0 ? [] : plainBlames(blamed);
   }
 }
 

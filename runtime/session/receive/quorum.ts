@@ -17,7 +17,7 @@ type Judging = Pick<
   StepCollector,
   "accepted" | "blamed" | "count" | "faulty" | "has" | "uncounted"
 > &
-  Partial<Pick<StepCollector, "explanation">> & { judge: () => Task<unknown> };
+  Partial<Pick<StepCollector, "explanation" | "isJudged">> & { judge: () => Task<unknown> };
 
 export interface QuorumWait extends Quorum {
   readonly scope: SessionWait;

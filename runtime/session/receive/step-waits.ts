@@ -190,7 +190,10 @@ export class StepWaits {
   }
 
   *#awaitQuorum(label: string, wait: QuorumWait): Task<Contributions> {
-    const end = yield* waitFor(quorumWatch(wait));
+    const { collector, need } = wait;
+    // The first wait of a branch finds the event that decided the choice, and need not subscribe.
+    const isMet = collector.isJudged === true && collector.count >= need;
+    const end = isMet ? collector.accepted() : yield* waitFor(quorumWatch(wait));
     if (end instanceof ProtocolError) throw end;
     this.#hooks.notices.tellBlame(label);
     return end;
