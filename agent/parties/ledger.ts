@@ -108,9 +108,8 @@ export class PartyLedger {
 
   /** Admits the other parties' events of this session and its calls. Returns whether the ledger now has them all. */
   receive(events: readonly SignedEvent[]): boolean {
-    const opening = this.session === undefined ? 1 : 0;
-    for (const batch of [events.slice(0, opening), events.slice(opening)])
-      this.ledger.receive(batch.filter((event) => this.#belongs(event)).map(({ bytes }) => bytes));
+    const batches = this.session === undefined ? [events.slice(0, 1), events.slice(1)] : [events];
+    for (const batch of batches) this.ledger.receive(batch.filter((event) => this.#belongs(event)));
     return events.every((event) => this.knows(event));
   }
 

@@ -55,10 +55,10 @@ export class FixedLedger implements Ledger {
     return admission;
   }
 
-  /** As {@link append}, for events that are stored together. */
-  receive(events: readonly Uint8Array[]): void {
+  /** As {@link append}, for results of `readEvent` that are stored together. */
+  receive(events: readonly SignedEvent[]): void {
     const added: SignedEvent[] = [];
-    for (const bytes of events) this.#admit(bytes, added);
+    for (const event of events) this.#admit(event.bytes, added, event);
     this.#commit(added);
   }
 
@@ -160,15 +160,17 @@ export class FixedLedger implements Ledger {
     return this.#sessions.get(id) ?? new SessionIndex();
   }
 
-  #admit(bytes: Uint8Array, added: SignedEvent[]): Admission {
+  #admit(bytes: Uint8Array, added: SignedEvent[], read?: SignedEvent): Admission {
     const refuse = (reason: QuarantineReason, detail: string): Admission => {
       this.#quarantine.add(reason, detail, bytes);
       return { status: "quarantined", reason };
     };
-    const hash = eventHash(bytes);
+    const hash = read?.hash ?? eventHash(bytes);
     const known = this.get(hash);
     if (known !== undefined) return { status: "known", event: known };
-    const reading = readEvent(bytes, EVENT_LIMITS, hash);
+    const reading = read
+      ? ({ ok: true, event: read } as const)
+      : readEvent(bytes, EVENT_LIMITS, hash);
     if (!reading.ok) return refuse(reading.fault, reading.detail);
     const { event } = reading;
     if (this.hasExpired(event.session)) return refuse("Closed", hash);
