@@ -108,3 +108,11 @@ it("sees reads from the previous iteration, of absent values too", () => {
   expect((last as { Late?: number }).Late).toBeUndefined();
   expect(read).toEqual(["Vote", "Late"]);
 });
+
+it("tells each of two watchers of a context only of its own labels", () => {
+  const [inner, outer] = [new Array<string>(), new Array<string>()];
+  const first = watchReads({ A: 1, B: 2, C: 3 }, new Set("AB"), (label) => inner.push(label));
+  const second = watchReads(first, new Set("BC"), (label) => outer.push(label));
+  expect({ ...second }).toEqual({ A: 1, B: 2, C: 3 });
+  expect([inner.join(""), outer.join("")]).toEqual(["AB", "BC"]);
+});
