@@ -406,7 +406,14 @@ export function bodiesIn<Node>(node: NodeAround<Node>): readonly (readonly Node[
 
 /** All nodes of a list, however deep, each before those inside it. */
 export function allNodes<Node extends NodeAround<Node>>(body: readonly Node[]): readonly Node[] {
-  return body.flatMap((node) => [node, ...bodiesIn(node).flatMap((inner) => allNodes(inner))]);
+  const all: Node[] = [];
+  const add = (node: Node): void => {
+    all.push(node);
+    if (node.branches ?? node.steps ?? node.blocks)
+      for (const inner of bodiesIn(node)) inner.forEach(add);
+  };
+  body.forEach(add);
+  return all;
 }
 
 /** The list changed, and then each list inside what it is now. */

@@ -82,8 +82,10 @@ export function calledScripts(scripts: ScriptsByRole, label: string): ScriptsByR
 
 /** Whether these are a contract's scripts, to which a role may add private checks and `undo`. */
 export function hasPassedSteps(scripts: readonly Script[]): boolean {
-  return nodesWithin(scripts).some((node) => Object.values(node).some(isPassed));
+  return scripts.some(hasPassedStep);
 }
+
+const hasPassedStep = having((node) => Object.values(node).some(isPassed));
 
 /** Whether a step of the script, or of one that it calls, has an `undo`. */
 export const hasUndoSteps: (script: Script) => boolean = having((node) => "undo" in node);

@@ -61,10 +61,10 @@ function requireAmounts(
 ): void {
   for (const node of body) {
     const count = hasTurns(node) ? Math.min(iterations, MAX_CHECKED_ITERATIONS) : 1;
-    const limits = Array.from({ length: count }, (_, iteration) =>
-      iterationsOf(script, node, session, iteration),
-    );
-    const inside = node.instruction === "Loop" ? Math.max(...limits) : iterations;
+    let limit = 0;
+    for (let iteration = 0; iteration < count; iteration += 1)
+      limit = Math.max(limit, iterationsOf(script, node, session, iteration));
+    const inside = node.instruction === "Loop" ? limit : iterations;
     for (const inner of bodiesIn<ScriptNode>(node)) requireAmounts(script, inner, session, inside);
   }
 }
