@@ -23,6 +23,7 @@ import { benchStream } from "./stream.ts";
 import { checkTypeBudgets } from "./type-budgets.ts";
 import { benchTypes } from "./types.ts";
 import { benchServe } from "./serve.ts";
+import { benchStores } from "./serve-stores.ts";
 
 const benches: Readonly<Record<string, (print: (line: string) => void) => void | Promise<void>>> = {
   ageing: benchAgeing,
@@ -37,6 +38,7 @@ const benches: Readonly<Record<string, (print: (line: string) => void) => void |
   network: benchNetwork,
   relay: benchRelay,
   serve: benchServe,
+  "serve-stores": benchStores,
   sign: benchSign,
   signatures: benchSignatures,
   simulator: benchSimulator,

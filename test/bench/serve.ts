@@ -2,6 +2,7 @@
 import { createPublicKey, generateKeyPairSync, sign, verify } from "node:crypto";
 import type { JsonWebKey, KeyObject, KeyPairKeyObjectResult } from "node:crypto";
 import { once } from "node:events";
+import { setTimeout as sleep } from "node:timers/promises";
 import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
 import { WebSocket, WebSocketServer } from "ws";
@@ -10,9 +11,11 @@ import { serve } from "../../agent/parties/web/server.ts";
 import { pingPong } from "../fixtures/protocols/ping-pong/generated/ping-pong.protocol.ts";
 import { checkout } from "../fixtures/protocols/checkout/generated/checkout.protocol.ts";
 import { localServer } from "../agent/parties/http.ts";
-import { benchStores } from "./serve-stores.ts";
+import { median } from "./timing.ts";
 
-const [CLIENTS, AT_ONCE] = [1000, 100];
+type Client = () => Promise<unknown>;
+
+const [WARM_ROUNDS, ROUNDS, AT_ONCE, CLOSING_MS] = [4, 7, 100, 50];
 
 export async function benchServe(print: (line: string) => void): Promise<void> {
   const { server, url } = await localServer();
@@ -35,50 +38,56 @@ export async function benchServe(print: (line: string) => void): Promise<void> {
       () => connect(pingPong, { url, role: "pinger", params: { rounds: 10 } }).result,
     ],
   ] as const;
-  print(`${CLIENTS} clients, ${AT_ONCE} at a time; CPU of both sides, including the handshake`);
+  print(
+    `CPU of both sides, including the handshake; medians of ${ROUNDS} rounds of ${AT_ONCE} clients at once, which alternate with the baseline's`,
+  );
   for (const [name, messages, client] of cases) {
     const baseline = await handWritten(messages);
-    const { ms, heap } = await measure(client);
-    print(
-      `${name}, ${messages} messages: ${(ms / messages).toFixed(2)} ms per message, by hand ${(baseline / messages).toFixed(2)} ms: ${(ms / baseline).toFixed(1)} times`,
+    const [ours = 0, theirs = 0] = (await alternate([client, baseline.client])).map(
+      (ms) => ms / messages,
     );
-    print(`  heap after each ${AT_ONCE} clients, MB: ${heap.join(" ")}`);
+    baseline.close();
+    print(
+      `${name}, ${messages} messages: ${ours.toFixed(2)} ms per message, signed JSON over ws ${theirs.toFixed(2)} ms: ${(ours / theirs).toFixed(1)} times`,
+    );
+    print(`  heap afterwards: ${heapMegabytes().toFixed(1)} MB`);
   }
   for (const service of services) await service.close();
   server.close();
-  await benchStores(print);
 }
 
-/** CPU per client, after one round that warms up. */
-async function measure(client: () => Promise<unknown>): Promise<{ ms: number; heap: string[] }> {
+/** Each side's CPU per client, in milliseconds. */
+async function alternate(clients: readonly Client[]): Promise<readonly number[]> {
+  const sides = clients.map((client) => ({ client, times: new Array<number>() }));
+  for (let round = -WARM_ROUNDS; round < ROUNDS; round += 1)
+    for (const { client, times } of sides) {
+      const before = process.cpuUsage();
+      await Promise.all(Array.from({ length: AT_ONCE }, client));
+      // The sockets close after the results.
+      await sleep(CLOSING_MS);
+      const { user, system } = process.cpuUsage(before);
+      if (round >= 0) times.push((user + system) / 1000 / AT_ONCE);
+    }
+  return sides.map(({ times }) => median(times));
+}
+
+function heapMegabytes(): number {
   setFlagsFromString("--expose-gc");
-  const round = (): Promise<unknown> => Promise.all(Array.from({ length: AT_ONCE }, client));
-  const heap: string[] = [];
-  let micros = 0;
-  await round();
-  for (let done = 0; done < CLIENTS; done += AT_ONCE) {
-    const before = process.cpuUsage();
-    await round();
-    const { user, system } = process.cpuUsage(before);
-    micros += user + system;
-    runInNewContext("gc()");
-    heap.push((process.memoryUsage().heapUsed / 1e6).toFixed(1));
-  }
-  return { ms: micros / 1000 / CLIENTS, heap };
+  runInNewContext("gc()");
+  return process.memoryUsage().heapUsed / 1e6;
 }
 
-async function handWritten(messages: number): Promise<number> {
+async function handWritten(messages: number): Promise<{ client: Client; close: () => void }> {
   const { server, url } = await localServer();
   const keys = generateKeyPairSync("ed25519");
   new WebSocketServer({ server }).on("connection", (socket) => answer(socket, keys, messages));
-  const { ms } = await measure(async () => {
+  const client = async (): Promise<void> => {
     const socket = new WebSocket(url);
     await once(socket, "open");
     answer(socket, generateKeyPairSync("ed25519"), messages)(1);
     await once(socket, "close");
-  });
-  server.close();
-  return ms;
+  };
+  return { client, close: () => void server.close() };
 }
 
 /** Verifies each message and signs the next. Returns how to send one. */
