@@ -8,10 +8,11 @@ import {
   resharingProtocol,
 } from "../../protocols/index.ts";
 import { accepted } from "../../dsl/index.ts";
-import { accountRoster, makeVotingKey, publicSide, wallClock } from "../../runtime/index.ts";
+import { accountRoster, makeVotingKey, publicSide } from "../../runtime/index.ts";
 import { found } from "../runtime/stage.ts";
+import { idleClock } from "../idle-clock.ts";
 
-const time = wallClock({ epochMs: 150 });
+const time = idleClock(150);
 const [phone, bea, cyd] = ["phone", "bea", "cyd"].map(
   (id) => new InMemoryDevice(id, time, () => undefined),
 );

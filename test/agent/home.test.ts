@@ -9,11 +9,12 @@ import { Home, createAccount, hasAccount, joinAccount } from "../../agent/index.
 import { startRelay } from "../../agent/relay/server.ts";
 import type { RelayServer } from "../../agent/relay/server.ts";
 import { accepted } from "../../dsl/index.ts";
-import { accountSays, changedByHand, toHex, wallClock } from "../../runtime/index.ts";
+import { accountSays, changedByHand, toHex } from "../../runtime/index.ts";
 import { nodeFiles } from "../../runtime/store/node-files.ts";
 import { found } from "../runtime/stage.ts";
+import { idleClock } from "../idle-clock.ts";
 
-const time = wallClock({ epochMs: 100 });
+const time = idleClock(100);
 const root = mkdtempSync(join(tmpdir(), "home-"));
 const errors: unknown[] = [];
 let relay: RelayServer;

@@ -7,9 +7,10 @@ import { Home, createAccount, joinAccount } from "../../agent/index.ts";
 import type { RecoveryPolicy } from "../../agent/index.ts";
 import { startRelay } from "../../agent/relay/server.ts";
 import { accepted } from "../../dsl/index.ts";
-import { accountSays, wallClock } from "../../runtime/index.ts";
+import { accountSays } from "../../runtime/index.ts";
+import { idleClock } from "../idle-clock.ts";
 
-const time = wallClock({ epochMs: 200 });
+const time = idleClock(200);
 const root = mkdtempSync(join(tmpdir(), "lost-"));
 const relay = await startRelay({ host: "127.0.0.1", port: 0, folder: `${root}/relay` });
 const homes: Home[] = [];

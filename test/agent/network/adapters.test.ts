@@ -9,12 +9,12 @@ import { afterAll, expect, it, onTestFinished, vi } from "vitest";
 import { Home, createAccount, joinAccount } from "../../../agent/index.ts";
 import { accepted } from "../../../dsl/index.ts";
 import { pingPong } from "../../fixtures/protocols/ping-pong/generated/ping-pong.protocol.ts";
-import { wallClock } from "../../../runtime/index.ts";
+import { idleClock } from "../../idle-clock.ts";
 
 const root = mkdtempSync(join(tmpdir(), "aura-adapters-"));
 afterAll(() => rmSync(root, { recursive: true }));
 
-const time = wallClock({ epochMs: 200 });
+const time = idleClock(200);
 const policy = { change: () => true, derive: () => accepted, reshare: () => accepted };
 /** A stock repository with nothing of ours in it, as a shared worker would have one. */
 const worker = new Repo({ sharePolicy: async () => false });

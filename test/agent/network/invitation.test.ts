@@ -19,12 +19,13 @@ import { seededEntropy } from "../../../runtime/crypto/entropy.ts";
 import { toHex, utf8ToBytes } from "../../../runtime/crypto/hash.ts";
 import { sealingKeyOf } from "../../../runtime/crypto/hpke.ts";
 import { decode, encode } from "../../../runtime/value/cbor.ts";
-import { keyFingerprint, wallClock } from "../../../runtime/index.ts";
+import { keyFingerprint } from "../../../runtime/index.ts";
 import { bytes, fits, integer, record, text } from "../../../runtime/schema.ts";
 import type { Channel } from "../../../runtime/sync/channel.ts";
 import { documentOf } from "../../../runtime/sync/document.ts";
+import { idleClock } from "../../idle-clock.ts";
 
-const time = wallClock({ epochMs: 100 });
+const time = idleClock(100);
 const random = seededEntropy("invitation");
 const root = mkdtempSync(pathOf(tmpdir(), "invitation-"));
 const errors: unknown[] = [];

@@ -10,7 +10,6 @@ import {
   inProcessChannel,
   publicSide,
   systemEntropy,
-  wallClock,
 } from "../../../runtime/index.ts";
 import type { Channel } from "../../../runtime/index.ts";
 import { Inbox } from "../../../runtime/sync/inbox.ts";
@@ -18,8 +17,9 @@ import { write } from "../../runtime/forge.ts";
 import { sessionOf } from "../../runtime/scripts.ts";
 import { stageOf } from "../../runtime/stage.ts";
 import { until } from "./wire.ts";
+import { idleClock } from "../../idle-clock.ts";
 
-const time = wallClock({ epochMs: 100 });
+const time = idleClock(100);
 const [alice, bob] = ["alice", "bob"].map((id) => deviceOf(id, drawDeviceSecrets(systemEntropy)));
 const networks: DeviceNetwork[] = [];
 afterEach(() => networks.splice(0).forEach((network) => network.close()));

@@ -17,11 +17,11 @@ import {
   inProcessChannel,
   publicSide,
   replicate,
-  wallClock,
 } from "../../../runtime/index.ts";
 import { relayWith } from "../relay/harness.ts";
 import { atOnce } from "../../../runtime/store/files.ts";
 import type { Device } from "../../../runtime/index.ts";
+import { idleClock } from "../../idle-clock.ts";
 
 const devices = Object.fromEntries(
   ["alice", "bob", "carol"].map((id) => {
@@ -32,7 +32,7 @@ const devices = Object.fromEntries(
 const roster = accountRoster(Object.values(devices).map(publicSide));
 /** A new agent advertises its format and offers a key. */
 const WRITTEN = 2;
-const time = wallClock({ epochMs: 50 });
+const time = idleClock(50);
 const closers: (() => unknown)[] = [];
 afterEach(async () => {
   for (const close of closers.splice(0).toReversed()) await close();

@@ -11,18 +11,13 @@ import { expect, it, onTestFinished } from "vitest";
 import type { RelayAccess } from "../../../agent/network/place.ts";
 import { readRelayMessage } from "../../../agent/network/relay-messages.ts";
 import { connectRelay } from "../../../agent/network/relay.ts";
-import {
-  DeviceAgent,
-  MemoryLedger,
-  accountRoster,
-  publicSide,
-  wallClock,
-} from "../../../runtime/index.ts";
+import { DeviceAgent, MemoryLedger, accountRoster, publicSide } from "../../../runtime/index.ts";
 import { makeDevice } from "../../runtime/stage.ts";
 import { eventually, relayWith } from "../relay/harness.ts";
+import { idleClock } from "../../idle-clock.ts";
 
 const roster = accountRoster(["alice", "bob"].map((id) => publicSide(makeDevice(id))));
-const time = wallClock({ epochMs: 50 });
+const time = idleClock(50);
 const relayAdapter = (url: string) => new WebSocketClientAdapter(url);
 
 /** Events travel through the mailbox only. */

@@ -9,7 +9,7 @@ import { startRelay } from "../../../../agent/relay/server.ts";
 import { accepted } from "../../../../dsl/index.ts";
 import { seededEntropy } from "../../../../runtime/crypto/entropy.ts";
 import { toHex } from "../../../../runtime/crypto/hash.ts";
-import { MemoryLedger, accountSays, factEvent, wallClock } from "../../../../runtime/index.ts";
+import { MemoryLedger, accountSays, factEvent } from "../../../../runtime/index.ts";
 import {
   anything,
   bytes,
@@ -19,8 +19,9 @@ import {
   record,
   text,
 } from "../../../../runtime/schema.ts";
+import { idleClock } from "../../../idle-clock.ts";
 
-const time = wallClock({ epochMs: 50 });
+const time = idleClock(50);
 const random = seededEntropy("rooms");
 const root = mkdtempSync(pathOf(tmpdir(), "rooms-"));
 const errors: unknown[] = [];
