@@ -1,4 +1,2 @@
 /** Replaces `openssl.ts` in browser bundles (see package.json). */
 export function opensslEd25519(): undefined {}
-
-export function opensslHasPrimeOrder(): undefined {}

@@ -1,6 +1,4 @@
 /** Ed25519 by Node's OpenSSL, without the checks that `signature.ts` adds. Browser bundles leave it out (see package.json). */
-import type { KeyObject } from "node:crypto";
-import { ed25519 } from "@noble/curves/ed25519.js";
 import { nodeModule } from "../node-module.ts";
 import { fromHex, labelled } from "./hash.ts";
 import type { SignatureScheme, boundedCache } from "./signature.ts";
@@ -26,6 +24,7 @@ function via(buffer: Uint8Array, bytes: Uint8Array): Uint8Array {
 export function opensslEd25519(makeCache: typeof boundedCache): SignatureScheme | undefined {
   const crypto = nodeModule("node:crypto");
   if (crypto === undefined) return undefined;
+  type KeyObject = ReturnType<typeof crypto.createPublicKey>;
   const publicKeys = makeCache<KeyObject>(CACHED_KEYS);
   const privateKeys = makeCache<KeyObject>(CACHED_KEYS);
 
@@ -75,34 +74,3 @@ function keyOf(bytes: Uint8Array): string {
 function der(prefix: Uint8Array, key: Uint8Array): Buffer {
   return Buffer.concat([prefix, key]);
 }
-
-/**
- * Whether a canonical encoding that is not of small order is a point of prime order ℓ. `undefined` where OpenSSL cannot say.
- *
- * X25519 accepts the scalar 5ℓ − 1 unchanged. It is a multiple of the cofactor, so it maps a point to minus its
- * component of prime order, which has the same u-coordinate only if there is no other component. It moves every point
- * of the twist too, since neither 5ℓ nor 5ℓ − 2 shares a factor with the twist's order.
- */
-export function opensslHasPrimeOrder(point: Uint8Array): boolean | undefined {
-  const crypto = nodeModule("node:crypto");
-  if (crypto === undefined) return undefined;
-  const { Fp, Fn } = ed25519.Point;
-  const y = Fp.fromBytes(point.map((byte, at) => (at === 31 ? byte & 0x7f : byte)));
-  try {
-    // RFC 7748, section 4.1.
-    const u = Buffer.from(Fp.toBytes(Fp.div(Fp.add(1n, y), Fp.sub(1n, y))));
-    const key = { kty: "OKP", crv: "X25519", x: u.toString("base64url") };
-    minusOne ??= crypto.createPrivateKey({
-      key: der(X25519_PKCS8_PREFIX, Fp.toBytes(5n * Fn.ORDER - 1n)),
-      format: "der",
-      type: "pkcs8",
-    });
-    const publicKey = crypto.createPublicKey({ key, format: "jwk" });
-    return crypto.diffieHellman({ privateKey: minusOne, publicKey }).equals(u);
-  } catch {
-    return undefined;
-  }
-}
-
-const X25519_PKCS8_PREFIX = fromHex("302e020100300506032b656e04220420");
-let minusOne: KeyObject | undefined;

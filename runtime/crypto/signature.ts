@@ -3,7 +3,7 @@ import { ED25519_TORSION_SUBGROUP, ed25519 } from "@noble/curves/ed25519.js";
 import { ProtocolError } from "../../dsl/errors.ts";
 import { bytesToNumberLE, numberToBytesLE } from "@noble/curves/utils.js";
 import { equalBytes, fromHex, toHex } from "./hash.ts";
-import { opensslEd25519, opensslHasPrimeOrder } from "./openssl.ts";
+import { opensslEd25519 } from "./openssl.ts";
 import { mulAddUnsafe } from "@noble/curves/abstract/curve.js";
 import { sha512 } from "@noble/hashes/sha2.js";
 
@@ -191,7 +191,7 @@ function isPrimeOrderPoint(publicKey: Uint8Array): boolean {
 function hasPrimeOrder(publicKey: Uint8Array): boolean {
   if (!wellFormed(publicKey, new Uint8Array(SIGNATURE_BYTES))) return false;
   try {
-    return opensslHasPrimeOrder(publicKey) ?? ed25519.Point.fromBytes(publicKey).isTorsionFree();
+    return ed25519.Point.fromBytes(publicKey).isTorsionFree();
   } catch {
     return false;
   }
