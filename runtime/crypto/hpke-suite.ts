@@ -5,13 +5,13 @@
  */
 
 import { toArrayBuffer, toUint8Array } from "@hpke/common";
+import { XWing } from "@hpke/hybridkem-x-wing";
 import { expand, extract } from "@noble/hashes/hkdf.js";
 import { sha256 } from "@noble/hashes/sha2.js";
 import { chacha20poly1305 } from "@noble/ciphers/chacha.js";
 import { AeadId, type AeadInterface, CipherSuite, KdfId, type KdfInterface } from "@hpke/core";
 import { ProtocolError } from "../../dsl/errors.ts";
 import { concatBytes, utf8ToBytes } from "./hash.ts";
-import { kem } from "./x-wing.ts";
 
 type Bytes = ArrayBufferLike | ArrayBufferView;
 
@@ -75,7 +75,7 @@ const aead: AeadInterface = {
   },
 };
 
-export { kem };
+export const kem = new XWing();
 const suite = new CipherSuite({ kem, kdf: new Hkdf(), aead });
 
 const SECRET_BYTES = 32;
