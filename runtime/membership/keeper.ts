@@ -283,8 +283,7 @@ export class AccountKeeper {
       lossesIn(ledger).some(
         ({ reporter, outcome }) => reporter === device.id && outcome !== undefined,
       );
-    await this.#memory.forgetBelow(on.height + (isSpent ? 1 : 0));
-    const kept = await this.#memory.load();
+    const kept = await this.#memory.forgetBelow(on.height + (isSpent ? 1 : 0));
     if (this.#closing.signal.aborted) return;
     // A crash may have come between the vote and the ledger.
     if (kept?.vote !== undefined) ledger.append(kept.vote);

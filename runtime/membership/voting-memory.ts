@@ -128,11 +128,13 @@ export class VotingMemory {
     await this.#secrets.save(abandonedEnds, encode({ version: 2, hashes }));
   }
 
-  /** The account stands at this height now: votes for those before are over. */
-  async forgetBelow(height: number): Promise<void> {
+  /** The account stands at this height now: votes for those before are over. Returns what is kept afterwards. */
+  async forgetBelow(height: number): Promise<Kept | undefined> {
     const before = await this.load();
-    if (before === undefined || before.secret.height >= height) return;
-    await keepSecret(this.#secrets, forgetBelow(before.secret, height));
+    if (before === undefined || before.secret.height >= height) return before;
+    const secret = forgetBelow(before.secret, height);
+    await keepSecret(this.#secrets, secret);
+    return { secret };
   }
 
   /**
