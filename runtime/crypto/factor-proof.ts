@@ -6,7 +6,15 @@ import { sha512 } from "@noble/hashes/sha2.js";
 import type { RandomBytes } from "../../dsl/action.ts";
 import { deriveEntropy } from "./entropy.ts";
 import { concatBytes, lengthPrefixed } from "./hash.ts";
-import { elementMemo, isScalar, scalarFrom, scalars, sumIn, times } from "./ristretto.ts";
+import {
+  elementOf,
+  isScalar,
+  scalarFrom,
+  scalars,
+  sumIn,
+  sumOfPoints,
+  times,
+} from "./ristretto.ts";
 import type { ElementMemo } from "./ristretto.ts";
 
 /** That `product` is a factor times `base`, said for one occasion. */
@@ -42,15 +50,19 @@ export function proveFactor(
 export function provesFactor(
   statement: FactorStatement,
   proof: Uint8Array,
-  memo: ElementMemo = elementMemo(),
+  memo?: ElementMemo,
 ): boolean {
   const { base, product } = statement;
   const [challenge, response] = [proof.slice(0, 32), proof.slice(32)];
   if (!isScalar(challenge) || !isScalar(response)) return false;
   const c = scalars.fromBytes(challenge);
   const factors = [scalars.fromBytes(response), scalars.sub(scalars.ZERO, c)];
+  const elements = [base, product];
   try {
-    return challengeOf(statement, sumIn(memo, [base, product], factors).toBytes()) === c;
+    const nonce = memo
+      ? sumIn(memo, elements, factors)
+      : sumOfPoints(elements.map(elementOf), factors);
+    return challengeOf(statement, nonce.toBytes()) === c;
   } catch {
     return false;
   }
