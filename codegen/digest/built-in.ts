@@ -55,7 +55,8 @@ const released: Readonly<Record<string, Release>> = {
     digest: "52cd1ca5b84bbaeb076c055af6c601abda742875fb638aa74f13a898ded6a38d",
   },
   "take-lock": {
-    steps: "3cce8ff207093dcf",
+    // `Meet` lasts as long as on a released device, unless the params are ones that it refuses.
+    steps: "c456bdebc7b43f92",
     digest: "1cf126465e1e51e1b2cc25549f224051a1861289f562938c7e8a408235f8a396",
   },
 };

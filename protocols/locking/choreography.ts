@@ -33,7 +33,10 @@ export const takeLock = choreography("take-lock", {
         within: 30,
       })
       .local("Hear", { at: "voter", action: hear })
-      .wait("Meet", { at: "voter", epochs: 3 })
+      .wait("Meet", {
+        at: "voter",
+        epochs: ({ params, turn }) => (params.uncontended === true && turn === 0 ? 0 : 3),
+      })
       .collect("Grant", {
         by: "voter",
         event: events.ShowGrant,

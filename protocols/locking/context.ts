@@ -18,6 +18,8 @@ export interface LockParams {
   readonly tries: number;
   /** A majority of the voters decides instead of the account's quorum. Set `quorum` to that majority. */
   readonly majority?: boolean | undefined;
+  /** The holder expects no rival, so the voters answer its first try at once. Devices of version 0.2 refuse this. */
+  readonly uncontended?: boolean | undefined;
 }
 
 /** Three days, where an epoch is a second: devices that are seldom on together need as long. */
@@ -27,6 +29,7 @@ const terms = {
   lease: integer({ min: 1, max: MOST_LEASE }),
   quorum: integer({ min: 1, max: 64 }),
   tries: integer({ min: 1, max: 1 << 10 }),
+  uncontended: optional(boolean()),
 };
 
 /** For a protocol that says itself what the lock is for. */

@@ -1,9 +1,11 @@
 /** Proposes resharings among devices, with or without the removal of members. */
 import { present } from "../../../dsl/present.ts";
 import { aboutKey, protectedResharingProtocol } from "../../../protocols/common.ts";
-import type { KeyShare } from "../../../protocols/index.ts";
+import type { KeyShare, ProtectedParams } from "../../../protocols/index.ts";
 import { MOST_LEASE } from "../../../protocols/locking/context.ts";
-import { ROUND_TRIP } from "../key-change/context.ts";
+import { mayReadComputed } from "../../../runtime/ledger/format-support.ts";
+import { onlineMembers } from "../context.ts";
+import { ROUND_TRIP, isUpgraded } from "../key-change/context.ts";
 import type { KeyContext } from "../key-change/context.ts";
 import type { Execution } from "../key-change/proposer.ts";
 import { remainingKeys } from "../key-change/quorums.ts";
@@ -48,6 +50,7 @@ export class DeviceDealing {
   async run(keyset: string, { members, threshold }: Sharing, options: RunOptions): Promise<void> {
     const { agent, ledger, device } = this.#context;
     const { isReady, remove = [], pace = 1, signal } = options;
+    await this.#awaitAdvertisements(signal);
     const share = await sourceShare(this.#context, keyset);
     await agent.start(protectedResharingProtocol, {
       participants: {
@@ -58,12 +61,35 @@ export class DeviceDealing {
       },
       params: {
         key: { ...aboutKey(share.publicPackage), nextThreshold: threshold },
-        lock: lockTerms(this.#context, Math.min(600 * pace, MOST_LEASE)),
+        lock: this.#lockTerms(pace),
       },
       pace,
       inputs: { ...this.#resharings.inputs(share), remove },
       ...present({ signal }),
     }).result;
+  }
+
+  /** A device that has just joined is online a moment before its format is known. */
+  async #awaitAdvertisements(signal: AbortSignal | undefined): Promise<void> {
+    const context = this.#context;
+    const areKnown = (): boolean => onlineMembers(context).every((id) => isUpgraded(context, id));
+    await context.reconciler.until(areKnown, { deadline: context.time.epoch() + 2, signal });
+  }
+
+  /**
+   * A rival's plan is on the ledger before it asks for the lock. Without one, the voters need not wait for rivals. If
+   * the vote splits all the same, the usual tries follow.
+   */
+  #lockTerms(pace: number): ProtectedParams["lock"] {
+    const { ledger, plans, lockedResharings, device, time } = this.#context;
+    const terms = lockTerms(this.#context, Math.min(600 * pace, MOST_LEASE));
+    const open = [plans, lockedResharings].flatMap((log) => [...log.open(time.epoch())]);
+    const hasRival = open.some(({ leader }) => leader !== device.id);
+    // The release that reads `SessionComputed` records is also the first that accepts `uncontended`.
+    const allAccept = ledger.state.constitution.members.every(
+      ({ id }) => isUpgraded(this.#context, id) && mayReadComputed(ledger, id),
+    );
+    return allAccept && !hasRival ? { ...terms, tries: terms.tries + 1, uncontended: true } : terms;
   }
 }
 

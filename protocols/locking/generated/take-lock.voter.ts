@@ -33,7 +33,11 @@ export const voter = {
         // Hear: compute.
         { instruction: "Compute", label: "Hear", action: hear },
         // Meet: sleep.
-        { instruction: "WaitEpochs", label: "Meet", epochs: 3 },
+        {
+          instruction: "WaitEpochs",
+          label: "Meet",
+          epochs: ({ params, turn }) => (params.uncontended === true && turn === 0 ? 0 : 3),
+        },
         // Grant: write to the ledger, for everyone.
         { instruction: "WriteToLedger", label: "Grant", event: events.ShowGrant, payload: vote },
         // Grant: wait for quorum of voter, or go on without.
