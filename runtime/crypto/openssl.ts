@@ -3,9 +3,8 @@ import { nodeModule } from "../node-module.ts";
 import { fromHex, labelled } from "./hash.ts";
 import type { SignatureScheme, boundedCache } from "./signature.ts";
 
-/** DER before the 32 bytes of a key, private and public (RFC 8410). */
+/** DER before the 32 bytes of a private key (RFC 8410). */
 const PKCS8_PREFIX = fromHex("302e020100300506032b657004220420");
-const SPKI_PREFIX = fromHex("302a300506032b6570032100");
 
 /** Importing a key costs as much as verifying with it. */
 const CACHED_KEYS = 1024;
@@ -30,7 +29,7 @@ export function opensslEd25519(makeCache: typeof boundedCache): SignatureScheme 
 
   const publicKeyOf = (bytes: Uint8Array): KeyObject =>
     publicKeys.getOrMake(keyOf(bytes), () =>
-      crypto.createPublicKey({ key: der(SPKI_PREFIX, bytes), format: "der", type: "spki" }),
+      crypto.createPublicKey({ key: publicJwk(bytes), format: "jwk" }),
     );
   const imported = (seed: Uint8Array): KeyObject => {
     try {
@@ -69,6 +68,11 @@ export function opensslEd25519(makeCache: typeof boundedCache): SignatureScheme 
 /** A character for each of 32 bytes: a flat string, which hexadecimal text is not. */
 function keyOf(bytes: Uint8Array): string {
   return String(Reflect.apply(String.fromCharCode, undefined, bytes));
+}
+
+/** OpenSSL reads a public key far faster in this form than as DER. */
+function publicJwk(publicKey: Uint8Array): { kty: string; crv: string; x: string } {
+  return { kty: "OKP", crv: "Ed25519", x: Buffer.from(publicKey).toString("base64url") };
 }
 
 function der(prefix: Uint8Array, key: Uint8Array): Buffer {
