@@ -30,12 +30,14 @@ export function* answerOf<Value, Over>(
 ): Task<Settled<Value> | { readonly status: "over"; readonly over: Over }> {
   let controller: AbortController | undefined;
   let onChange = (): void => undefined;
+  let isOver = false;
   let returned: Awaitable<Value>;
   try {
     returned = run(() => {
       if (controller === undefined) {
         controller = new AbortController();
-        onChange();
+        if (isOver) controller.abort();
+        else onChange();
       }
       return controller.signal;
     });
@@ -75,8 +77,8 @@ export function* answerOf<Value, Over>(
     return end;
   } finally {
     // A simulated crash drops the task without a signal, and must run none of the user's code.
-    if (status !== "waiting" || needed.signals.some(({ aborted }) => aborted))
-      (controller ??= new AbortController()).abort();
+    isOver = status !== "waiting" || needed.signals.some(({ aborted }) => aborted);
+    if (isOver) controller?.abort();
     if (status !== "taken") void done.then(onLate);
   }
 }
