@@ -1,12 +1,12 @@
 /** Between parties an epoch is a second, whatever each one's clock counts. */
-import { nowOf } from "../../runtime/time/time-source.ts";
+import { exactReadings, nowOf } from "../../runtime/time/time-source.ts";
 import type { TimeSource } from "../../runtime/time/time-source.ts";
 
 export function inSeconds(time: TimeSource): TimeSource {
   const { epochMs = 1000 } = time;
   const isContinuous = time.fraction !== undefined;
   const now = (): number => (nowOf(time) * epochMs) / 1000;
-  return {
+  const seconds: TimeSource = {
     epoch: () => Math.floor(now()),
     fraction: () => (isContinuous ? now() % 1 : 0),
     at: (second, callback, order) => {
@@ -14,6 +14,8 @@ export function inSeconds(time: TimeSource): TimeSource {
       return time.at(isContinuous ? epoch : Math.ceil(epoch), callback, order);
     },
   };
+  if (isContinuous) exactReadings.set(Object.freeze(seconds), now);
+  return seconds;
 }
 
 /** The first whole second at which so many have passed. */

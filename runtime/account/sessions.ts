@@ -72,15 +72,14 @@ export class SessionBook {
    * @returns whether the state may be another now
    */
   change(event: SignedEvent, isHere: boolean): boolean {
-    this.#found = undefined;
     const record = readRecord(event);
     if (record.kind === "step") {
       const before = this.#steps;
       this.#steps += isHere ? 1 : -1;
-      return before === 0 || this.#steps === 0;
-    }
-    if (isHere) this.#records.set(event.hash, { event, record });
+      if (before > 0 && this.#steps > 0) return false;
+    } else if (isHere) this.#records.set(event.hash, { event, record });
     else this.#records.delete(event.hash);
+    this.#found = undefined;
     return true;
   }
 

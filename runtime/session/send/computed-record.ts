@@ -42,13 +42,13 @@ export function* commitBeforeStep(
   const { computed, script, scripts, session, call } = env;
   const known = computed.writing.get(slot.label);
   if (known === undefined || (payload === undefined && computed.labels.size === 0)) return;
+  const all = computed.valuesIn(known).filter(({ label }) => computed.labels.has(label));
+  if (payload === undefined && all.length === 0) return;
   const receivers = receiversOf(slot, env);
   // The author cannot see a contract's private checks.
   const isChecked =
     receivers.some(({ node }) => "accept" in node) || hasPassedSteps(Object.values(scripts));
-  const values: NamedValue[] = computed
-    .valuesIn(known)
-    .filter(({ label }) => computed.labels.has(label) && (isChecked || label === "params"));
+  const values: NamedValue[] = all.filter(({ label }) => isChecked || label === "params");
   const isFirst = !computed.hasSentParams && call === undefined;
   if (payload === undefined && !isChecked && !isFirst) return;
   const { label: own } = slot;
