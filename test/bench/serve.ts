@@ -24,31 +24,31 @@ export async function benchServe(print: (line: string) => void): Promise<void> {
     serve(checkout, { ...open, role: "shop", inputs: { cents: 450 } }),
     serve(pingPong, { ...open, role: "ponger" }),
   ];
+  const rally = (rounds: number) => () =>
+    connect(pingPong, { url, role: "pinger", params: { rounds } }).result;
   const cases = [
     // The params are the first of the four messages.
     [
       "checkout",
       4,
+      AT_ONCE,
       () =>
         connect(checkout, { url, role: "customer", params: { item: "tea" }, inputs: {} }).result,
     ],
-    [
-      "ping-pong",
-      20,
-      () => connect(pingPong, { url, role: "pinger", params: { rounds: 10 } }).result,
-    ],
+    ["ping-pong", 20, AT_ONCE, rally(10)],
+    ["ping-pong", 1000, 1, rally(500)],
   ] as const;
   print(
-    `CPU of both sides, including the handshake; medians of ${ROUNDS} rounds of ${AT_ONCE} clients at once, which alternate with the baseline's`,
+    `CPU of both sides, including the handshake; medians of ${ROUNDS} rounds, which alternate with the baseline's`,
   );
-  for (const [name, messages, client] of cases) {
+  for (const [name, messages, count, client] of cases) {
     const baseline = await handWritten(messages);
-    const [ours = 0, theirs = 0] = (await alternate([client, baseline.client])).map(
+    const [ours = 0, theirs = 0] = (await alternate([client, baseline.client], count)).map(
       (ms) => ms / messages,
     );
     baseline.close();
     print(
-      `${name}, ${messages} messages: ${ours.toFixed(2)} ms per message, signed JSON over ws ${theirs.toFixed(2)} ms: ${(ours / theirs).toFixed(1)} times`,
+      `${name}, ${messages} messages, ${count} at once: ${ours.toFixed(2)} ms per message, signed JSON over ws ${theirs.toFixed(2)} ms: ${(ours / theirs).toFixed(1)} times`,
     );
     print(`  heap afterwards: ${heapMegabytes().toFixed(1)} MB`);
   }
@@ -57,16 +57,16 @@ export async function benchServe(print: (line: string) => void): Promise<void> {
 }
 
 /** Each side's CPU per client, in milliseconds. */
-async function alternate(clients: readonly Client[]): Promise<readonly number[]> {
+async function alternate(clients: readonly Client[], count: number): Promise<readonly number[]> {
   const sides = clients.map((client) => ({ client, times: new Array<number>() }));
   for (let round = -WARM_ROUNDS; round < ROUNDS; round += 1)
     for (const { client, times } of sides) {
       const before = process.cpuUsage();
-      await Promise.all(Array.from({ length: AT_ONCE }, client));
+      await Promise.all(Array.from({ length: count }, client));
       // The sockets close after the results.
       await sleep(CLOSING_MS);
       const { user, system } = process.cpuUsage(before);
-      if (round >= 0) times.push((user + system) / 1000 / AT_ONCE);
+      if (round >= 0) times.push((user + system) / 1000 / count);
     }
   return sides.map(({ times }) => median(times));
 }
