@@ -322,10 +322,11 @@ export class MemoryLedger implements Ledger {
    * its writer; where peers are connected in a line, it is passed on.
    */
   #passOn(events: readonly SignedEvent[], sentTo: readonly string[]): void {
-    const peers = [...this.#peers];
-    const unsent = peers.filter(({ id }) => id === undefined || !sentTo.includes(id));
+    const unsent: Peer[] = [];
+    for (const peer of this.#peers)
+      if (peer.id === undefined || !sentTo.includes(peer.id)) unsent.push(peer);
     if (unsent.length === 0) return;
-    const ids = peers.map(({ id }) => id).filter((id) => id !== undefined);
+    const ids = [...this.#peers].map(({ id }) => id).filter((id) => id !== undefined);
     const all = [...new Set(ids.concat(sentTo))];
     for (const { send } of unsent) send(events, all);
   }

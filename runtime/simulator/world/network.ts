@@ -5,7 +5,7 @@ import type { Channel } from "../../sync/channel.ts";
 import { Inbox } from "../../sync/inbox.ts";
 import { encodeFrame, readFrame } from "../../sync/sync-frames.ts";
 import { Chance } from "./chance.ts";
-import type { SimulationScheduler } from "./scheduler.ts";
+import type { Happening, SimulationScheduler } from "./scheduler.ts";
 
 export interface NetworkOptions {
   /** Epochs that a message takes: the least and the most. None where not given. */
@@ -42,6 +42,7 @@ interface Filter {
 interface Direction {
   readonly from: string;
   readonly to: string;
+  readonly happening: Happening;
   readonly chance: Chance;
   underWay: number;
 }
@@ -105,7 +106,8 @@ export class SimulatedNetwork {
       for (const inbox of inboxes) inbox.close();
     };
     const end = (from: string, to: string, own: Inbox, other: Inbox): Channel => {
-      const direction = { from, to, chance: this.#chanceOf(from, to), underWay: 0 };
+      const happening = { kind: "deliver", actor: nameOf(from, to) } as const;
+      const direction = { from, to, happening, chance: this.#chanceOf(from, to), underWay: 0 };
       const deliver = (bytes: Uint8Array): void => other.receive(this.#filtered(bytes, to));
       return own.channel({ send: (bytes) => this.#send(direction, bytes, deliver), close });
     };
@@ -140,18 +142,17 @@ export class SimulatedNetwork {
   }
 
   #carry(direction: Direction, latency: number, deliver: () => void): void {
-    const { from, to } = direction;
     direction.underWay += 1;
     const arrive = (): void => {
       direction.underWay -= 1;
       this.#stats[this.#isCut(direction) ? "lost" : "delivered"] += 1;
       if (!this.#isCut(direction)) deliver();
     };
-    const happening = { kind: "deliver", actor: nameOf(from, to) } as const;
-    this.#scheduler.plan(happening, arrive, { epoch: this.#scheduler.epoch + latency });
+    this.#scheduler.plan(direction.happening, arrive, { epoch: this.#scheduler.epoch + latency });
   }
 
   #filtered(bytes: Uint8Array, to: string): Uint8Array {
+    if (this.#filters.size === 0) return bytes;
     const filters = [...this.#filters].filter((each) => each.to.includes(to));
     const reading = filters.length === 0 ? undefined : readFrame(bytes);
     if (reading?.ok !== true || reading.frame.kind !== "events") return bytes;

@@ -1,4 +1,5 @@
 /** Who decides what happens first, of all that can happen at the same time. */
+import { getOrMake } from "../../get-or-make.ts";
 import { Chance } from "./chance.ts";
 import type { Happening, Strategy } from "./scheduler.ts";
 
@@ -16,7 +17,9 @@ function messagesFirst(seed: number | string): Strategy {
   const chance = new Chance(seed, "schedule");
   return {
     pick: (choices) => {
-      const messages = choices.flatMap(({ kind }, index) => (kind === "deliver" ? [index] : []));
+      const messages = choices
+        .map(({ kind }, index) => (kind === "deliver" ? index : -1))
+        .filter((index) => index >= 0);
       return messages[chance.below(messages.length)] ?? chance.below(choices.length);
     },
   };
@@ -38,17 +41,11 @@ function byPriority(seed: number | string, depth: number): Strategy {
   const changes = new Set(Array.from({ length: depth - 1 }, () => chance.below(CHOICES)));
   let step = 0;
   let lowest = 0;
-  const priorityOf = (actor: string): number => {
-    const priority = priorities.get(actor) ?? 1 + chance.draw();
-    priorities.set(actor, priority);
-    return priority;
+  const draw = (): number => 1 + chance.draw();
+  const best = (choices: readonly Happening[]): number => {
+    const ranks = choices.map(({ actor }) => getOrMake(priorities, actor, draw));
+    return ranks.indexOf(ranks.reduce((a, b) => Math.max(a, b)));
   };
-  const best = (choices: readonly Happening[]): number =>
-    choices.reduce(
-      (first, { actor }, index) =>
-        priorityOf(actor) > priorityOf(choices[first]?.actor ?? actor) ? index : first,
-      0,
-    );
   return {
     pick: (choices) => {
       const picked = best(choices);
