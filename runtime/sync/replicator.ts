@@ -81,18 +81,26 @@ const MAX_WANTED = 1 << 16;
 /** A replica that has asked for more events than this is catching up. */
 const CATCHING_UP = 256;
 
-/** The replicators of each ledger that repeat their comparison, and so can leave work to a later round. */
-const repeating = new WeakMap<MemoryLedger, Set<PeerReplicator>>();
+/** What a peer was asked for since the sets were last compared from the top. */
+interface Requests {
+  readonly peer: string;
+  readonly wanted: ReadonlySet<string>;
+}
+
+/**
+ * The requests of each ledger's replicators that repeat their comparison, and so can leave work to a later round. A
+ * value that referred to its ledger would keep it alive until the next full garbage collection.
+ */
+const repeating = new WeakMap<MemoryLedger, Set<Requests>>();
 
 class PeerReplicator implements Replicator {
   readonly #ledger: MemoryLedger;
   readonly #channel: Channel;
   readonly #peer: string;
-  /** What the peer was asked for since the sets were last compared from the top. */
   readonly #wanted = new Set<string>();
   /** Events that were left to another peer once, and will not be again. */
   readonly #deferred = new Set<string>();
-  readonly #group: Set<PeerReplicator>;
+  readonly #group: Set<Requests>;
   readonly #stops: (() => void)[];
   #cancelTimer: () => void = () => undefined;
 
@@ -105,10 +113,11 @@ class PeerReplicator implements Replicator {
     this.#ledger = ledger;
     this.#channel = channel;
     this.#peer = peer;
+    const requests = { peer, wanted: this.#wanted };
     this.#group =
-      every === undefined ? new Set() : getOrMake(repeating, ledger, () => new Set()).add(this);
+      every === undefined ? new Set() : getOrMake(repeating, ledger, () => new Set()).add(requests);
     this.#stops = [
-      () => this.#group.delete(this),
+      () => this.#group.delete(requests),
       channel.onMessage((bytes) => this.#receive(bytes)),
       ledger.connect({ id: peer, send: (events, sentTo) => this.#sendEvents(events, sentTo) }),
     ];
@@ -185,14 +194,14 @@ class PeerReplicator implements Replicator {
   /** History that a new device downloads is not pushed to its other peers, who almost always have it. */
   #take({ events, sentTo }: Extract<Frame, { readonly kind: "events" }>): void {
     const isHistory = sentTo.length === 0 && this.#wanted.size > CATCHING_UP;
-    const skipped = isHistory ? [...this.#group].map((other) => other.#peer) : [];
+    const skipped = isHistory ? [...this.#group].map(({ peer }) => peer) : [];
     this.#ledger.receive(events, [this.#peer, ...sentTo, ...skipped]);
   }
 
   #leavesToOther(hash: string): boolean {
     if (this.#deferred.delete(hash) || this.#deferred.size >= MAX_WANTED) return false;
     const isComing = [...this.#group].some(
-      (other) => other.#wanted.size > CATCHING_UP && other.#wanted.has(hash),
+      ({ wanted }) => wanted.size > CATCHING_UP && wanted.has(hash),
     );
     if (isComing) this.#deferred.add(hash);
     return isComing;

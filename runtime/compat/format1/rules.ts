@@ -17,7 +17,7 @@ export const format1Rules: FormatRules = {
 
   // Params are sent as given, so that all devices derive the same id for a nested session.
   encodeParams(params, sending, protocol) {
-    const result = outgoing(params, { ...sending, schema: undefined, format1: true });
+    const result = outgoing(params, { format1: true, ...sending, schema: undefined });
     if ("wire" in result) return result;
     const current = outgoing(params, { ...sending, schema: undefined });
     if ("issue" in current) return current;
@@ -27,7 +27,7 @@ export const format1Rules: FormatRules = {
 
   // A value that only the current encoding can carry is sent once all participants have upgraded.
   *encodePayload(payload, sending, { ledger, session, place }) {
-    const old = yield* outgoingTask(payload, { ...sending, format1: true });
+    const old = yield* outgoingTask(payload, { format1: true, ...sending });
     if ("wire" in old) return old;
     const current = yield* outgoingTask(payload, sending);
     if ("wire" in current) {

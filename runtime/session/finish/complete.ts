@@ -162,33 +162,36 @@ function* confirm(
 ): Task<ProtocolError | undefined> {
   const { env, records, confirmation } = role;
   const all = withCallees(role);
-  const judge = function* (): Task<void> {
-    for (const { collectors } of all) yield* collectors.judgeRemaining();
-  };
-  yield* judge();
+  yield* judgeRemaining(all);
   const early = failureOf(role, label);
   if (early !== undefined) return early;
   if (isHeld || confirmation.isDue || commitment !== undefined) writeConfirmed(role, commitment);
   const compareBy = env.keepDeadline("compare", env.time.epoch() + COMPARE_WITHIN);
   const confirmBy = Math.max(...all.map((each) => each.confirmation.deadline));
   const error = yield* awaitPeers(role, label, {
-    judge,
+    judge: () => judgeRemaining(all),
     missing: () => all.flatMap(unconfirmed),
     deadline: env.keepDeadline("confirm", confirmBy),
   });
   if (error !== undefined) return error;
   const checks = all.map(({ results }) => results);
   const late = yield* awaitPeers(role, label, {
-    *judge() {
-      yield* judge();
-      for (const check of checks) yield* check.read();
-    },
+    judge: () => judgeRemaining(all, checks),
     missing: () =>
       records.finalAborts(confirmation).decided ? [] : checks.flatMap((check) => check.missing()),
     // An offline peer must not turn a finished session into an expired one.
     deadline: Math.min(compareBy, (env.session.expires ?? Infinity) - 1),
   });
   return late ?? checks.flatMap((check) => check.verdict(placeOf(env, label)) ?? [])[0];
+}
+
+/** Judges the events that came too late to count, and then reads the commitments for these checks. */
+function* judgeRemaining(
+  all: readonly Finishing[],
+  checks: readonly ResultCheck[] = [],
+): Task<void> {
+  for (const { collectors } of all) yield* collectors.judgeRemaining();
+  for (const check of checks) yield* check.read();
 }
 
 interface PeerWait {
@@ -203,14 +206,23 @@ function* awaitPeers(
   label: string,
   wait: PeerWait,
 ): Task<ProtocolError | undefined> {
+  const { judge, missing, deadline } = wait;
+  const { ledger, time, signals, onWaiting, place, backlog } = role.abort.waitAt(label);
   const end = yield* waitFor({
-    ...role.abort.waitAt(label),
-    ...wait,
+    ledger,
+    time,
+    signals,
+    onWaiting,
+    place,
+    backlog,
+    judge,
+    missing,
+    deadline,
     sessions: withCallees(role).map(({ env }) => env.session.id),
-    check: () => failureOf(role, label) ?? (wait.missing().length === 0 ? "over" : undefined),
+    check: () => failureOf(role, label) ?? (missing().length === 0 ? "over" : undefined),
     atDeadline: () => "over" as const,
     kind: "NewEvents",
-    need: wait.missing().length,
+    need: missing().length,
   });
   return end === "over" ? undefined : end;
 }

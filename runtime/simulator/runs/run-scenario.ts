@@ -213,8 +213,8 @@ class Witness {
   }
 
   say(device: string, text: string, event?: string): void {
-    const step = { epoch: this.world?.scheduler.epoch ?? 0, device, text };
-    this.trace.push(event === undefined ? step : { ...step, event });
+    const epoch = this.world?.scheduler.epoch ?? 0;
+    this.trace.push(event === undefined ? { epoch, device, text } : { epoch, device, text, event });
   }
 
   fault(device: string, what: string): void {

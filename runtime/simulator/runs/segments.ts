@@ -43,7 +43,7 @@ export class Segments {
   events(place: Place, predicate: Predicate = {}): readonly SignedEvent[] {
     return this.#ledgers(place).flatMap((ledger) =>
       [place.session, ...this.#segmentsOn(ledger, place.session)].flatMap((session) =>
-        ledger.events({ ...predicate, session }),
+        ledger.events({ session, ...predicate }),
       ),
     );
   }

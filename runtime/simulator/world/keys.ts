@@ -23,13 +23,14 @@ export function keysOf(name: string, isTagged: boolean): Device {
     const half = labelled("aura/simulator/tag/v1", keys.signing.secretKey, message);
     return concatBytes(half, half);
   };
-  return { ...keys, signing: { ...keys.signing, tag } };
+  return { ...keys, signing: { tag, ...keys.signing } };
 }
 
 /** Lasts for few changes of the account. */
 export function votesOf(name: string): VotingSecret {
-  const seed = seededEntropy("simulated vote", name);
-  return votes.getOrMake(name, () => makeVotingSecret(seed(32), 0, 4));
+  return votes.getOrMake(name, () =>
+    makeVotingSecret(seededEntropy("simulated vote", name)(32), 0, 4),
+  );
 }
 
 export function rosterOf(devices: readonly Device[]): AccountRoster {

@@ -81,18 +81,20 @@ export class SimulatedRole {
 
   waiting(): readonly Waiter[] {
     const conditions = this.#wake?.() ?? [];
-    return conditions.map((each) => ({ ...this.place, ...each }));
+    const { device, role } = this.place;
+    return conditions.map((each) => ({ device, role, ...each }));
   }
 
   *#play(): Task<void> {
+    const { device, role } = this.place;
     try {
       const outcome = yield* this.#start(this.#canceller.signal);
-      this.#end = { ...this.place, ...outcome };
+      this.#end = { device, role, ...outcome };
     } catch (error) {
       // It begins again with the device.
       if (!this.#world.hasPower()) return;
       if (!(error instanceof ProtocolError)) throw error;
-      this.#end = { ...this.place, error };
+      this.#end = { device, role, error };
     }
   }
 

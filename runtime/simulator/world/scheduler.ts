@@ -146,7 +146,7 @@ export class SimulatedTimeSource implements TimeSource {
   }
 
   at(epoch: number, callback: () => void, order: DueOrder = "work"): () => void {
-    return this.#plan(epoch, callback, { order });
+    return this.#plan(epoch, callback, { order, isIdle: false });
   }
 
   /** The same time for work that nobody waits for. */
@@ -157,14 +157,18 @@ export class SimulatedTimeSource implements TimeSource {
     };
   }
 
-  #plan(target: number, callback: () => void, how: Planning): () => void {
+  #plan(
+    target: number,
+    callback: () => void,
+    { order, isIdle }: Required<Omit<Planning, "epoch">>,
+  ): () => void {
     const happening = { kind: "timer", actor: this.#device } as const;
     const fire = (): void => {
       this.#timers.delete(timer);
       callback();
     };
     const arm = () =>
-      this.#scheduler.plan(happening, fire, { ...how, epoch: target - this.#ahead });
+      this.#scheduler.plan(happening, fire, { epoch: target - this.#ahead, order, isIdle });
     let cancel = arm();
     const timer = {
       rearm: () => {

@@ -383,11 +383,11 @@ export class Simulation {
     const isAlive = (): boolean =>
       device.state !== "off" && device.disk?.hasPower !== false && device.ledger === account;
     const options = {
+      time,
       ...part,
       device: part.between === undefined ? keys : withSealingSecret(keys, sealingSecretOf(keys.id)),
       inputs,
       ledger: ledgers.get(part.session.id) ?? account,
-      time,
       maxVetoStay: 600,
       maxDoubt: 300,
       effects: new Effects({
@@ -396,7 +396,7 @@ export class Simulation {
       }),
       ...present({ observe }),
     };
-    return { ...options, ...roleOptions?.(options) };
+    return roleOptions === undefined ? options : { ...options, ...roleOptions(options) };
   }
 
   #acknowledge(device: SimulatedDevice, options: RoleOptions): void {
@@ -408,23 +408,35 @@ export class Simulation {
     });
   }
 
+  /** Runs a role once, in the device's present process. */
+  *#attempt(
+    device: SimulatedDevice,
+    part: Part,
+    own: Partial<RoleOptions> & { readonly signal: AbortSignal },
+  ): Task<Outcome> {
+    const options = this.#optionsOf(
+      device,
+      part,
+      part.inputs(device.keys, device.time, device.keeper),
+    );
+    const role = Object.assign({}, options, own);
+    try {
+      return yield* scriptTask(
+        hasStream(part.script) ? withStreamsCut(role, part.streamIterations) : role,
+      );
+    } finally {
+      this.#acknowledge(device, options);
+    }
+  }
+
   #play(device: SimulatedDevice, given: Part, group: SimulatedGroup): SimulatedRole {
     const { keys, time } = device;
     const { scriptOf, slowFunctions } = this.#options;
-    const { streamIterations } = given;
     const script = scriptOf?.(given.script, device, given.session) ?? given.script;
     const part = { ...given, script };
-    const optionsOf = (inputs?: unknown): RoleOptions => this.#optionsOf(device, part, inputs);
-    const acknowledge = (options: RoleOptions): void => this.#acknowledge(device, options);
-    const attempt = function* (signal: AbortSignal, own?: Partial<RoleOptions>): Task<Outcome> {
-      const options = optionsOf(part.inputs(keys, time, device.keeper));
-      const role = { ...options, ...own, signal, group, drafts: group.draftsOf(device.id) };
-      try {
-        return yield* scriptTask(hasStream(script) ? withStreamsCut(role, streamIterations) : role);
-      } finally {
-        acknowledge(options);
-      }
-    };
+    const optionsOf = (): RoleOptions => this.#optionsOf(device, part, undefined);
+    const attempt = (signal: AbortSignal, own?: Partial<RoleOptions>): Task<Outcome> =>
+      this.#attempt(device, part, { signal, group, drafts: group.draftsOf(device.id), ...own });
     const play = (signal: AbortSignal): Task<Outcome> =>
       device.disk !== undefined && Object.values(part.scripts).some(hasUndoSteps)
         ? outlastingFullDisk(device.disk, optionsOf(), (observe) => attempt(signal, { observe }))
@@ -436,7 +448,7 @@ export class Simulation {
       cleanUp: () => {
         const options = { ...optionsOf(), account: accountSteps };
         drive(eraseRoleSecrets(options)).catch(() => undefined);
-        acknowledge(options);
+        this.#acknowledge(device, options);
       },
       hasPower: () => device.disk?.hasPower ?? true,
       resume: (run) => {
