@@ -35,7 +35,8 @@ export class ProgressLine {
     this.#due = now + UPDATE_MS;
     this.#isDrawn = true;
     // A line that wraps cannot be erased.
-    const width = (this.#stream?.columns || 80) - 1;
+    const columns = this.#stream?.columns ?? 0;
+    const width = (columns > 0 ? columns : 80) - 1;
     this.#stream?.write(ERASE_LINE + text.slice(0, width));
   }
 

@@ -13,6 +13,7 @@ interface AttackSetup {
   readonly options: AttackOptions;
 }
 
+/** Workers import it by name. @public */
 export async function batchOf({ trial, options }: AttackSetup): Promise<Batch<AttackReport>> {
   return prepareAttacks(runnable(await loadTrial(trial.path, trial.cwd, trial)), options);
 }

@@ -1,5 +1,5 @@
 /** What the main thread and its workers share. */
-import type { MessagePort } from "node:worker_threads";
+import { MessagePort } from "node:worker_threads";
 
 /** Numbered items of work. Each result depends only on the index, and survives a structured clone. */
 export interface Batch<Result> {
@@ -29,6 +29,15 @@ export interface Finished<Result> {
 }
 
 export type WorkerMessage<Result> = Finished<Result> | { readonly cannotLoad: string };
+
+export function isWorkerData(data: unknown): data is WorkerData {
+  return data instanceof Object && "port" in data && data.port instanceof MessagePort;
+}
+
+/** The result is that of the same batch, and is not checked. */
+export function isWorkerMessage<Result>(message: unknown): message is WorkerMessage<Result> {
+  return message instanceof Object && ("index" in message || "cannotLoad" in message);
+}
 
 /** The counters: how many items the main thread has begun, and how many claims workers have made. */
 const [BEGUN, CLAIMS] = [0, 1];

@@ -10,8 +10,8 @@ import { Option } from "commander";
 import type { TimeSource } from "../../runtime/time/time-source.ts";
 import { wallClock } from "../../runtime/time/wall-clock.ts";
 import { between } from "../flags.ts";
-import { markBegun, newCounters } from "./batch.ts";
-import type { Batch, BatchSource, Finished, WorkerData, WorkerMessage } from "./batch.ts";
+import { isWorkerMessage, markBegun, newCounters } from "./batch.ts";
+import type { Batch, BatchSource, Finished, WorkerData } from "./batch.ts";
 
 const MAX_JOBS = 256;
 const MAX_DEFAULT_JOBS = 8;
@@ -131,7 +131,8 @@ class WorkerPool<Result> {
     for (const worker of this.#workers.keys()) void worker.terminate();
   }
 
-  #receive(message: WorkerMessage<Result>, current: number): void {
+  #receive(message: unknown, current: number): void {
+    if (!isWorkerMessage<Result>(message)) return;
     if ("cannotLoad" in message) {
       this.#warn?.(`Running with fewer jobs, since a worker cannot start: ${message.cannotLoad}`);
       this.#warn = undefined;

@@ -1,14 +1,24 @@
 /** A worker thread of `--jobs`. It reports only items that end normally: the main thread repeats the others. */
 import { workerData } from "node:worker_threads";
 import { soon } from "../../runtime/time/wall-clock.ts";
-import { claim } from "./batch.ts";
-import type { Batch, Output, WorkerData, WorkerMessage } from "./batch.ts";
+import { claim, isWorkerData } from "./batch.ts";
+import type { Batch, Output, WorkerMessage } from "./batch.ts";
 
 interface BatchModule {
   batchOf(setup: unknown): Promise<Batch<unknown>>;
 }
 
-const { module, setup, count, counters, port }: WorkerData = workerData;
+function isBatchModule(loaded: unknown): loaded is BatchModule {
+  return typeof loaded === "object" && loaded !== null && "batchOf" in loaded;
+}
+
+function isCallback(value: unknown): value is () => void {
+  return typeof value === "function";
+}
+
+const data: unknown = workerData;
+if (!isWorkerData(data)) throw new TypeError("a worker was started without its batch");
+const { module, setup, count, counters, port } = data;
 const post = (message: WorkerMessage<unknown>): void => port.postMessage(message);
 let output: Output[] = [];
 
@@ -16,14 +26,15 @@ for (const stream of ["stdout", "stderr"] as const) {
   process[stream].write = (chunk: string | Uint8Array, ...rest: readonly unknown[]): boolean => {
     output.push([stream, chunk]);
     const written = rest.at(-1);
-    if (typeof written === "function") soon(() => void written());
+    if (isCallback(written)) soon(written);
     return true;
   };
 }
 
 async function load(): Promise<Batch<unknown> | undefined> {
   try {
-    const loaded: BatchModule = await import(module);
+    const loaded: unknown = await import(module);
+    if (!isBatchModule(loaded)) throw new TypeError(`${module} exports no batchOf`);
     const batch = await loaded.batchOf(setup);
     if (batch.count === count) return batch;
     post({ cannotLoad: `it found ${batch.count} items instead of ${count}` });
