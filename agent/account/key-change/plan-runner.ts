@@ -158,6 +158,7 @@ export class PlanRunner {
     const { state } = ledger;
     const usesLock =
       plan.params.keys.length > 0 && !["make", "entrust"].includes(plan.params.operation);
+    if (usesLock) await this.#awaitFormats(signal);
     for (let attempt = 1; ; attempt++) {
       if (usesLock) await this.#awaitLock(signal);
       await this.#ready(plan, signal, call);
@@ -181,6 +182,13 @@ export class PlanRunner {
         await reconciler.until(() => false, { deadline: time.epoch() + attempt, signal });
       }
     }
+  }
+
+  /** A device that has just joined is online a moment before its format is known, which the lock's terms depend on. */
+  async #awaitFormats(signal: AbortSignal): Promise<void> {
+    const context = this.#context;
+    const areKnown = (): boolean => onlineMembers(context).every((id) => isUpgraded(context, id));
+    await context.reconciler.until(areKnown, { deadline: context.time.epoch() + 2, signal });
   }
 
   /** Waits for the key lock's holder, and for a resharing of this device that a restart has resumed. */

@@ -4,7 +4,6 @@ import { aboutKey, protectedResharingProtocol } from "../../../protocols/common.
 import type { KeyShare, ProtectedParams } from "../../../protocols/index.ts";
 import { MOST_LEASE } from "../../../protocols/locking/context.ts";
 import { mayReadComputed } from "../../../runtime/ledger/format-support.ts";
-import { onlineMembers } from "../context.ts";
 import { ROUND_TRIP, isUpgraded } from "../key-change/context.ts";
 import type { KeyContext } from "../key-change/context.ts";
 import type { Execution } from "../key-change/proposer.ts";
@@ -50,7 +49,6 @@ export class DeviceDealing {
   async run(keyset: string, { members, threshold }: Sharing, options: RunOptions): Promise<void> {
     const { agent, ledger, device } = this.#context;
     const { isReady, remove = [], pace = 1, signal } = options;
-    await this.#awaitAdvertisements(signal);
     const share = await sourceShare(this.#context, keyset);
     await agent.start(protectedResharingProtocol, {
       participants: {
@@ -67,13 +65,6 @@ export class DeviceDealing {
       inputs: { ...this.#resharings.inputs(share), remove },
       ...present({ signal }),
     }).result;
-  }
-
-  /** A device that has just joined is online a moment before its format is known. */
-  async #awaitAdvertisements(signal: AbortSignal | undefined): Promise<void> {
-    const context = this.#context;
-    const areKnown = (): boolean => onlineMembers(context).every((id) => isUpgraded(context, id));
-    await context.reconciler.until(areKnown, { deadline: context.time.epoch() + 2, signal });
   }
 
   /**
