@@ -69,6 +69,8 @@ const MOVES_AFTER = 10;
 const NEXT_AFTER = 3;
 /** Instead of `MOVES_AFTER`, if the relay has lost the announcement of a key that is in use. */
 const REPEATS_AFTER = 2;
+/** Instead of `MOVES_AFTER`, if a member asks for the key that is in use, as after joining during a rotation. */
+const ANSWERS_AFTER = 1;
 
 /** Everything that uses the current channel key. */
 interface Parts {
@@ -85,7 +87,7 @@ export class AccountRoom {
   readonly #inTurn = oneByOne();
   #kept: RoomSecret;
   #parts: Parts;
-  #cancelTimer: (() => void) | undefined;
+  #timer: { readonly epoch: number; readonly cancel: () => void } | undefined;
   #pendingRefreshes = 0;
   #isClosed = false;
 
@@ -137,7 +139,7 @@ export class AccountRoom {
     this.storedSets.flush();
     this.storedSets.close();
     this.#unsubscribe();
-    this.#cancelTimer?.();
+    this.#timer?.cancel();
     this.board.close();
     this.#leave();
   }
@@ -193,8 +195,8 @@ export class AccountRoom {
   #move(next: RoomSecret): void {
     if (this.#isClosed) return;
     this.#options.keep(next);
-    this.#cancelTimer?.();
-    this.#cancelTimer = undefined;
+    this.#timer?.cancel();
+    this.#timer = undefined;
     this.#leave();
     this.#kept = next;
     const { ledger } = this.#options;
@@ -213,14 +215,18 @@ export class AccountRoom {
       .filter(({ id }) => offeredBy(ledger, id).length > 0)
       .findIndex(({ id }) => id === device.id);
     if (place < 0 || this.#isClosed) return;
+    const isOwed = this.board.owesKey(this.#kept);
     const delay = this.board.lacksNotice(this.#kept) ? REPEATS_AFTER : MOVES_AFTER;
-    const epoch = time.epoch() + delay + place * NEXT_AFTER;
-    this.#cancelTimer ??= time.at(epoch, () => {
-      this.#cancelTimer = undefined;
+    const epoch = time.epoch() + (isOwed ? ANSWERS_AFTER : delay) + place * NEXT_AFTER;
+    if (this.#timer !== undefined && !(isOwed && epoch < this.#timer.epoch)) return;
+    this.#timer?.cancel();
+    const cancel = time.at(epoch, () => {
+      this.#timer = undefined;
       // Without the relay, nobody would find it; and there may be one that this device has not heard of.
       if (!relay.isConnected() || !this.storedSets.isCurrent) this.#wait();
       else this.#inTurn(() => this.#write()).catch(this.#options.onError);
     });
+    this.#timer = { epoch, cancel };
   }
 
   async #write(): Promise<void> {

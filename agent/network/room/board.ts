@@ -133,11 +133,8 @@ export class Board {
     if (former.length === 0) return true;
     const said = this.#holding(room);
     if (said?.left !== former.length || !isOf(said, room)) return false;
-    const isAnswered = requesters(this.#reader, this.#requests).every(({ name }) =>
-      said.boxes.some(({ key }) => key === name),
-    );
     return (
-      isAnswered &&
+      this.#answersAll(said) &&
       members
         .filter(({ id }) => this.#lastOffer(id).some(({ hash }) => this.#posted.has(hash)))
         .every(({ id }) => said.boxes.some(({ key }) => key === offeredBy(ledger, id)[0]?.name))
@@ -174,6 +171,19 @@ export class Board {
   lacksNotice(room: RoomSecret): boolean {
     const { former } = this.#reader.ledger.state.constitution;
     return room.left === former.length && this.#holding(room) === undefined;
+  }
+
+  /** Whether the channel key has been rotated, this device has the new one, and a member waits for it. */
+  owesKey(room: RoomSecret): boolean {
+    const { former } = this.#reader.ledger.state.constitution;
+    const said = this.#holding(room);
+    return said?.left === former.length && isOf(said, room) && !this.#answersAll(said);
+  }
+
+  #answersAll({ boxes }: RoomNotice): boolean {
+    return requesters(this.#reader, this.#requests).every(({ name }) =>
+      boxes.some(({ key }) => key === name),
+    );
   }
 
   #save(said: RoomNotice): void {

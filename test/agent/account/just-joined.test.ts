@@ -69,3 +69,13 @@ it("does not move the relay without the new device, and can be cancelled meanwhi
   void w.sleep(3).then(() => cancel.abort());
   await expect(move({ signal: cancel.signal })).rejects.toMatchObject({ reason: "Cancelled" });
 });
+
+it("a guardian that joins just before the channel key is rotated gets the new key within seconds", async () => {
+  const w = await Scene.create(["laptop", "phone"]);
+  await w.run(w.home("laptop").removeDevice("phone"));
+  const { code } = await w.run(w.home("laptop").invite("guardian"));
+  await w.run(w.join("bea", code));
+  await w.pass(12);
+  await w.open("bea");
+  expect(await w.within(() => w.home("bea").network.connected.includes("laptop"), 4)).toBe(true);
+});
