@@ -1,10 +1,10 @@
-/** Three `Home`s on disk that share a 2-of-3 key. Their relay has its own process, so its CPU time is not counted. */
+/** Three `Home`s on disk that share a 2-of-3 key. */
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { Home, createAccount, joinAccount } from "../../agent/index.ts";
 import { accepted } from "../../dsl/index.ts";
-import { Program } from "../../examples/14-account/program.ts";
+import { forkRelay } from "./relay-process.ts";
 
 const policy = {
   change: () => true,
@@ -16,11 +16,10 @@ const policy = {
 export async function withHomes(keyset: string, use: (home: Home) => Promise<void>): Promise<void> {
   const root = mkdtempSync(join(tmpdir(), "aura-bench-"));
   const at = (id: string): { readonly folder: string } => ({ folder: join(root, id) });
-  const args = ["relay", "--port", "0", "--folder", at("relay").folder];
-  const relay = new Program("relay", args, () => undefined);
+  const relay = await forkRelay(at("relay").folder);
   const homes: Home[] = [];
   try {
-    await createAccount(at("a"), "a", await relay.says(/ws:\S+/));
+    await createAccount(at("a"), "a", relay.url);
     const first = await Home.open({ ...at("a"), policy, onError: console.error });
     homes.push(first);
     for (const id of ["b", "c"]) {

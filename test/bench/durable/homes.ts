@@ -1,22 +1,15 @@
 /** Two `Home`s of one account in this process, on disk, and `aura relay` in a process of its own. */
-import { fork } from "node:child_process";
-import { once } from "node:events";
 import { join } from "node:path";
 import { Home, createAccount, joinAccount } from "../../../agent/index.ts";
 import { pingPong } from "../../fixtures/protocols/ping-pong/generated/ping-pong.protocol.ts";
+import { forkRelay } from "../relay-process.ts";
 import type { Contender } from "./contender.ts";
 import { chores } from "./generated/chores.protocol.ts";
 
-const EXIT_WITH_PARENT = `data:text/javascript,process.on("disconnect", () => process.exit())`;
-
 export async function startHomes(root: string): Promise<Contender> {
-  const relay = fork("aura.js", ["relay", "--port", "0", "--folder", join(root, "relay")], {
-    execArgv: ["--import", EXIT_WITH_PARENT],
-    stdio: ["ignore", "pipe", "inherit", "ipc"],
-  });
-  const url = /ws:\S+/.exec(String(await once(relay.stdout ?? relay, "data")))?.[0] ?? "";
+  const relay = await forkRelay(join(root, "relay"));
   const [first, second] = [{ folder: join(root, "ann") }, { folder: join(root, "ben") }];
-  await createAccount(first, "ann", url);
+  await createAccount(first, "ann", relay.url);
   const ann = await Home.open({ ...first, policy: { change: () => true }, onError: console.error });
   await joinAccount(second, "ben", (await ann.invite()).code);
   const ben = await Home.open({ ...second, onError: console.error });
@@ -31,7 +24,7 @@ export async function startHomes(root: string): Promise<Contender> {
         .result,
     close: async () => {
       await Promise.all([ann.close(), ben.close()]);
-      if (relay.kill("SIGKILL")) await once(relay, "exit");
+      await relay.close();
     },
   };
 }
