@@ -209,24 +209,24 @@ export class KeyStore {
 
   /** Storage for secrets that must be erased later, such as those of one session. */
   get erasable(): ErasableSecrets {
-    const secrets: ErasableSecrets = {
+    const save = (name: string, secret: Uint8Array): void => {
+      // What a crash has left is a secret too, and would outlast all that come after it. Only one process writes it.
+      this.#remove(name);
+      this.save(name, secret);
+    };
+    textLogs.set(save, {
+      append: (...parts) => this.#append(...parts),
+      has: (name) => this.has(name),
+    });
+    return {
       load: (name) => {
         const secret = this.has(name) ? this.load(name) : undefined;
         if (secret === undefined || secret instanceof Uint8Array) return secret;
         throw new TypeError(`${name} is not a session secret`);
       },
-      save: (name, secret) => {
-        // What a crash has left is a secret too, and would outlast all that come after it. Only one process writes it.
-        this.#remove(name);
-        this.save(name, secret);
-      },
+      save,
       erase: (name) => this.erase(name),
     };
-    textLogs.set(secrets.save, {
-      append: (...parts) => this.#append(...parts),
-      has: (name) => this.has(name),
-    });
-    return secrets;
   }
 
   #append(name: string, before: string, added: string, isSynced: boolean): void {

@@ -28,7 +28,11 @@ export interface TextLogs {
 }
 
 /** By the store's `save`, so that a wrapper that replaces `save` still sees every write. */
-export const textLogs: WeakMap<ErasableSecrets["save"], TextLogs> = new WeakMap();
+export const textLogs: WeakMap<object, TextLogs> = new WeakMap();
+
+export function textLogsOf({ save }: { readonly save: object }): TextLogs | undefined {
+  return textLogs.get(save);
+}
 
 /** In memory: they end with the process, and so do the device's parts of the sessions that it was in. */
 export function memorySecrets(): ErasableSecrets {

@@ -5,7 +5,7 @@
  */
 import * as v from "valibot";
 import { ProtocolError } from "../../../dsl/errors.ts";
-import { textLogs } from "../../event/erasable.ts";
+import { textLogsOf } from "../../event/erasable.ts";
 import type { ErasableSecrets } from "../../event/erasable.ts";
 import { FORMAT, refuseNewer } from "../../format.ts";
 import { isPromise, settled, stored } from "../../task.ts";
@@ -100,7 +100,7 @@ export class Journal {
 
   /** @param mayDefer the entries survive the process, but a power cut perhaps only after the next flush */
   *flush(mayDefer = false): Task<void> {
-    while (this.#unsaved.length > 0 || (this.#isUnsynced && !mayDefer)) {
+    while (!this.#isFlushed(mayDefer)) {
       // Parallel blocks share the journal, and take turns.
       this.#saving ??= this.#savePage(mayDefer);
       yield* stored(this.#saving);
@@ -129,8 +129,12 @@ export class Journal {
     yield* settled(this.#store.erase(this.#pageName(0)));
   }
 
+  #isFlushed(mayDefer: boolean): boolean {
+    return this.#unsaved.length === 0 && (mayDefer || !this.#isUnsynced);
+  }
+
   #savePage(mayDefer: boolean): Promise<void> | undefined {
-    const logs = textLogs.get(this.#store.save);
+    const logs = textLogsOf(this.#store);
     const length = logs && !this.#recorded ? LOG_PAGE_LENGTH : PAGE_LENGTH;
     const isFull = this.#page.text.length >= length && !this.#isUnsynced;
     const page = isFull ? { index: this.#page.index + 1, text: HEADER } : { ...this.#page };
@@ -168,7 +172,7 @@ export class Journal {
 /** Whether a record that is about to be erased exists. A damaged one counts, and must not stop the erasure. */
 export function* isStored(store: ErasableSecrets, name: string): Task<boolean> {
   try {
-    return textLogs.get(store.save)?.has(name) ?? (yield* settled(store.load(name))) !== undefined;
+    return textLogsOf(store)?.has(name) ?? (yield* settled(store.load(name))) !== undefined;
   } catch (error) {
     if (!(error instanceof ProtocolError) || error.code !== "Storage") throw error;
     yield* settled(store.erase(name));

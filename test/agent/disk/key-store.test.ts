@@ -127,7 +127,7 @@ describe("a key store", () => {
   });
 
   test("does not list a reserved folder again", () => {
-    const list = vi.fn((path: string) => nodeFileAccess.list(path));
+    const list = vi.fn<typeof nodeFileAccess.list>((path) => nodeFileAccess.list(path));
     const store = new KeyStore({ folder, random: seededEntropy("a") }, { ...nodeFileAccess, list });
     const { erasable } = store;
     store.reserve();
