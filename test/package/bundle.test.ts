@@ -127,11 +127,11 @@ describe("a bundle", () => {
     expect(imports.filter((name) => name.startsWith("node:"))).toEqual([]);
   });
 
-  it("of a device with its relay client fits 250 kB, without Automerge", async () => {
+  it("of a device with its relay client fits 248 kB, without Automerge", async () => {
     const bytes = await deviceBytes();
     console.info(`bundle: a device takes ${bytes} bytes, compressed`);
     expect(bytes).toBeGreaterThan(100_000);
-    expect(bytes).toBeLessThan(250_000);
+    expect(bytes).toBeLessThan(248_000);
   });
 
   it("of a device fits 260 kB with the HPKE suite, which its first connection loads", async () => {
@@ -147,8 +147,9 @@ describe("a bundle", () => {
     expect(bytes).toBeLessThan(260_000);
   });
 
-  it("of the checkout client has no code that only an account needs", async () => {
-    const { sources } = await checkoutClient(root);
+  it("of the checkout client fits 115 kB, without code that only an account needs", async () => {
+    const { gzipped, sources } = await checkoutClient(root);
+    expect(gzipped).toBeLessThan(115_000);
     expect(sources.has("dist/runtime/ledger/fixed.js")).toBe(true);
     const ofAccounts =
       /\/(account\/(state|events|amendment)|admission|voting-key)\.js$|\/membership\//;

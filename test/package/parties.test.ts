@@ -108,7 +108,7 @@ async function zodModule(absWorkingDir: string): Promise<string | undefined> {
   return (await build({ ...options, format: "esm", write: false })).outputFiles[0]?.text;
 }
 
-test("the manual's client runs in Chromium, in 104 kB", PATIENT, async () => {
+test("the manual's client runs in Chromium, in 100 kB", PATIENT, async () => {
   const shopPort = await freePort();
   const project = checkoutProject(shopPort);
   const shop = spawn(
@@ -158,5 +158,5 @@ test("the manual's client runs in Chromium, in 104 kB", PATIENT, async () => {
   ]);
   expect(printed.text()).toBe("tea to 12 Elm Street, invoice A-1");
   console.info(`bundle: a client takes ${size.brotli} bytes with Brotli, ${size.gzip} with gzip`);
-  expect(size.brotli).toBeLessThan(104_000);
+  expect(size.brotli).toBeLessThan(100_000);
 });
