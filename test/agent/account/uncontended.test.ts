@@ -4,7 +4,7 @@ import { protectedParams } from "../../../protocols/resharing/context.ts";
 import { signEvent } from "../../../runtime/event/envelope.ts";
 import { openedStep, readRecord } from "../../../runtime/event/record.ts";
 import { FORMAT_SESSION } from "../../../runtime/format.ts";
-import type { Device, Ledger, SignedEvent } from "../../../runtime/index.ts";
+import type { Device, MemoryLedger, SignedEvent } from "../../../runtime/index.ts";
 import { fits } from "../../../runtime/schema.ts";
 import { found } from "../../runtime/stage.ts";
 import { teamOf } from "../team.ts";
@@ -15,7 +15,7 @@ const usual = { lease: 600, quorum: 3, tries: 3 };
 const uncontended = { ...usual, tries: 4, uncontended: true };
 
 /** The lock terms of each resharing. */
-function locksIn(ledger: Ledger): readonly object[] {
+function locksIn(ledger: MemoryLedger): readonly object[] {
   return ledger
     .sessions()
     .flatMap((session) => ledger.events({ session, step: openedStep }).slice(0, 1))
@@ -25,7 +25,7 @@ function locksIn(ledger: Ledger): readonly object[] {
 }
 
 /** Writes the advertisement of version 0.2. */
-function advertiseAsReleased({ id, signing }: Device, ledger: Ledger): void {
+function advertiseAsReleased({ id, signing }: Device, ledger: MemoryLedger): void {
   const body = {
     version: 1,
     account: ledger.account,
