@@ -6,15 +6,7 @@ import { sha512 } from "@noble/hashes/sha2.js";
 import type { RandomBytes } from "../../dsl/action.ts";
 import { deriveEntropy } from "./entropy.ts";
 import { concatBytes, lengthPrefixed } from "./hash.ts";
-import {
-  elementOf,
-  isScalar,
-  scalarFrom,
-  scalars,
-  sumIn,
-  sumOfPoints,
-  times,
-} from "./ristretto.ts";
+import { elementOf, isScalar, scalarFrom, scalars, sumOfPoints, times } from "./ristretto.ts";
 import type { ElementMemo } from "./ristretto.ts";
 
 /** That `product` is a factor times `base`, said for one occasion. */
@@ -57,12 +49,9 @@ export function provesFactor(
   if (!isScalar(challenge) || !isScalar(response)) return false;
   const c = scalars.fromBytes(challenge);
   const factors = [scalars.fromBytes(response), scalars.sub(scalars.ZERO, c)];
-  const elements = [base, product];
   try {
-    const nonce = memo
-      ? sumIn(memo, elements, factors)
-      : sumOfPoints(elements.map(elementOf), factors);
-    return challengeOf(statement, nonce.toBytes()) === c;
+    const points = [base, product].map((element) => elementOf(element, memo));
+    return challengeOf(statement, sumOfPoints(points, factors).toBytes()) === c;
   } catch {
     return false;
   }

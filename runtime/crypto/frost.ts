@@ -16,9 +16,7 @@ import type { RandomBytes } from "../../dsl/action.ts";
 import { ProtocolError } from "../../dsl/errors.ts";
 import { getOrMake } from "../get-or-make.ts";
 import { concatBytes, equalBytes, toHex, utf8ToBytes } from "./hash.ts";
-import { multiplesOf, publicSum } from "./multiples.ts";
-import type { Multiples } from "./multiples.ts";
-import { isScalar, scalarFrom, scalars } from "./ristretto.ts";
+import { KEY_WINDOW, isScalar, scalarFrom, scalars } from "./ristretto.ts";
 import { weightIn } from "./secret-sharing.ts";
 import { boundedCache, signatures } from "./signature.ts";
 import type { BoundedCache } from "./signature.ts";
@@ -72,7 +70,7 @@ export interface DrawnNonces {
 /** A commitment's points, both of prime order. */
 interface Decoded {
   readonly hiding: EdwardsPoint;
-  readonly binding: Multiples<EdwardsPoint>;
+  readonly binding: EdwardsPoint;
 }
 
 /** One signer's part in an attempt. */
@@ -173,9 +171,9 @@ export function verifyFrostShare(
   const key = shared.verifyingShares[identifier - 1];
   if (part === undefined || key === undefined) return false;
   return verdicts.getOrMake(`${identifier} ${toHex(key)} ${toHex(share)}`, () => {
-    const multiples = getOrMake(verifyingShares, key, () => decodeKey(key));
-    if (multiples === false) return false;
-    const expected = publicSum(Point.ZERO, [[multiples, part.keyFactor]]).add(part.commitmentShare);
+    const point = getOrMake(verifyingShares, key, () => decodeKey(key));
+    if (point === false) return false;
+    const expected = point.multiplyUnsafe(part.keyFactor).add(part.commitmentShare);
     return Point.BASE.multiplyUnsafe(scalars.fromBytes(share)).equals(expected);
   });
 }
@@ -256,7 +254,7 @@ function attemptOf(
       const points = checked(commitment, memo);
       if (points === false) return [];
       const bindingFactor = scalarFrom(hash("rho", prefix, idBytes(identifier)));
-      const binding = publicSum(Point.ZERO, [[points.binding, bindingFactor]]);
+      const binding = points.binding.multiplyUnsafe(bindingFactor);
       return [{ identifier, bindingFactor, commitmentShare: points.hiding.add(binding) }];
     });
     const sum = bound.reduce((all, { commitmentShare }) => all.add(commitmentShare), Point.ZERO);
@@ -289,22 +287,23 @@ function checked(commitment: Uint8Array, memo: FrostMemo): Decoded | false {
   if (commitment.length !== COMMITMENT_BYTES) return false;
   return memo.commitments.getOrMake(toHex(commitment), () => {
     const points = decode(commitment);
-    return points && points.hiding.isTorsionFree() && isTorsionFree(points.binding) && points;
+    return (
+      points !== false && points.hiding.isTorsionFree() && points.binding.isTorsionFree() && points
+    );
   });
 }
 
 function decode(commitment: Uint8Array): Decoded | false {
   const [hiding, binding] = halves(commitment).map(pointOf);
-  return hiding && binding ? { hiding, binding: multiplesOf(binding) } : false;
+  return hiding && binding ? { hiding, binding } : false;
 }
 
 /** Kept for as long as the key's package. */
-const verifyingShares = new WeakMap<Uint8Array, Multiples<EdwardsPoint> | false>();
+const verifyingShares = new WeakMap<Uint8Array, EdwardsPoint | false>();
 
-function decodeKey(bytes: Uint8Array): Multiples<EdwardsPoint> | false {
+function decodeKey(bytes: Uint8Array): EdwardsPoint | false {
   const point = pointOf(bytes);
-  const multiples = point && multiplesOf(point);
-  return multiples !== undefined && isTorsionFree(multiples) && multiples;
+  return point !== undefined && point.isTorsionFree() && point.precompute(KEY_WINDOW);
 }
 
 /** `undefined` for the identity, and for bytes that are not the canonical encoding of a point. */
@@ -315,10 +314,6 @@ function pointOf(bytes: Uint8Array): EdwardsPoint | undefined {
   } catch {
     return undefined;
   }
-}
-
-function isTorsionFree(multiples: Multiples<EdwardsPoint>): boolean {
-  return publicSum(Point.ZERO, [[multiples, Point.Fn.ORDER]]).is0();
 }
 
 function commitmentTo(nonces: readonly bigint[]): Uint8Array {

@@ -6,8 +6,6 @@ import type { CurvePoint, CurvePointCons } from "@noble/curves/abstract/curve.js
 import { ristretto255, ristretto255_hasher } from "@noble/curves/ed25519.js";
 import { bytesToNumberLE } from "@noble/curves/utils.js";
 import { toHex } from "./hash.ts";
-import { multiplesOf, publicSum } from "./multiples.ts";
-import type { Multiples } from "./multiples.ts";
 import { boundedCache } from "./signature.ts";
 import type { BoundedCache } from "./signature.ts";
 
@@ -55,11 +53,14 @@ export function hashToElement(input: Uint8Array, domain: Uint8Array): Uint8Array
   return ristretto255_hasher.hashToCurve(input, { DST: domain }).toBytes();
 }
 
+/** For the library's table of a long-lived public key: it costs three multiplications, and saves three quarters of each. */
+export const KEY_WINDOW = 4;
+
 /** A decoded element. */
 export interface Element extends CurvePoint<bigint, Element> {}
 
-/** Elements that one device multiplies by several public scalars in one session. Passing it changes no result. */
-export type ElementMemo = BoundedCache<Multiples<Element>>;
+/** The elements that one device has decoded in one session. Passing it changes no result. */
+export type ElementMemo = BoundedCache<Element>;
 
 /** Has room for the inputs of 64 devices. */
 export function elementMemo(): ElementMemo {
@@ -67,15 +68,11 @@ export function elementMemo(): ElementMemo {
 }
 
 /** @throws unless the bytes are the canonical encoding of an element other than the identity */
-export function elementOf(bytes: Uint8Array): Element {
+export function elementOf(bytes: Uint8Array, memo?: ElementMemo): Element {
+  if (memo !== undefined) return memo.getOrMake(toHex(bytes), () => elementOf(bytes));
   const point = Point.fromBytes(bytes);
   if (point.is0()) throw new RangeError("the element is the identity");
   return point;
-}
-
-/** @throws as {@link elementOf} */
-export function multiplesIn(memo: ElementMemo, element: Uint8Array): Multiples<Element> {
-  return memo.getOrMake(toHex(element), () => multiplesOf(elementOf(element)));
 }
 
 /** Whether bytes are the canonical encoding of an element other than the identity. */
@@ -111,18 +108,4 @@ export function sumOfPoints(points: readonly Element[], factors: readonly bigint
     points.map((point, at) => (isNegative[at] === true ? point.negate() : point)),
     factors.map((factor, at) => (isNegative[at] === true ? Point.Fn.neg(factor) : factor)),
   );
-}
-
-/**
- * {@link sumOfProducts} of elements that recur.
- *
- * @throws as {@link elementOf}
- */
-export function sumIn(
-  memo: ElementMemo,
-  elements: readonly Uint8Array[],
-  factors: readonly bigint[],
-): Element {
-  const terms = elements.map((each, at) => [multiplesIn(memo, each), factors[at] ?? 0n] as const);
-  return publicSum<Element>(Point.ZERO, terms);
 }

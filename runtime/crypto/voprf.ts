@@ -9,9 +9,7 @@ import { sha512 } from "@noble/hashes/sha2.js";
 import type { RandomBytes } from "../../dsl/action.ts";
 import { getOrMake } from "../get-or-make.ts";
 import { concatBytes, utf8ToBytes } from "./hash.ts";
-import { multiplesOf, publicSum } from "./multiples.ts";
-import type { Multiples } from "./multiples.ts";
-import { elementOf, isScalar, multiplesIn, scalars, sumIn, sumOfPoints } from "./ristretto.ts";
+import { KEY_WINDOW, elementOf, isScalar, scalars, sumOfPoints } from "./ristretto.ts";
 import type { Element, ElementMemo } from "./ristretto.ts";
 
 const { Point } = ristretto255;
@@ -36,9 +34,10 @@ export function blindEvaluate(
   memo: ElementMemo,
 ): Evaluation {
   const key = scalars.fromBytes(secretKey);
-  const elements = blinded.map((each) => multiplesIn(memo, each)[0].multiply(key).toBytes());
+  const points = blinded.map((each) => elementOf(each, memo));
+  const elements = points.map((point) => point.multiply(key).toBytes());
   const weights = weightsOf(publicKey, blinded, elements);
-  const composite = sumIn(memo, blinded, weights);
+  const composite = sumOfPoints(points, weights);
   const nonce = scalars.fromBytes(mapHashToField(random(48), Point.Fn.ORDER, true));
   const challenge = challengeOf(publicKey, [
     composite,
@@ -51,7 +50,7 @@ export function blindEvaluate(
 }
 
 /** Kept for as long as the key's package. */
-const publicKeys = new WeakMap<Uint8Array, Multiples<Element>>();
+const publicKeys = new WeakMap<Uint8Array, Element>();
 
 /** @throws for a malformed key or element, and for the identity */
 export function verifyProof(
@@ -63,14 +62,20 @@ export function verifyProof(
   const halves = [proof.subarray(0, scalars.BYTES), proof.subarray(scalars.BYTES)];
   if (blinded.length !== elements.length || !halves.every(isScalar)) return false;
   const [challenge = 0n, response = 0n] = halves.map((half) => scalars.fromBytes(half));
-  const key = getOrMake(publicKeys, publicKey, () => multiplesOf(elementOf(publicKey)));
+  const key = getOrMake(publicKeys, publicKey, () => elementOf(publicKey).precompute(KEY_WINDOW));
   const weights = weightsOf(publicKey, blinded, elements);
-  const composite = sumIn(memo, blinded, weights);
-  const evaluated = sumOfPoints(elements.map(elementOf), weights);
+  const composite = sumOfPoints(
+    blinded.map((each) => elementOf(each, memo)),
+    weights,
+  );
+  const evaluated = sumOfPoints(
+    elements.map((each) => elementOf(each)),
+    weights,
+  );
   const expected = challengeOf(publicKey, [
     composite,
     evaluated,
-    publicSum<Element>(Point.ZERO, [[key, challenge]]).add(Point.BASE.multiplyUnsafe(response)),
+    key.multiplyUnsafe(challenge).add(Point.BASE.multiplyUnsafe(response)),
     sumOfPoints([composite, evaluated], [response, challenge]),
   ]);
   return expected === challenge;
