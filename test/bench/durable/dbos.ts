@@ -1,8 +1,8 @@
-/** The same work on DBOS, which is installed on first use and is no dependency of this package. */
+/** The same work on DBOS, which is installed into a temporary folder and is no dependency of this package. */
 import { execFileSync } from "node:child_process";
-import { existsSync, mkdirSync } from "node:fs";
+import { mkdirSync } from "node:fs";
 import { createRequire } from "node:module";
-import { join, resolve } from "node:path";
+import { join } from "node:path";
 import type { Contender } from "./contender.ts";
 
 const PACKAGE = "@dbos-inc/dbos-sdk";
@@ -33,8 +33,8 @@ interface Stroke {
   readonly replyTo?: string;
 }
 
-export async function startDbos(systemDatabaseUrl: string): Promise<Contender> {
-  const dbos = install();
+export async function startDbos(folder: string, systemDatabaseUrl: string): Promise<Contender> {
+  const dbos = install(folder);
   const receive = async (stroke: number): Promise<Stroke> => {
     const message = await dbos.recv<Stroke>();
     if (message?.stroke !== stroke) throw new Error(`stroke ${stroke} did not arrive`);
@@ -71,13 +71,17 @@ export async function startDbos(systemDatabaseUrl: string): Promise<Contender> {
   };
 }
 
-function install(): Dbos {
-  const folder = resolve("node_modules", ".cache", `dbos-${DBOS_VERSION}`);
-  if (!existsSync(join(folder, "node_modules", ".package-lock.json"))) {
-    mkdirSync(folder, { recursive: true });
-    const flags = ["--prefix", folder, "--ignore-scripts", "--no-audit", "--no-fund"];
-    execFileSync("npm", ["install", ...flags, `${PACKAGE}@${DBOS_VERSION}`]);
-  }
+function install(folder: string): Dbos {
+  mkdirSync(folder);
+  const flags = [
+    "--prefix",
+    folder,
+    "--prefer-offline",
+    "--ignore-scripts",
+    "--no-audit",
+    "--no-fund",
+  ];
+  execFileSync("npm", ["install", ...flags, `${PACKAGE}@${DBOS_VERSION}`]);
   const loaded: { readonly DBOS: Dbos } = createRequire(join(folder, "package.json"))(PACKAGE);
   return loaded.DBOS;
 }

@@ -32,11 +32,13 @@ export async function benchDurable(print: (line: string) => void): Promise<void>
   const postgres = await Postgres.create();
   const sides: Contender[] = [];
   try {
+    const database = await postgres.serveLoopback(Number(await freePort()));
+    // First, because its installation blocks the process.
+    sides.push(await startDbos(join(folder, "dbos"), database));
     sides.push(await startHomes(folder));
-    sides.push(await startDbos(await postgres.serveLoopback(Number(await freePort()))));
     print(`Wall time; medians of ${ROUNDS} sessions on each side, which alternate`);
     for (const { name, baseline, count, run } of CASES) {
-      const [ours = 0, theirs = 0] = (await alternate(sides, run)).map((ms) => ms / count);
+      const [theirs = 0, ours = 0] = (await alternate(sides, run)).map((ms) => ms / count);
       print(
         `${name}, ${count} in a session: ${ours.toFixed(2)} ms, DBOS ${DBOS_VERSION} ${baseline} ${theirs.toFixed(2)} ms: ${(ours / theirs).toFixed(2)} times`,
       );
