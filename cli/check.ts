@@ -43,8 +43,8 @@ export const addCheck: AddCommand = (program, host, exit) => {
     .addOption(new Option("--format <format>", "output format").choices(formats).default("text"))
     .option("--json", "print one JSON array: short for --format json")
     .option("--watch", "check again after each change, until you press Ctrl+C")
-    .action(async (files: readonly string[], { format, json, watch }: CheckOptions) => {
-      const reports = await withFileProgress(host, (onFile) => checkFiles(files, host.cwd, onFile));
+    .action((files: readonly string[], { format, json, watch }: CheckOptions) => {
+      const reports = withFileProgress(host, (onFile) => checkFiles(files, host.cwd, onFile));
       for (const line of printed(reports, json === true ? "json" : format)) host.out(line);
       warn(reports, host);
       if (watch === true) {

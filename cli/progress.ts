@@ -65,8 +65,12 @@ export async function withProgress<T>(
   }
 }
 
-export function withFileProgress<T>(host: CommandHost, work: (onFile: OnFile) => T): Promise<T> {
-  return withProgress(host.status, (progress) =>
-    work((done, all) => progress.count(done, all, "files")),
-  );
+/** Synchronous, as the deprecated `runCli` is. */
+export function withFileProgress<T>(host: CommandHost, work: (onFile: OnFile) => T): T {
+  const progress = new ProgressLine(host.status);
+  try {
+    return work((done, all) => progress.count(done, all, "files"));
+  } finally {
+    progress.erase();
+  }
 }

@@ -83,7 +83,7 @@ const terminal: CommandHost = {
 type Watch = (files: readonly string[], host: CommandHost) => Promise<void>;
 
 /** Shows the progress of `work`. */
-type Track = <T>(host: CommandHost, work: (onFile?: OnFile) => T) => T | Promise<T>;
+type Track = <T>(host: CommandHost, work: (onFile?: OnFile) => T) => T;
 
 /** Both parameters need more than the generator. `watch` adds the option `--watch`. */
 export function generateCommand(watch?: Watch, track: Track = (_, work) => work()): AddCommand {
@@ -97,9 +97,7 @@ export function generateCommand(watch?: Watch, track: Track = (_, work) => work(
         if (flags.watch === true) return watch?.(files, host);
         const { check = false } = flags;
         const { generate, noneFound } = await import("./generate.ts");
-        const report = await track(host, (onFile) =>
-          generate({ files, check, cwd: host.cwd, onFile }),
-        );
+        const report = track(host, (onFile) => generate({ files, check, cwd: host.cwd, onFile }));
         if (report.outcomes.length === 0 && report.refused.length === 0)
           throw noneFound("generate");
         return printGenerated(report, check, host, exit);
