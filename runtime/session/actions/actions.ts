@@ -90,8 +90,11 @@ export class Actions {
     if (step.once === true) this.#env.effects.used(this.#keyOf(call), this.#hooks.sessions);
     const { value, diverged }: Answer = answer;
     if (isAgreed === true) onAgreed(call, label, value);
+    // An observer may rely on an answer that it has heard of.
     if (decided === undefined)
-      notices.tell(label, { kind: "computed", ...(diverged !== undefined && { diverged }) });
+      this.#env.secret.journal.whenSynced(() =>
+        notices.tell(label, { kind: "computed", ...(diverged !== undefined && { diverged }) }),
+      );
     return { kind: "Computed", value };
   }
 

@@ -47,6 +47,7 @@ export class Journal {
   #page = { index: 0, text: HEADER };
   #saving: Promise<void> | undefined;
   #isUnsynced = false;
+  readonly #afterSync: (() => void)[] = [];
   /** The entries begin at page `first`. A crash may have left the pages from `stale` up to there. */
   #start = { first: 0, stale: 1 };
 
@@ -105,6 +106,13 @@ export class Journal {
       this.#saving ??= this.#savePage(mayDefer);
       yield* stored(this.#saving);
     }
+    if (!this.#isUnsynced) for (const callback of this.#afterSync.splice(0)) callback();
+  }
+
+  /** Calls back once the flushed entries would outlast a power cut: at once, unless their sync was deferred. */
+  whenSynced(callback: () => void): void {
+    if (this.#isUnsynced) this.#afterSync.push(callback);
+    else callback();
   }
 
   /** Whether a flush has deferred its sync. `run/deferred-sync.ts` decides how long that may last. */
