@@ -88,9 +88,10 @@ export async function groupKeyFault(
   { groupKey }: Pick<Session, "groupKey">,
   { ledger, time }: { readonly ledger: Ledger; readonly time: TimeSource },
 ): Promise<string | undefined> {
+  if (groupKey === undefined) return undefined;
   const isKnown = (): boolean => {
     const known = groupKeyOf(ledger.state.constitution);
-    return groupKey === undefined || (known !== undefined && equalBytes(known, groupKey));
+    return known !== undefined && equalBytes(known, groupKey);
   };
   if (isKnown()) return undefined;
   await waitUntil(isKnown, {
