@@ -8,7 +8,6 @@
  * in each call. Tests compare the two.
  */
 
-import type { EdwardsPoint } from "@noble/curves/abstract/edwards.js";
 import { ed25519 } from "@noble/curves/ed25519.js";
 import { sha512 } from "@noble/hashes/sha2.js";
 
@@ -17,6 +16,7 @@ import { ProtocolError } from "../../dsl/errors.ts";
 import { getOrMake } from "../get-or-make.ts";
 import { concatBytes, equalBytes, toHex, utf8ToBytes } from "./hash.ts";
 import { KEY_WINDOW, isScalar, scalarFrom, scalars } from "./ristretto.ts";
+import type { Element } from "./ristretto.ts";
 import { weightIn } from "./secret-sharing.ts";
 import { boundedCache, signatures } from "./signature.ts";
 import type { BoundedCache } from "./signature.ts";
@@ -69,15 +69,15 @@ export interface DrawnNonces {
 
 /** A commitment's points, both of prime order. */
 interface Decoded {
-  readonly hiding: EdwardsPoint;
-  readonly binding: EdwardsPoint;
+  readonly hiding: Element;
+  readonly binding: Element;
 }
 
 /** One signer's part in an attempt. */
 interface Part {
   readonly bindingFactor: bigint;
   /** Its summand of the group commitment. */
-  readonly commitmentShare: EdwardsPoint;
+  readonly commitmentShare: Element;
   /** The challenge times its Lagrange coefficient. */
   readonly keyFactor: bigint;
 }
@@ -174,7 +174,7 @@ export function verifyFrostShare(
     const point = getOrMake(verifyingShares, key, () => decodeKey(key));
     if (point === false) return false;
     const expected = point.multiplyUnsafe(part.keyFactor).add(part.commitmentShare);
-    return Point.BASE.multiplyUnsafe(scalars.fromBytes(share)).equals(expected);
+    return expected.equals(Point.BASE.multiplyUnsafe(scalars.fromBytes(share)));
   });
 }
 
@@ -257,7 +257,10 @@ function attemptOf(
       const binding = points.binding.multiplyUnsafe(bindingFactor);
       return [{ identifier, bindingFactor, commitmentShare: points.hiding.add(binding) }];
     });
-    const sum = bound.reduce((all, { commitmentShare }) => all.add(commitmentShare), Point.ZERO);
+    const sum = bound.reduce<Element>(
+      (all, { commitmentShare }) => all.add(commitmentShare),
+      Point.ZERO,
+    );
     const groupCommitment = sum.toBytes();
     const challenge = scalarFrom(sha512(concatBytes(groupCommitment, groupKey, message)));
     const signers = sorted.map(({ identifier }) => identifier);
@@ -299,15 +302,15 @@ function decode(commitment: Uint8Array): Decoded | false {
 }
 
 /** Kept for as long as the key's package. */
-const verifyingShares = new WeakMap<Uint8Array, EdwardsPoint | false>();
+const verifyingShares = new WeakMap<Uint8Array, Element | false>();
 
-function decodeKey(bytes: Uint8Array): EdwardsPoint | false {
+function decodeKey(bytes: Uint8Array): Element | false {
   const point = pointOf(bytes);
   return point !== undefined && point.isTorsionFree() && point.precompute(KEY_WINDOW);
 }
 
 /** `undefined` for the identity, and for bytes that are not the canonical encoding of a point. */
-function pointOf(bytes: Uint8Array): EdwardsPoint | undefined {
+function pointOf(bytes: Uint8Array): Element | undefined {
   try {
     const point = Point.fromBytes(bytes);
     return point.is0() ? undefined : point;

@@ -2,7 +2,6 @@
  * The group ristretto255 (RFC 9496), elements as their bytes: under plain signatures as in `hash.ts`.
  */
 import { mulAddUnsafe } from "@noble/curves/abstract/curve.js";
-import type { CurvePoint, CurvePointCons } from "@noble/curves/abstract/curve.js";
 import { ristretto255, ristretto255_hasher } from "@noble/curves/ed25519.js";
 import { bytesToNumberLE } from "@noble/curves/utils.js";
 import { toHex } from "./hash.ts";
@@ -56,8 +55,19 @@ export function hashToElement(input: Uint8Array, domain: Uint8Array): Uint8Array
 /** For the library's table of a long-lived public key: it costs three multiplications, and saves three quarters of each. */
 export const KEY_WINDOW = 4;
 
-/** A decoded element. */
-export interface Element extends CurvePoint<bigint, Element> {}
+/** A decoded point of either group. It is the library's, under a plain signature. */
+export interface Element {
+  add(other: Element): Element;
+  negate(): Element;
+  /** In constant time. */
+  multiply(scalar: bigint): Element;
+  multiplyUnsafe(scalar: bigint): Element;
+  precompute(window: number): Element;
+  equals(other: Element): boolean;
+  is0(): boolean;
+  isTorsionFree(): boolean;
+  toBytes(): Uint8Array;
+}
 
 /** The elements that one device has decoded in one session. Passing it changes no result. */
 export type ElementMemo = BoundedCache<Element>;
@@ -103,9 +113,13 @@ export function sumOfProducts(
 /** {@link sumOfProducts} of decoded elements. A small negative factor is as fast as a small positive one. */
 export function sumOfPoints(points: readonly Element[], factors: readonly bigint[]): Element {
   const isNegative = factors.map((factor) => 2n * factor > Point.Fn.ORDER);
-  return mulAddUnsafe<Element, CurvePointCons<Element>>(
+  const signed = points.map((point, at) => {
+    if (!(point instanceof Point)) throw new TypeError("a point is not of ristretto255");
+    return isNegative[at] === true ? point.negate() : point;
+  });
+  return mulAddUnsafe(
     Point,
-    points.map((point, at) => (isNegative[at] === true ? point.negate() : point)),
+    signed,
     factors.map((factor, at) => (isNegative[at] === true ? Point.Fn.neg(factor) : factor)),
   );
 }
