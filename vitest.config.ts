@@ -1,17 +1,12 @@
+import { readFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { defineConfig } from "vitest/config";
 import manifest from "./package.json" with { type: "json" };
 
-/** Long end-to-end scenarios. `npm test` keeps shorter ones of each area; CI and `npm run soak` run these too. */
-const long = [
-  "agent/{account-device,apart,killing,lost,replaced-key,tab,react/react,react/use-run}",
-  "agent/account/{crashes,interference,key-changes,recovery,absence,removals,recovery-set,returning}",
-  "agent/home/{ageing,audit,backup,lost}",
-  "agent/lives/{follow-ups,stories,documents/stories}",
-  "agent/network/{relay,room/account-room,room/mailbox}",
-  "examples/{13-derive,14-account,escrow/escrow,notes/notes}",
-  "package/{contracts,declarations,downloads,examples,explorer-page,explorer-server,first-day,frameworks,parties,plugin,programs,relay,relay-faults,reload}",
-].map((name) => `test/${name}.test.ts`);
+/** The test files that take more than a few seconds. `npm test` leaves them to `npm run test:long`, and CI runs both. */
+const long = readFileSync(new URL("test/long.txt", import.meta.url), "utf8")
+  .trim()
+  .split(/\r?\n/);
 const timeout = process.env["SOAK"] === undefined ? 180_000 : 0;
 const install = ["test/install/*.test.ts"];
 
