@@ -11,7 +11,7 @@ import type { ErasableSecrets } from "../runtime/event/erasable.ts";
 import { oneByOne } from "../runtime/event/one-by-one.ts";
 import { list } from "../runtime/schema.ts";
 import { keyShare, packageHash } from "./shared-key.ts";
-import type { KeyShare, PublicPackage } from "./shared-key.ts";
+import type { KeyShare } from "./shared-key.ts";
 
 const file = "key-shares";
 const keyShares = list(keyShare);
@@ -35,8 +35,6 @@ export class KeptShares {
   readonly #inTurn = oneByOne();
   /** The account as last given to `erasePast`. */
   #account: KeyHistory | undefined;
-  /** The packages of the last load, by hash. Each stays one object, because its decoded points are kept by identity. */
-  #packages = new Map<string, PublicPackage>();
 
   /** @param secrets the device's `erasable` */
   constructor(secrets: ErasableSecrets) {
@@ -160,15 +158,7 @@ export class KeptShares {
   }
 
   async #load(): Promise<readonly KeyShare[]> {
-    const loaded = (await loadValues(this.#secrets, file, keyShares, damaged)) ?? [];
-    const before = this.#packages;
-    this.#packages = new Map();
-    return loaded.map(({ secret, publicPackage: read }) => {
-      const name = toHex(packageHash(read));
-      const publicPackage = before.get(name) ?? read;
-      this.#packages.set(name, publicPackage);
-      return { secret, publicPackage };
-    });
+    return (await loadValues(this.#secrets, file, keyShares, damaged)) ?? [];
   }
 
   async #write(shares: readonly KeyShare[]): Promise<void> {

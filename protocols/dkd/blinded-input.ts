@@ -48,7 +48,8 @@ function proofKey(input: Uint8Array, mask: Uint8Array, author: string, blinded: 
 
 function inputOf(context: DkdContext, { application, context: what }: DescribeDkdSession) {
   const { account, groupKey } = heldKey(context).publicPackage;
-  return memoOf(context).inputs.getOrMake(JSON.stringify([application, what]), () =>
+  const name = toHex(labelled("aura/dkd/memo/input", account, groupKey, application, what));
+  return memoOf(context).inputs.getOrMake(name, () =>
     inputElement({ account, groupKey, application, context: what }),
   );
 }

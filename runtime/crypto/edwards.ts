@@ -1,6 +1,8 @@
 /** Apart from FROST, so that a bundle that only verifies group signatures leaves FROST out. */
 import { ed25519, ristretto255 } from "@noble/curves/ed25519.js";
 import { ProtocolError } from "../../dsl/errors.ts";
+import { toHex } from "./hash.ts";
+import { boundedCache } from "./signature.ts";
 
 const { Point } = ed25519;
 
@@ -12,6 +14,13 @@ const { Point } = ed25519;
  * @throws ProtocolError `InvalidInput` for bytes that are no element, or the identity
  */
 export function edwardsOf(element: Uint8Array): Uint8Array {
+  return converted.getOrMake(toHex(Uint8Array.from(element)), () => convert(element)).slice();
+}
+
+/** A conversion costs a scalar multiplication, and each session asks for the same keys. */
+const converted = boundedCache<Uint8Array>(256);
+
+function convert(element: Uint8Array): Uint8Array {
   try {
     const { x, y } = ristretto255.Point.fromBytes(Uint8Array.from(element)).toAffine();
     const cleared = Point.fromAffine({ x, y }).multiplyUnsafe(8n);

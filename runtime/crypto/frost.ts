@@ -13,9 +13,8 @@ import { sha512 } from "@noble/hashes/sha2.js";
 
 import type { RandomBytes } from "../../dsl/action.ts";
 import { ProtocolError } from "../../dsl/errors.ts";
-import { getOrMake } from "../get-or-make.ts";
 import { concatBytes, equalBytes, toHex, utf8ToBytes } from "./hash.ts";
-import { KEY_WINDOW, isScalar, scalarFrom, scalars } from "./ristretto.ts";
+import { CACHED_KEYS, KEY_WINDOW, isScalar, scalarFrom, scalars } from "./ristretto.ts";
 import type { Element } from "./ristretto.ts";
 import { weightIn } from "./secret-sharing.ts";
 import { boundedCache, signatures } from "./signature.ts";
@@ -89,7 +88,7 @@ interface Attempt {
   readonly verdicts: BoundedCache<boolean>;
 }
 
-/** What one device has computed from the public values of one session. Passing it changes no result. */
+/** What one device has computed from the public values of one session. */
 export interface FrostMemo {
   readonly commitments: BoundedCache<Decoded | false>;
   readonly attempts: BoundedCache<Attempt>;
@@ -105,7 +104,7 @@ export function frostMemo(): FrostMemo {
 /** Draws nonces for one signature: RFC 9591, section 5.1. */
 export function frostCommit({ secret }: FrostSecret, random: RandomBytes): DrawnNonces {
   const share = scalars.toBytes(scalars.fromBytes(secret));
-  const drawn = [random(32), random(32)].map((fresh) => scalarFrom(hash("nonce", fresh, share)));
+  const drawn = [0, 1].map(() => scalarFrom(hash("nonce", random(32), share)));
   share.fill(0);
   const parts = drawn.map((nonce) => scalars.toBytes(nonce));
   const nonces = concatBytes(...parts);
@@ -166,12 +165,13 @@ export function verifyFrostShare(
   memo: FrostMemo = frostMemo(),
 ): boolean {
   if (!isScalar(share) || !isSigningSet(shared, commitments, memo)) return false;
+  if (keyPoint(shared.groupKey) === false) return false;
   const { parts, verdicts } = attemptOf(shared, commitments, message, memo);
   const part = parts.get(identifier);
   const key = shared.verifyingShares[identifier - 1];
   if (part === undefined || key === undefined) return false;
   return verdicts.getOrMake(`${identifier} ${toHex(key)} ${toHex(share)}`, () => {
-    const point = getOrMake(verifyingShares, key, () => decodeKey(key));
+    const point = keyPoint(key);
     if (point === false) return false;
     const expected = point.multiplyUnsafe(part.keyFactor).add(part.commitmentShare);
     return expected.equals(Point.BASE.multiplyUnsafe(scalars.fromBytes(share)));
@@ -244,8 +244,13 @@ function attemptOf(
       "pass well-formed commitments of distinct signers of the key, at least its threshold",
     );
   }
-  // RFC 9591, sections 4.3 to 4.6.
   const { groupKey } = shared;
+  if (keyPoint(groupKey) === false)
+    throw invalid(
+      "the group key is not a point of prime order",
+      "pass the public package from key generation",
+    );
+  // RFC 9591, sections 4.3 to 4.6.
   const sorted = commitments.toSorted((a, b) => a.identifier - b.identifier);
   const list = sorted.flatMap(({ identifier, commitment }) => [idBytes(identifier), commitment]);
   const prefix = concatBytes(groupKey, hash("msg", message), hash("com", ...list));
@@ -301,12 +306,14 @@ function decode(commitment: Uint8Array): Decoded | false {
   return hiding && binding ? { hiding, binding } : false;
 }
 
-/** Kept for as long as the key's package. */
-const verifyingShares = new WeakMap<Uint8Array, Element | false>();
+const keyPoints = boundedCache<Element | false>(CACHED_KEYS);
 
-function decodeKey(bytes: Uint8Array): Element | false {
-  const point = pointOf(bytes);
-  return point !== undefined && point.isTorsionFree() && point.precompute(KEY_WINDOW);
+/** A group key or verifying share, if it is a point of prime order. */
+function keyPoint(bytes: Uint8Array): Element | false {
+  return keyPoints.getOrMake(toHex(bytes), () => {
+    const point = pointOf(bytes);
+    return point !== undefined && point.isTorsionFree() && point.precompute(KEY_WINDOW);
+  });
 }
 
 /** `undefined` for the identity, and for bytes that are not the canonical encoding of a point. */

@@ -55,6 +55,9 @@ export function hashToElement(input: Uint8Array, domain: Uint8Array): Uint8Array
 /** For the library's table of a long-lived public key: it costs three multiplications, and saves three quarters of each. */
 export const KEY_WINDOW = 4;
 
+/** How many such tables are kept for each group. One takes about 100 kB. */
+export const CACHED_KEYS = 132;
+
 /** A decoded point of either group. It is the library's, under a plain signature. */
 export interface Element {
   add(other: Element): Element;

@@ -7,10 +7,10 @@ import { mapHashToField } from "@noble/curves/abstract/modular.js";
 import { ristretto255, ristretto255_hasher } from "@noble/curves/ed25519.js";
 import { sha512 } from "@noble/hashes/sha2.js";
 import type { RandomBytes } from "../../dsl/action.ts";
-import { getOrMake } from "../get-or-make.ts";
-import { concatBytes, utf8ToBytes } from "./hash.ts";
-import { KEY_WINDOW, elementOf, isScalar, scalars, sumOfPoints } from "./ristretto.ts";
+import { concatBytes, toHex, utf8ToBytes } from "./hash.ts";
+import { CACHED_KEYS, KEY_WINDOW, elementOf, isScalar, scalars, sumOfPoints } from "./ristretto.ts";
 import type { Element, ElementMemo } from "./ristretto.ts";
+import { boundedCache } from "./signature.ts";
 
 const { Point } = ristretto255;
 
@@ -34,6 +34,7 @@ export function blindEvaluate(
   memo: ElementMemo,
 ): Evaluation {
   const key = scalars.fromBytes(secretKey);
+  keyPoint(publicKey);
   const points = blinded.map((each) => elementOf(each, memo));
   const elements = points.map((point) => point.multiply(key).toBytes());
   const weights = weightsOf(publicKey, blinded, elements);
@@ -49,8 +50,11 @@ export function blindEvaluate(
   return { elements, proof: concatBytes(scalars.toBytes(challenge), scalars.toBytes(response)) };
 }
 
-/** Kept for as long as the key's package. */
-const publicKeys = new WeakMap<Uint8Array, Element>();
+const keyPoints = boundedCache<Element>(CACHED_KEYS);
+
+function keyPoint(bytes: Uint8Array): Element {
+  return keyPoints.getOrMake(toHex(bytes), () => elementOf(bytes).precompute(KEY_WINDOW));
+}
 
 /** @throws for a malformed key or element, and for the identity */
 export function verifyProof(
@@ -62,7 +66,7 @@ export function verifyProof(
   const halves = [proof.subarray(0, scalars.BYTES), proof.subarray(scalars.BYTES)];
   if (blinded.length !== elements.length || !halves.every(isScalar)) return false;
   const [challenge = 0n, response = 0n] = halves.map((half) => scalars.fromBytes(half));
-  const key = getOrMake(publicKeys, publicKey, () => elementOf(publicKey).precompute(KEY_WINDOW));
+  const key = keyPoint(publicKey);
   const weights = weightsOf(publicKey, blinded, elements);
   const composite = sumOfPoints(
     blinded.map((each) => elementOf(each, memo)),

@@ -64,16 +64,12 @@ it("what there is no room for takes none of the others with it", async () => {
   expect(await kept.present("trial", goingBy(old))).toEqual(old);
 });
 
-it("a package stays one object between loads, and its secret is read again", async () => {
-  const secrets = memorySecrets();
-  const kept = new KeptShares(secrets);
+it("a caller that wipes a loaded share does not change the stored one", async () => {
+  const kept = new KeptShares(memorySecrets());
   await kept.save(old);
-  const load = async () => found(await kept.present("trial", goingBy(old)));
-  const [first, second] = [await load(), await load()];
-  expect(second.publicPackage).toBe(first.publicPackage);
-  expect(second.secret).not.toBe(first.secret);
-  await secrets.erase("key-shares");
-  expect(await kept.present("trial", goingBy(old))).toBeUndefined();
+  const loaded = found(await kept.present("trial", goingBy(old)));
+  for (const bytes of [loaded.secret, loaded.publicPackage.groupKey]) bytes.fill(0);
+  expect(await kept.present("trial", goingBy(old))).toEqual(old);
 });
 
 it("damaged shares are said to be so", async () => {

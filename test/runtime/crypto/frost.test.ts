@@ -12,6 +12,7 @@ import {
 } from "../../../runtime/crypto/frost.ts";
 import { seededEntropy } from "../../../runtime/crypto/entropy.ts";
 import { fromHex, toHex } from "../../../runtime/crypto/hash.ts";
+import { baseElement } from "../../../runtime/crypto/ristretto.ts";
 import { signatures } from "../../../runtime/crypto/signature.ts";
 import vectors from "../../vectors/frost-ed25519.json" with { type: "json" };
 import { found } from "../stage.ts";
@@ -162,4 +163,55 @@ describe("an element", () => {
       expect((await refusal(() => edwardsOf(bad))).code).toBe("InvalidInput");
     }
   });
+});
+
+describe("remembered points", () => {
+  const vector = found(vectors[0]);
+
+  function attempt() {
+    const { shared, secretOf, message } = setting(vector);
+    const drawn = [1, 2].map((identifier) => ({
+      identifier,
+      ...frostCommit(secretOf(identifier), seededEntropy(`signer ${identifier}`)),
+    }));
+    const share = (key = shared, list = drawn) =>
+      frostShare(key, secretOf(1), found(drawn[0]).nonces.slice(), list, message);
+    return { shared, drawn, message, share };
+  }
+
+  it("follow a verifying share that is overwritten in place", () => {
+    const { shared, drawn, message, share } = attempt();
+    const given = { identifier: 1, share: share() };
+    expect(verifyFrostShare(shared, drawn, message, given)).toBe(true);
+    found(shared.verifyingShares[0]).set(found(shared.verifyingShares[1]));
+    expect(verifyFrostShare(shared, drawn, message, given)).toBe(false);
+  });
+
+  it("are not changed through a converted key", () => {
+    const converted = edwardsOf(baseElement);
+    const expected = toHex(converted);
+    converted.fill(0);
+    expect(toHex(edwardsOf(baseElement))).toBe(expected);
+  });
+
+  it.each([Point.ZERO.toBytes(), new Uint8Array(32), new Uint8Array(31)])(
+    "do not replace the check of the group key %#",
+    async (groupKey) => {
+      const { shared, share } = attempt();
+      expect((await refusal(() => share({ ...shared, groupKey }))).code).toBe("InvalidInput");
+    },
+  );
+
+  it("do not let a signer count twice", async () => {
+    const { shared, drawn, share } = attempt();
+    const twice = [found(drawn[0]), ...drawn];
+    expect((await refusal(() => share(shared, twice))).code).toBe("InvalidInput");
+  });
+});
+
+it("draws two nonces from a source that reuses its buffer", () => {
+  const buffer = new Uint8Array(32);
+  const secret = setting(found(vectors[0])).secretOf(1);
+  const { nonces } = frostCommit(secret, () => buffer.fill(found(buffer[0]) + 1));
+  expect(nonces.slice(0, 32)).not.toEqual(nonces.slice(32));
 });
