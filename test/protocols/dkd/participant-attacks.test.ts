@@ -171,6 +171,39 @@ describe("a participant that wants a key that nobody approved of", () => {
   });
 });
 
+describe("a participant that copies", () => {
+  it("another's valid reveal is blamed by all, and the others get the key", async () => {
+    const { stage, session } = scene();
+    const copying = lying(participant, "Reveal", async () => {
+      await revealOf(stage, session, "carol");
+      const filter = { session: session.id, step: "Reveal", authors: ["carol"] };
+      return found(stage.ledger("carol").events(filter)[0]).payload;
+    });
+    void derive(stage, session, shares, "bob", { scripts: { participant: copying } });
+    const approve = () => revealOf(stage, session, "bob").then(() => accepted);
+    const endings = honest.map((device) =>
+      derive(stage, session, shares, device, device === "carol" ? {} : { inputs: { approve } }),
+    );
+    await untilOver(stage);
+    const evidence = [hashOf(stage.ledger("bob"), session, "Reveal")];
+    for (const ending of await Promise.all(endings)) {
+      expect(keyOf(ending)).toEqual(reference);
+      expect(outcomeOf(ending).blamed).toEqual([{ device: "bob", reason: "BadProof", evidence }]);
+    }
+  });
+
+  it("another's blinded input and proof has no share used for it", async () => {
+    const { stage, session } = scene();
+    const copying = lying(participant, "Commit", (_, { Initiate }: Described) => Initiate);
+    const endings = await run({ stage, session }, { scripts: { participant: copying } });
+    expect(endings.map(keyOf)).toEqual([reference, reference, reference]);
+    const filter = { session: session.id, step: "Reveal", authors: honest };
+    const reveals = stage.ledger("alice").events(filter);
+    // The coordinator's input, and one of each honest participant.
+    expect(reveals.map(({ payload }) => (payload as Reveal).evaluations.length)).toEqual([4, 4, 4]);
+  });
+});
+
 describe("a participant that leaves somebody out", () => {
   it("is not counted by that one, who goes on with the others", async () => {
     const { stage, session } = scene();

@@ -7,13 +7,19 @@ import { combine, evaluate, verifyEvaluation } from "../../../protocols/evaluati
 import { seededEntropy } from "../../../runtime/crypto/entropy.ts";
 import { fromHex, toHex } from "../../../runtime/crypto/hash.ts";
 import { hkdf } from "../../../runtime/crypto/kdf.ts";
-import { hashToElement, scalarFrom, times } from "../../../runtime/crypto/ristretto.ts";
+import {
+  elementMemo,
+  hashToElement,
+  scalarFrom,
+  times,
+} from "../../../runtime/crypto/ristretto.ts";
 import {
   drawPolynomial,
   shareAt,
   verifyingShareAt,
   commitmentsTo,
 } from "../../../runtime/crypto/secret-sharing.ts";
+import { verifyProof } from "../../../runtime/crypto/voprf.ts";
 import rfc9497 from "../../vectors/rfc9497-voprf.json" with { type: "json" };
 import { flipped, refusal } from "../../runtime/crypto/refusal.ts";
 import { found } from "../../runtime/stage.ts";
@@ -136,6 +142,12 @@ describe("verifyEvaluation", () => {
     expect(verifies({ ...good, elements: [] }, [])).toBe(false);
     expect(verifies({ ...good, elements: found(first) }, [blinded])).toBe(false);
     expect(verifies({ ...good, elements: [...found(second), ...found(first)] })).toBe(false);
+  });
+
+  it("refuses an empty batch, even with a proof that holds for it", () => {
+    const empty = evaluate(share.secret, share.verifyingShare, [], random);
+    expect(verifyProof(share.verifyingShare, [], empty, elementMemo())).toBe(true);
+    expect(verifies(empty, [])).toBe(false);
   });
 
   it("refuses a change to any byte of element or proof", () => {

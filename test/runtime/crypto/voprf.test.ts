@@ -45,3 +45,24 @@ it("does not evaluate the identity", () => {
     "identity",
   );
 });
+
+it.each([
+  ["the identity", new Uint8Array(32), "identity"],
+  ["not canonical", new Uint8Array(32).fill(255), "encoding"],
+  ["too short", publicKey.subarray(1), "length"],
+])("does not evaluate under a public key that is %s", (_, key, message) => {
+  const blinded = blindedInputs(1);
+  expect(() => blindEvaluate(secretKey, key, blinded, stream("r"), elementMemo())).toThrow(message);
+});
+
+it("verifies under the current bytes of a key that is overwritten in place", () => {
+  const [blinded, memo] = [blindedInputs(1), elementMemo()];
+  const other = voprf.deriveKeyPair(new Uint8Array(32), Uint8Array.of(1));
+  const first = blindEvaluate(secretKey, publicKey, blinded, stream("r"), memo);
+  const second = blindEvaluate(other.secretKey, other.publicKey, blinded, stream("r"), memo);
+  const key = Uint8Array.from(publicKey);
+  expect(verifyProof(key, blinded, first, memo)).toBe(true);
+  key.set(other.publicKey);
+  expect(verifyProof(key, blinded, first, memo)).toBe(false);
+  expect(verifyProof(key, blinded, second, memo)).toBe(true);
+});

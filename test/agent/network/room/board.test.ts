@@ -26,7 +26,7 @@ async function departure() {
     return found(readNotice(notice));
   };
   remove("carol");
-  return { unaware, offers, boardOf, forces, as };
+  return { unaware, offers, boardOf, forces, as, remove };
 }
 
 it("of two that were written at once, all follow the same one", async () => {
@@ -85,4 +85,21 @@ it("votes that come while the disk is full are stored at the next look", async (
   await expect(bob.direction(room)).rejects.toMatchObject({ code: "Storage" });
   isFull = false;
   expect(await bob.direction(room)).toMatchObject({ left: 1 });
+});
+
+it("a key request is owed a quick answer only when no rotation is pending", async () => {
+  const { boardOf, remove } = await departure();
+  const [alice, dave] = [boardOf("alice"), boardOf("dave")];
+  await alice.write(room);
+  const rotated = found(await alice.direction(room));
+  expect(alice.owesKey(rotated)).toBe(false);
+  await dave.requestKey(room);
+  expect(alice.owesKey(rotated)).toBe(true);
+  // With any other key than the announced one, a device would rotate instead of answering.
+  expect(alice.owesKey(room)).toBe(false);
+  expect(alice.owesKey({ ...rotated, roomKey: room.roomKey })).toBe(false);
+  remove("erin");
+  await dave.requestKey(room);
+  expect(alice.owesKey(rotated)).toBe(false);
+  expect(alice.owesKey(room)).toBe(false);
 });

@@ -1,0 +1,16 @@
+import { expect, it } from "vitest";
+import { verifyStatement } from "../../../protocols/index.ts";
+import { World } from "../world/world.ts";
+
+it("signs again after the caller has overwritten the public key that it got", async () => {
+  const world = new World("overwritten public key");
+  const laptop = await world.account(["laptop"]);
+  await world.run(laptop.makeKey("sig", { members: ["laptop"], threshold: 1 }));
+  const asked = { purpose: "login", message: Uint8Array.of(1), until: 4e9 };
+  const first = await world.run(laptop.sign(asked));
+  const original = Uint8Array.from(first.publicKey);
+  first.publicKey.fill(0);
+  const { statement, signature, publicKey } = await world.run(laptop.sign(asked));
+  expect(publicKey).toEqual(original);
+  expect(verifyStatement(statement, signature, original, 0)).toBe(true);
+});
