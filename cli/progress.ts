@@ -58,11 +58,25 @@ export async function withProgress<T>(
   work: (progress: ProgressLine) => T | Promise<T>,
 ): Promise<T> {
   const progress = new ProgressLine(stream);
+  const streams =
+    stream === process.stderr && process.stderr.isTTY ? [process.stdout, process.stderr] : [];
+  const restores = streams.map((each) => eraseBeforeWrites(each, progress));
   try {
     return await work(progress);
   } finally {
     progress.erase();
+    for (const restore of restores) restore();
   }
+}
+
+/** Keeps what the user's actions print off the progress line. Returns how to stop. */
+export function eraseBeforeWrites(stream: StatusStream, progress: ProgressLine): () => void {
+  const write = Reflect.get(stream, "write");
+  Reflect.set(stream, "write", (...parts: unknown[]): unknown => {
+    if (typeof parts[0] !== "string" || !parts[0].startsWith(ERASE_LINE)) progress.erase();
+    return Reflect.apply(write, stream, parts);
+  });
+  return () => void Reflect.set(stream, "write", write);
 }
 
 /** Synchronous, as the deprecated `runCli` is. */

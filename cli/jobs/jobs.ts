@@ -13,6 +13,8 @@ import { between } from "../flags.ts";
 import { isWorkerMessage, markBegun, newCounters } from "./batch.ts";
 import type { Batch, BatchSource, Finished, WorkerData } from "./batch.ts";
 
+/** Gives a worker the stack of the main thread, so that the same recursions overflow. Node reserves 192 kB of it. */
+const resourceLimits = { stackSizeMb: (984 + 192) / 1024 };
 const MAX_JOBS = 256;
 const MAX_DEFAULT_JOBS = 8;
 /** Each worker loads the compiler and the protocol. */
@@ -108,7 +110,7 @@ class WorkerPool<Result> {
       const { port1, port2 } = new MessageChannel();
       const workerData: WorkerData = { ...this.#data, port: port2 };
       const entry = new URL("worker.js", import.meta.url);
-      const worker = new Worker(entry, { workerData, transferList: [port2] });
+      const worker = new Worker(entry, { workerData, transferList: [port2], resourceLimits });
       // If the item was the cause, the main thread meets the same error.
       worker.on("error", () => undefined).unref();
       this.#workers.set(worker, port1);

@@ -31,6 +31,10 @@ for (const stream of ["stdout", "stderr"] as const) {
   };
 }
 
+// Only the main thread can do these. Exiting ends the worker alone, and the main thread then runs the item.
+for (const name of ["chdir", "abort", "setuid", "setgid"])
+  Reflect.set(process, name, () => process.exit());
+
 async function load(): Promise<Batch<unknown> | undefined> {
   try {
     const loaded: unknown = await import(module);

@@ -1,7 +1,7 @@
 /** Progress on stderr, and the default number of jobs. */
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
 import { defaultJobs } from "../../cli/jobs/jobs.ts";
-import { ProgressLine, withProgress } from "../../cli/progress.ts";
+import { ProgressLine, eraseBeforeWrites, withProgress } from "../../cli/progress.ts";
 import { virtualClock } from "../../runtime/index.ts";
 import { aura } from "../codegen/workbench.ts";
 import { root } from "../tidy/source.ts";
@@ -27,6 +27,18 @@ describe("progress", () => {
 
   it("is not shown for a short run", () => {
     expect(shown({ isTTY: true }, 9, 100)).toEqual([]);
+  });
+
+  it("is erased before an action prints", () => {
+    const [written, time] = [new Array<string>(), virtualClock()];
+    const stream = { isTTY: true, write: (text: string) => written.push(text) };
+    const progress = new ProgressLine(stream, time);
+    const restore = eraseBeforeWrites(stream, progress);
+    time.advance(2000);
+    progress.show("half");
+    stream.write("hello\n");
+    restore();
+    expect(written).toEqual([`${ERASE}half`, ERASE, "hello\n"]);
   });
 
   it("is one line on a terminal, which is erased at the end", () => {

@@ -61,6 +61,17 @@ describe("jobs", () => {
     expect(outcome({ item: "console.log(index);" }, "4w").printed).toMatch(/ 3 3. 4 4m 5 5w$/);
   });
 
+  it("leave an item to the main thread if it does what a worker cannot", () => {
+    const item = "try { process.chdir('.'); } catch { return 'failed'; }";
+    expect(outcome({ item }).printed).toBe("0m 1m 2m 3m 4m 5m");
+  });
+
+  it("overflow the stack at about the same depth in every thread", () => {
+    const item =
+      "const down = (n) => n && 1 + down(n - 1); try { down(30_000); return 'deep'; } catch { down(5000); }";
+    expect(outcome({ item }).printed).toMatch(/^0m 1. 2. 3. 4w 5w$/);
+  });
+
   it.each([
     ["throws", "throw new Error('only here')"],
     ["exits", "process.exit(7)"],
