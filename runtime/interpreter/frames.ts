@@ -24,7 +24,7 @@ export function advance(frames: Frames): Frames {
     : stacked(frames, frames.length - 1, frameAt(top.body, top.index + 1, top.loop));
 }
 
-/** Frames are frozen, and V8 runs array methods and spreads on a frozen array many times slower than an index. */
+/** A stack is frozen, and V8 runs array methods and spreads on a frozen array many times slower than an index. */
 export function topOf(frames: Frames): StackFrame | undefined {
   return frames[frames.length - 1];
 }

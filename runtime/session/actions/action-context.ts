@@ -39,7 +39,7 @@ export function actionContext(
     return name === "epoch" ? time.epoch() : accountAt(ledger.state, time.epoch());
   };
   const context = Object.defineProperty({ device: inputs, self: device.id, entropy }, READ, {
-    value: read,
+    value: { read },
   });
   for (const { name, getter } of getters) Object.defineProperty(context, name, getter);
   return Object.assign(withKnown(context, session, { facts, turns }), extra);
@@ -47,6 +47,7 @@ export function actionContext(
 
 type LazyField = "idempotencyKey" | "signal" | "account" | "epoch";
 
+/** Holds an object, not the function: a proxy that binds the functions it returns would violate an invariant. */
 const READ = Symbol("read");
 
 /** Shared by all contexts. V8 allocates a new getter in its old generation, which keeps all that it can reach alive. */
@@ -55,8 +56,8 @@ const getters = (["idempotencyKey", "signal", "account", "epoch"] as const).map(
   getter: {
     enumerable: true,
     configurable: true,
-    get(this: { readonly [READ]: (name: LazyField) => unknown }): unknown {
-      return this[READ](name);
+    get(this: { readonly [READ]: { read(name: LazyField): unknown } }): unknown {
+      return this[READ].read(name);
     },
   },
 }));

@@ -5,7 +5,7 @@ import type { Facts } from "../../interpreter/instruction.ts";
 const READ = Symbol("read");
 
 interface Watched {
-  readonly [READ]: (label: string) => unknown;
+  readonly [READ]: { read(label: string): unknown };
 }
 
 /** By label. A new getter for each context would make V8 keep the context in a slow form, and for long. */
@@ -56,15 +56,15 @@ function watchedCopy(
   }
   if (withAbsent) for (const label of labels) if (!names.has(label)) watch(label, false);
   // The facts may be a watched copy too, whose getters this one then has.
-  const value = (label: string): unknown => {
+  const read = (label: string): unknown => {
     if (names.has(label)) onRead(label);
     return facts[label];
   };
-  return Object.defineProperty(copy, READ, { value });
+  return Object.defineProperty(copy, READ, { value: { read } });
 }
 
 function getterOf(label: string): () => unknown {
   return function (this: Watched): unknown {
-    return this[READ](label);
+    return this[READ].read(label);
   };
 }
