@@ -117,9 +117,6 @@ export class KeyStore {
     }
     const key = this.#vaultKey();
     const bytes = this.#do(`${path} cannot be read`, () => this.#files.read(path));
-    // A process that was killed may have appended a record without flushing it.
-    if (beginsRecord(bytes) && !this.#logEnds.has(name))
-      this.#do(`${path} cannot be flushed`, () => this.#files.sync(path));
     try {
       return decode(plainOf(name, bytes, key), limits);
     } catch (error) {
@@ -217,6 +214,11 @@ export class KeyStore {
     textLogs.set(save, {
       append: (...parts) => this.#append(...parts),
       has: (name) => this.has(name),
+      sync: (name) => {
+        const path = `${this.#options.folder}/${fileOf(name)}`;
+        if (!this.#logEnds.has(name))
+          this.#do(`${path} cannot be flushed`, () => this.#files.sync(path));
+      },
     });
     return {
       load: (name) => {

@@ -25,6 +25,8 @@ export interface TextLogs {
    */
   append(name: string, before: string, added: string, isSynced: boolean): void;
   has(name: string): boolean;
+  /** A process that was killed may have appended without a sync. */
+  sync(name: string): void;
 }
 
 /** By the store's `save`, so that a wrapper that replaces `save` still sees every write. */

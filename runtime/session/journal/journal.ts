@@ -70,7 +70,14 @@ export class Journal {
     let entry = "";
     for (let index = 0; ; index = Math.max(index + 1, this.#start.first)) {
       const text = yield* this.#load(index);
-      if (text === undefined) return;
+      if (text === undefined) {
+        if (index > 0) textLogsOf(this.#store)?.sync(this.#pageName(this.#page.index));
+        return;
+      }
+      // Only the last page can be torn.
+      const [, after] = /^\{[^\n]*"after":(\d+)\}/.exec(text) ?? [];
+      if (after !== undefined && Number(after) !== this.#page.text.length)
+        throw damaged(this.#pageName(index - 1));
       for (const [key, offset, length, part] of linesOf(text, this.#pageName(index))) {
         entry = offset === 0 ? part : entry + part;
         if (entry.length === length) this.#recovered.set(key, entry);
@@ -128,7 +135,12 @@ export class Journal {
   /** Erases from the end, so that the pages that a crash leaves are found again. */
   *erase(): Task<void> {
     const hasPages = yield* isStored(this.#store, this.#pageName(0));
-    if (hasPages) yield* this.#load(0);
+    try {
+      if (hasPages) yield* this.#load(0);
+    } catch (error) {
+      // A damaged page must not stop the erasure.
+      if (!(error instanceof ProtocolError) || error.code !== "Storage") throw error;
+    }
     let count = hasPages ? Math.max(1, this.#start.first) : 0;
     while (count > 0 && (yield* isStored(this.#store, this.#pageName(count)))) count += 1;
     // One page more than exist: an interrupted write may have left a temporary file.
@@ -145,7 +157,8 @@ export class Journal {
     const logs = textLogsOf(this.#store);
     const length = logs && !this.#recorded ? LOG_PAGE_LENGTH : PAGE_LENGTH;
     const isFull = this.#page.text.length >= length && !this.#isUnsynced;
-    const page = isFull ? { index: this.#page.index + 1, text: HEADER } : { ...this.#page };
+    const header = logs ? `${HEADER.slice(0, -1)},"after":${this.#page.text.length}}` : HEADER;
+    const page = isFull ? { index: this.#page.index + 1, text: header } : { ...this.#page };
     const [name, before] = [this.#pageName(page.index), page.text];
     let [count, added] = [0, ""];
     for (; count < this.#unsaved.length && before.length + added.length < length; count += 1)
@@ -197,10 +210,14 @@ function linesOf(page: string, name: string): readonly v.InferOutput<typeof line
   } catch (error) {
     if (error instanceof ProtocolError) throw error;
     // Without the cause, which quotes the page.
-    throw new ProtocolError({
-      code: "Storage",
-      what: `the session journal "${name}" is damaged`,
-      todo: "Cancel the session on another device and start a new one",
-    });
+    throw damaged(name);
   }
+}
+
+function damaged(name: string): ProtocolError {
+  return new ProtocolError({
+    code: "Storage",
+    what: `the session journal "${name}" is damaged`,
+    todo: "Cancel the session on another device and start a new one",
+  });
 }

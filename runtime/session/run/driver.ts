@@ -147,8 +147,10 @@ function* runSteps(base: Stages, first: Step): Task<Step & { readonly instructio
         ? guarded.result
         : yield* syncAtPause(journal, runRequest(stages, guarded.request, state));
     stages.views.record(step);
+    const { progress } = stages.options;
     const fact = isOutermost ? learnt(step, result) : undefined;
-    if (fact) stages.options.progress?.learn(nodeOf(state.frames)?.label ?? "", fact.value);
+    if (fact && progress)
+      journal.whenSynced(() => progress.learn(nodeOf(state.frames)?.label ?? "", fact.value));
     next = proceed(state, result);
   }
 }

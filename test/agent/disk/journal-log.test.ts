@@ -1,5 +1,5 @@
 /** A journal in a key store, whose pages are appended to. */
-import { describe, expect, it } from "vitest";
+import { describe, expect, it, vi } from "vitest";
 import { KeyStore } from "../../../agent/disk/key-store.ts";
 import { seededEntropy } from "../../../runtime/crypto/entropy.ts";
 import { Journal } from "../../../runtime/session/journal/journal.ts";
@@ -149,4 +149,30 @@ it.each([
 it("refuses a page of a newer release", async () => {
   const newer = (all: Uint8Array[]) => all.map((record) => record.fill(0xa2, 3, 4));
   await expect(openChanged(newer)).rejects.toMatchObject({ code: "Outdated" });
+});
+
+it("is damaged if a page before the last is cut short", async () => {
+  const disk = await written();
+  const journal = await open(disk);
+  await add(journal, "e");
+  await add(journal, "f", false, "x".repeat(66_000));
+  await add(journal, "g");
+  expect((await open(disk)).keys.join("")).toBe("abcdefg");
+  disk.restore(disk.snapshot().set(PAGE, disk.read(PAGE).slice(0, 20_000)));
+  await expect(open(disk)).rejects.toMatchObject({ code: "Storage" });
+});
+
+it("is erased though its first page is damaged", async () => {
+  const disk = await written();
+  disk.restore(disk.snapshot().set(PAGE, flipped(disk.read(PAGE))));
+  await drive(new Journal(storeOn(disk).erasable, "role").erase());
+  expect(disk.list("keys")).toEqual(["vault.key"]);
+});
+
+it("is erased though its page cannot be synced", async () => {
+  const disk = await written();
+  const sync = vi.spyOn(disk, "sync");
+  await drive(new Journal(storeOn(disk).erasable, "role").erase());
+  expect(sync).not.toHaveBeenCalled();
+  expect(disk.list("keys")).toEqual(["vault.key"]);
 });

@@ -4,13 +4,19 @@ import { KeyStore } from "../../../agent/disk/key-store.ts";
 import type { ScriptNode } from "../../../dsl/projection/script.ts";
 import { seededEntropy } from "../../../runtime/crypto/entropy.ts";
 import { runScript } from "../../../runtime/index.ts";
+import type { Notice } from "../../../runtime/index.ts";
+import { Progress } from "../../../runtime/session/observe/progress.ts";
 import { SimulatedDisk } from "../../../runtime/simulator/world/disk.ts";
 import { agreed, having } from "../agreement/play.ts";
 import { compute, fork, giveUp, say, scriptOf, sessionOf, sleep } from "../scripts.ts";
 import { stageOf } from "../stage.ts";
 
 /** Runs the steps. The trace has the journal's appends and syncs, the actions, and the ledger's events. */
-async function traceOf(steps: (note: (name: string) => () => number) => ScriptNode[], failing = 0) {
+async function traceOf(
+  steps: (note: (name: string) => () => number) => ScriptNode[],
+  failing = 0,
+  isObserved = false,
+) {
   const [stage, disk, trace] = [stageOf(1), new SimulatedDisk(), new Array<string>()];
   const note = (name: string) => () => trace.push(name);
   const [append, sync] = [disk.append.bind(disk), disk.sync.bind(disk)];
@@ -35,6 +41,12 @@ async function traceOf(steps: (note: (name: string) => () => number) => ScriptNo
     session: sessionOf(stage.roster, { a: "alice" }),
     inputs: undefined,
     onOrphan: () => undefined,
+    ...(isObserved && {
+      observe: ({ kind, step }: Notice) => void (kind === "computed" && trace.push(`told:${step}`)),
+      progress: Object.assign(new Progress(), {
+        learn: (step: string) => void trace.push(`shown:${step}`),
+      }),
+    }),
   }).catch((error: { code: string }) => (code = error.code));
   await stage.settle();
   return { trace: trace.join(" "), code };
@@ -51,6 +63,24 @@ it("syncs once between two once actions, also across a shared computation", asyn
     once("C", note("C")),
   ]);
   expect(trace).toMatch(/^sync A append append sync B append shared append sync C append sync/);
+});
+
+it("tells observers of an answer only after its sync", async () => {
+  const { trace } = await traceOf((note) => [once("A", note("A")), once("B", note("B"))], 0, true);
+  expect(trace).toMatch(/^sync A append append sync told:A shown:A B append sync told:B shown:B/);
+});
+
+it("leaves a context readable through a proxy that binds its functions", async () => {
+  const bound = {
+    get(target: object, key: PropertyKey, receiver: unknown): unknown {
+      const value: unknown = Reflect.get(target, key, receiver);
+      return typeof value === "function" ? value.bind(target) : value;
+    },
+  };
+  const { trace } = await traceOf((note) => [
+    compute("A", (context) => note(`epoch:${Reflect.get(new Proxy(context, bound), "epoch")}`)()),
+  ]);
+  expect(trace).toMatch(/epoch:\d/);
 });
 
 it.each<[string, (action: () => number) => ScriptNode[]]>([
