@@ -4,6 +4,7 @@ import { accepted, rejected } from "../../dsl/index.ts";
 import type { Verdict } from "../../dsl/index.ts";
 import { isFrostCommitment, verifyFrostShare } from "../../runtime/crypto/frost.ts";
 import { signatures } from "../../runtime/crypto/signature.ts";
+import { pureChecks } from "../../runtime/session/journal/verdicts.ts";
 import { commitmentsOf, leftOut, signingOf } from "./attempt.ts";
 import type { Attempting, SigningContext, Pinned } from "./context.ts";
 import type {
@@ -14,6 +15,10 @@ import type {
   ShareSignature,
 } from "./events.ts";
 import { maskShare, maskSignature } from "./sealed-statement.ts";
+
+// They read only the params, the key and statement that these fix, and the coordinator's broadcasts.
+for (const check of [commitsWell, pinsCommitters, verifiesShare, holdsForKey, leavesOutSigners])
+  pureChecks.add(check);
 
 /** The author has a share of the key, is not left out, and committed to points of prime order. */
 export function commitsWell({ commitment }: CommitNonces, context: Attempting & Authored): Verdict {

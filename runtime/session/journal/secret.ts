@@ -9,7 +9,7 @@ import type { Script } from "../../../dsl/projection/script.ts";
 import { isOver } from "../../account/sessions.ts";
 import { deriveEntropy } from "../../crypto/entropy.ts";
 import type { SecretStreams } from "../../crypto/entropy.ts";
-import { labelled, toHex } from "../../crypto/hash.ts";
+import { lengthPrefixed, sha256Hex } from "../../crypto/hash.ts";
 import { labelOf } from "../../event/addressed.ts";
 import type { Device } from "../../event/device.ts";
 import { MAX_KEPT_BYTES, memorySecrets } from "../../event/erasable.ts";
@@ -213,5 +213,5 @@ function hasActed({ ledger, device, session, script }: RoleIdentity): boolean {
 }
 
 export function roleSecretName(session: string, role: string): string {
-  return `session-${toHex(labelled("aura/session/secret/v1", session, role))}`;
+  return `session-${sha256Hex(lengthPrefixed("aura/session/secret/v1", session, role))}`;
 }

@@ -4,6 +4,9 @@ import type { Awaitable, Verdict } from "../../../dsl/action.ts";
 import { andThen } from "../../task.ts";
 import type { Journal } from "./journal.ts";
 
+/** Built-in checks that give the same verdict on every replay, and so need no write to the disk for each event. */
+export const pureChecks: WeakSet<object> = new WeakSet();
+
 /** The verdict on the event with this hash. It is durable after the journal's next flush. */
 export function lastingVerdict(
   journal: Journal,

@@ -20,7 +20,7 @@ import { startWithoutBlamed } from "../../wait/aborts.ts";
 import { actionContext } from "../actions/action-context.ts";
 import { watchReads } from "../actions/reads.ts";
 import type { Views } from "../actions/views.ts";
-import { lastingVerdict } from "../journal/verdicts.ts";
+import { lastingVerdict, pureChecks } from "../journal/verdicts.ts";
 import { placeOf } from "../role/role-env.ts";
 import type { RoleEnv } from "../role/role-env.ts";
 import { committedHashes } from "../send/computed-record.ts";
@@ -312,7 +312,8 @@ export class Collectors {
         return wanted.sealed === true ? withPublicReason(fair, text) : fair;
       });
     });
-    return hash === undefined ? verdict : lastingVerdict(this.#env.secret.journal, hash, verdict);
+    if (hash === undefined || pureChecks.has(accept)) return verdict;
+    return lastingVerdict(this.#env.secret.journal, hash, verdict);
   }
 
   /** The verdict on an event that the group is asked to sign; `undefined` if the role has not reached its step. */
