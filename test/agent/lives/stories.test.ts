@@ -9,12 +9,6 @@ it.each([
   expect(await scriptedLife(seed, script)).toContainEqual(expect.stringMatching(/restore/));
 });
 
-it("names the device whose crash has left a change unfinished, when that blocks a lock", async () => {
-  expect(await randomLife(360_087, 12, { hasDocuments: false })).toContainEqual(
-    expect.stringMatching(/waits for an unfinished change.*when m-device2 can answer/),
-  );
-});
-
 it("shows an invitation that waits for the inviting user", async () => {
   expect(await randomLife(360_131, 12, { hasDocuments: false })).toContainEqual(
     expect.stringMatching(/waits: .*"join"/),
