@@ -3,7 +3,7 @@ import { fileURLToPath } from "node:url";
 import { defineConfig } from "vitest/config";
 import manifest from "./package.json" with { type: "json" };
 
-/** The test files that take more than a few seconds. `npm test` leaves them to `npm run test:long`, and CI runs both. */
+/** The slow test files. `npm test` leaves them to `npm run test:long`, and CI runs both. */
 const long = readFileSync(new URL("test/long.txt", import.meta.url), "utf8")
   .trim()
   .split(/\r?\n/);
