@@ -85,10 +85,11 @@ export class Confirmation {
   /** The role continues with these agreed events. Peers can object until `deadline`. */
   noteAgreed(events: readonly Contribution<unknown>[], deadline: number): void {
     const { ledger } = this.#env;
-    const agreed = events
-      .map(({ hash }) => ledger.get(hash))
-      .filter((event) => event !== undefined)
-      .map((event) => ({ event, deadline }));
+    const agreed: AgreedEvent[] = [];
+    for (const { hash } of events) {
+      const event = ledger.get(hash);
+      if (event !== undefined) agreed.push({ event, deadline });
+    }
     this.#agreed.push(...agreed);
     this.#isDue ||= this.#peers.some((peer) => this.#sharedWith(peer, agreed).length > 0);
   }

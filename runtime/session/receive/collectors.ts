@@ -13,6 +13,7 @@ import { membersOf } from "../../event/session.ts";
 import { getOrMake } from "../../get-or-make.ts";
 import { iterationOf } from "../../interpreter/counts.ts";
 import type { Alternative, Wanted } from "../../interpreter/instruction.ts";
+import { mapped } from "../../mapped.ts";
 import { allOf, andThen, settled } from "../../task.ts";
 import type { Task } from "../../task.ts";
 import { awaited } from "../../value/parse.ts";
@@ -125,7 +126,7 @@ export class Collectors {
   /** A wait for one of several branches. */
   ofBranches(alternatives: readonly Alternative[]): BranchCollector {
     const { ledger, past, session } = this.#env;
-    const branches = alternatives.map(({ branch, wanted, later }) => ({
+    const branches = mapped(alternatives, ({ branch, wanted, later }) => ({
       branch,
       wanted,
       later,

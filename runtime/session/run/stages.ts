@@ -32,6 +32,7 @@ import { mayAct } from "./session-end.ts";
 
 export interface Stages extends Finishing {
   readonly options: DriverOptions;
+  readonly progress: DriverOptions["progress"];
   readonly actions: Actions;
   readonly views: Views;
   readonly waits: StepWaits;
@@ -47,7 +48,7 @@ export interface Stages extends Finishing {
 
 /** @param caller the stages of the calling role, for a nested session */
 export function openStages(options: DriverOptions, secret: RoleSecret, caller?: Stages): Stages {
-  const { observe, drafts } = options;
+  const { observe, drafts, off, progress } = options;
   const env = roleEnv(options, secret, caller?.env);
   const stopped = new AbortController();
   const base = env.session.segment && caller;
@@ -72,15 +73,16 @@ export function openStages(options: DriverOptions, secret: RoleSecret, caller?: 
   });
   const stages: Stages = {
     options,
+    progress,
     env,
     actions: new Actions(env, {
       notices,
       waits,
       sessions: abort.sessions,
-      mayAct: (label, once) => mayAct(stages, label, once, options.off),
+      mayAct: (label, once) => mayAct(stages, label, once, off),
       onAgreed: (call, label, value) => results.note(call, label, value),
       audience: {
-        progress: options.progress,
+        progress,
         epochMs: options.time.epochMs,
         callees: () => stages.callees.map((callee) => callee.env.session.id),
       },
