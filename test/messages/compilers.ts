@@ -7,7 +7,7 @@ export const versions = { "5.9": "typescript-5.9", "6.0": "typescript-6.0", "7.0
 
 export type Version = keyof typeof versions;
 
-/** For bulk comparisons: the fast compiler in `npm test`, and all three in `npm run soak`. */
+/** For bulk comparisons: the fast compiler in CI, and all three in `npm run soak`. */
 export const sampledVersions: readonly Version[] =
   process.env["SOAK"] === undefined ? ["7.0"] : ["5.9", "6.0", "7.0"];
 

@@ -4,7 +4,7 @@
  *
  * The generator judges all mutants, and TypeScript 7.0 those that it accepts. A sample of all, the
  * same each time, goes to 5.9, 6.0 and 7.0 too: there all three must refuse the same.
- * That is the soak run; `npm test` takes a seeded part of the mutants, and 7.0 alone.
+ * That is the soak run; CI takes a seeded part of the mutants, and 7.0 alone.
  * `SOAK=1 MUTATION_SAMPLE=1 npx vitest run test/mutation` takes all for the sample: it lasts minutes.
  */
 import { existsSync, readFileSync, readdirSync } from "node:fs";
